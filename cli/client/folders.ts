@@ -55,6 +55,14 @@ export async function copiesOf(ask: Ask, { group_id, status }: FolderRow): Promi
   return await ask('count_copies', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered);
 }
 
+/** @param path a directory that is about to be synced; null for the group's folders. @returns null if there is nothing to say. */
+export async function outerGitignoreWarning(ask: Ask, group_id: string, path: string | null): Promise<string | null> {
+  const params = { group_id, path, timeout_ms: COUNT_MS_MAX };
+  const found = (await ask('preview_outer_gitignore', params, { unbounded: true }).catch(unanswered))?.found;
+  if (!found) return null;
+  return `${found.file} is above the folder's top and is not applied, so ${found.path} syncs. To ignore it, copy its line into a .gitignore in the folder.`;
+}
+
 /** @returns null if the daemon or the trackers are of a release that lacks the request. */
 export async function unlessTooOld<T>(answer: Promise<T>): Promise<T | null> {
   try {

@@ -7,7 +7,7 @@ import { printable, requireId } from '../../codec/ids.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { withoutMark } from '../../codec/text/typed-text.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
-import { unlessTooOld } from '../client/folders.ts';
+import { outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
@@ -83,7 +83,9 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     if (patterns.length === 0) {
       const rows = rules.map(({ pattern, source }) => [pattern, source]);
       if (listing.gitignore) this.note(`The .gitignore files in the folders of ${group_id} count as rules.`);
-      return this.answer(listing, () => table(['pattern', { left: 'source', whole: true }], rows));
+      this.answer(listing, () => table(['pattern', { left: 'source', whole: true }], rows));
+      if (listing.gitignore) await this.#warnOfOuterGitignore(group_id);
+      return;
     }
     const scope = local ? 'on this computer' : 'for every member';
     if (remove)
@@ -102,6 +104,12 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
       ? 'count as rules now, for every member. What is in the group already stays there'
       : "no longer count as rules. What they list is published from every member's folder";
     this.done({ rules, gitignore: on }, `The .gitignore files of ${group_id} ${effect}.`);
+    if (on) await this.#warnOfOuterGitignore(group_id);
+  }
+
+  async #warnOfOuterGitignore(group_id: string): Promise<void> {
+    const warning = await outerGitignoreWarning(this.ask.bind(this), group_id, null);
+    if (warning) this.warning(escapeForTerminal(warning));
   }
 
   async #dropKeptGitignore(group_id: string): Promise<void> {
@@ -154,6 +162,7 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     this.answer(answer, () =>
       escapeForTerminal(answer.rule === null ? `${verdict}.` : `${verdict}, by the rule: ${answer.rule}`),
     );
+    if (!answer.ignored) await this.#warnOfOuterGitignore(group);
   }
 }
 

@@ -6,7 +6,7 @@ import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
-import { copiesOf, unlessTooOld } from '../client/folders.ts';
+import { copiesOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
 import { unanswered } from '../client/unanswered.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -62,7 +62,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     resume: Flags.boolean({ description: 'Continue after --pause' }),
     guard: Flags.option({ description: 'Hold back mass changes', options: ['on', 'off'] as const })(),
     confirm: Flags.boolean({
-      description: 'Publish the held changes, and files that a changed .gitignore no longer covers',
+      description: 'Publish the held changes, and the files that wait for confirmation',
     }),
     undo: Flags.boolean({ description: 'Give up the held changes' }),
     yes: Flags.boolean({ description: 'Do not ask before publishing a directory or deleting earlier versions' }),
@@ -124,6 +124,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       ...(action && guarded ? [guardReport(action, guarded)] : []),
     ];
     this.done(synced, lines.join('\n'));
+    if (path !== null && first === null) await this.#warnOfOuterGitignore(group_id, null);
     if (selection !== null) await this.#warnOfUnknown(group_id, selection);
     if (path === null) return;
     await this.#explainEditRights(group_id, synced.new_sync && !flags.yes);
@@ -153,6 +154,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const sizes = fetch?.fits && fetch.files > 0 ? firstFetchText(group_id, fetch) : null;
     if (sizes && mayAsk) this.note(sizes);
     const first = mayAsk ? await this.#offerGitignore(group_id, path, preview.first) : preview.first;
+    await this.#warnOfOuterGitignore(group_id, path);
     const warnings = isConfirmed ? [] : firstSyncWarnings(group_id, path, first);
     await this.confirm(warnings.map(escapeForTerminal), 'Sync it?');
     return { selection, sizes: mayAsk ? null : sizes };
@@ -217,6 +219,12 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const copies = await copiesOf(this.ask.bind(this), folder);
     const { single_copy = null, single_holders = [] } = copies ?? {};
     this.answer({ ...folder, single_copy, single_holders }, () => folderDetails(folder, copies));
+    await this.#warnOfOuterGitignore(group_id, null);
+  }
+
+  async #warnOfOuterGitignore(group_id: string, path: string | null): Promise<void> {
+    const warning = await outerGitignoreWarning(this.ask.bind(this), group_id, path);
+    if (warning) this.warning(escapeForTerminal(warning));
   }
 
   async #selectionOf({ only = [], skip = [] }: SelectionFlags, group: string, path: string | null): Promise<Selection> {

@@ -1,11 +1,17 @@
 // The text output of `mt sync --guard`, `--confirm` and `--undo`.
 import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Waiting } from '../../codec/control/folder-api.ts';
 import { heldChanges } from '../../codec/control/hold-text.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
 import { plural } from './numbers.ts';
 
 const NAMED_MAX = 20;
+const CAUSES: Readonly<Record<Waiting['cause'], string>> = {
+  uncovered: 'that a .gitignore no longer covers',
+  unapplied: 'below a .gitignore that cannot be applied whole',
+  purged: 'with purged content',
+};
 
 export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: Result<ControlApi, 'guard'>): string {
   const { group_id, released, held, archived = [] } = answer;
@@ -17,7 +23,8 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
       `Undoing your changes. To wait for the group's files: mt wait ${group_id}`,
       ...archivedLines(group_id, archived),
     ].join('\n');
-  if (answer.uncovered)
+  if (answer.confirmed) publishing.push(...confirmedLines(answer.confirmed));
+  else if (answer.uncovered)
     publishing.push(`Publishing ${plural(answer.uncovered, 'path')} that a .gitignore no longer covers.`);
   if (action === 'confirm' && publishing.length > 0) return publishing.join('\n');
   if (!released) return `Nothing is held in ${where}.`;
@@ -32,6 +39,13 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
   }
   if (held) lines.push('Files are still changing, so the hold continues. Stop what changes them, and undo again.');
   return lines.join('\n');
+}
+
+function confirmedLines(confirmed: readonly Waiting[]): string[] {
+  return [...Map.groupBy(confirmed, ({ cause }) => cause)].flatMap(([cause, some]) => [
+    `Publishing ${plural(some.length, 'path')} ${CAUSES[cause]}:`,
+    ...some.map(({ path }) => `  ${escapeForTerminal(path)}`),
+  ]);
 }
 
 function archivedLines(groupId: string, paths: readonly string[]): string[] {

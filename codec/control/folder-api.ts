@@ -33,6 +33,10 @@ const holdSchema = v.strictObject({
 });
 export type Hold = v.InferOutput<typeof holdSchema>;
 
+/** An entry that waits for `mt sync --confirm`. docs/folders.md has the causes. */
+const waitingSchema = v.strictObject({ path: v.string(), cause: v.picklist(['uncovered', 'unapplied', 'purged']) });
+export type Waiting = v.InferOutput<typeof waitingSchema>;
+
 const pathsSchema = v.pipe(v.array(groupPathSchema), v.maxLength(SELECTED_PATHS_MAX));
 /**
  * A path is selected if it is in `only` (or `only` is empty) and not in `skip`. The most specific entry decides.
@@ -116,7 +120,12 @@ export const folderApi = {
   },
   /** `released`: the hold that the action answered. `held`: it continues, because files are still changing. */
   guard: change(
-    { ...ofGroup, action: v.picklist(['on', 'off', 'confirm', 'undo']) },
+    {
+      ...ofGroup,
+      action: v.picklist(['on', 'off', 'confirm', 'undo']),
+      /** The user was asked about the guard's hold alone, so `confirm` releases no entry that waits for another cause. */
+      only_held: v.optional(v.literal(true)),
+    },
     v.strictObject({
       ...ofGroup,
       path: v.string(),
@@ -126,6 +135,8 @@ export const folderApi = {
       archived: v.optional(v.array(v.string())),
       /** How many paths `confirm` has released that a .gitignore no longer covers. Absent if none. */
       uncovered: v.optional(countSchema),
+      /** The waiting entries that `confirm` has released. Absent if none. */
+      confirmed: v.optional(v.array(waitingSchema)),
       held: v.boolean(),
     }),
   ),

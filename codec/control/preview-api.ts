@@ -21,6 +21,14 @@ export type FirstSync = v.InferOutput<typeof firstSyncSchema>;
 export const previewApi = {
   /** What `sync` would publish from this directory. null: it is the group's two-way folder already, here or before a move. */
   preview_sync: read({ ...ofGroup, path: pathSchema }, v.strictObject({ first: v.nullable(firstSyncSchema) })),
+  /**
+   * A .gitignore above a folder's top that would cover the synced file `path`, while .gitignore files count as rules.
+   * The parameter `path` is a directory that is about to be synced; null stands for the group's folders here.
+   */
+  preview_outer_gitignore: read(
+    { ...ofGroup, path: v.nullable(pathSchema) },
+    v.strictObject({ found: v.nullable(v.strictObject({ file: v.string(), path: v.string() })) }),
+  ),
   /** The archive's contents, and the limit that `default` stands for: null if the disk does not tell its size. */
   preview_archive: read(
     ofGroup,

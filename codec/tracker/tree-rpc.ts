@@ -35,10 +35,22 @@ const into = { parent: since(4, v.optional(countSchema)) };
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
 const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
 
+/** The log rules and the protocol that know a step's `publisher`. */
+export const PUBLISHER_SINCE = 5;
+export const PUBLISHER_PROTOCOL = 6;
+
 /** Every step that creates an entry also creates its missing parent directories. */
 export const stepSchema = v.variant('op', [
   /** A new file or the next version of one. It may replace a link. */
-  v.strictObject({ op: v.literal('put'), ...at, ...into, manifest: manifestSchema, ...attributes }),
+  v.strictObject({
+    op: v.literal('put'),
+    ...at,
+    ...into,
+    manifest: manifestSchema,
+    ...attributes,
+    /** Of a file that the group had lost. While that user is a member, a new entry is theirs again. */
+    publisher: since(PUBLISHER_SINCE, v.optional(idSchema)),
+  }),
   /** Changes the attributes of a file without making a version. */
   v.strictObject({ op: v.literal('touch'), ...at, ...attributes }),
   /** Succeeds if the directory exists already. It may replace a file, a link or a bundle, which counts as an edit of that entry. */
@@ -52,10 +64,23 @@ export const stepSchema = v.variant('op', [
 ]);
 export type CommitStep = v.InferOutput<typeof stepSchema>;
 
+/** The steps for trackers that know no `publisher`. */
+export function withoutPublishers(steps: readonly CommitStep[]): CommitStep[] {
+  return steps.map((step) => {
+    if (step.op !== 'put') return step;
+    const { publisher: _, ...rest } = step;
+    return rest;
+  });
+}
+
 /** An upper bound of a step's encoded size. */
 export function stepBytes(step: CommitStep): number {
   const second = step.op === 'move' ? step.to : step.op === 'link' ? step.target : '';
-  return 112 + 3 * (step.path.length + second.length) + (step.op === 'put' ? step.manifest.length : 0);
+  return (
+    112 +
+    3 * (step.path.length + second.length) +
+    (step.op === 'put' ? step.manifest.length + (step.publisher ? 80 : 0) : 0)
+  );
 }
 
 /** `off`: the folder was ended with unsync, unkeep or unwatch, and only seeds. */

@@ -12,11 +12,11 @@ const RECHECK_MS = 200;
 
 export function guardHandlers({ folders, modes }: ControlContext): Pick<Handlers<ControlApi>, 'guard'> {
   return {
-    guard: async ({ group_id, action }, { signal }) => {
+    guard: async ({ group_id, action, only_held }, { signal }) => {
       await folders.active();
       const folder = modes.requireReceiver(group_id);
       const { guard } = folder.view;
-      if (folder.record.mode !== 'two-way' && !guard.isHolding) {
+      if (folder.record.mode !== 'two-way' && !guard.isHolding && !(action === 'confirm' && folder.view.hasWaiting)) {
         throw new MtError(
           'INVALID_ARGUMENT',
           `The folder of ${group_id} only receives, so it has no guard`,
@@ -25,13 +25,15 @@ export function guardHandlers({ folders, modes }: ControlContext): Pick<Handlers
       }
       if (action === 'confirm' || action === 'undo') await settle(folder, signal);
       const answer = await folder.engine.guard(action);
-      const uncovered = action === 'confirm' ? await folder.engine.confirmUncovered() : 0;
+      const confirmed = action === 'confirm' && !only_held ? await folder.engine.confirmWaiting() : [];
+      const uncovered = confirmed.filter(({ cause }) => cause === 'uncovered').length;
       return {
         group_id,
         path: folder.record.path,
         guard: guard.isOn,
         ...answer,
         ...(uncovered > 0 && { uncovered }),
+        ...(confirmed.length > 0 && { confirmed }),
         held: guard.isHolding,
       };
     },

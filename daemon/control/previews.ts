@@ -11,6 +11,7 @@ import { fixedRuleOf, IgnoreRules, PRIVATE_DIRECTORY } from '../folder/rules/ign
 import { patternMatcher } from '../folder/rules/matcher.ts';
 import type { CallSettings } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
+import { findOuterGitignore } from './outer-gitignore.ts';
 
 /** Somebody waits for the answer. This many take a few seconds. */
 const ENTRIES_MAX = 200_000;
@@ -52,15 +53,11 @@ export function previewHandlers({
       const sources = { isTeam: team, group, local, kept, nested: [], data: folders.dataIn(path) };
       const rules = new IgnoreRules({ ...sources, mode: 'two-way', isDeep: true });
       const first: FirstSync = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
-      const gitignores = new Map<string, string[]>();
-      const onGitignore = async (directory: string): Promise<void> => {
+      const onGitignore = (): void => {
         if (!rules.usesGitignore)
           first.unused_gitignore = { owner, may_turn_on: admin === true || owner === folders.userId };
-        else gitignores.set(directory.normalize(), await readGitignore(join(path, directory)));
       };
-      const isWanted = (one: Entry): boolean =>
-        rules.ignoredBy(one.path.normalize(), one.isDirectory, (directory) => gitignores.get(directory)) === null;
-      for await (const entry of diskEntries(path, isWanted, signal, onGitignore)) {
+      for await (const entry of syncedEntries(path, rules, signal, onGitignore)) {
         const stats = entry.isDirectory ? null : await lstat(join(path, entry.path)).catch(() => null);
         if (!stats?.isFile()) continue;
         if (first.files === ENTRIES_MAX) return { first: { ...first, is_complete: false } };
@@ -68,6 +65,35 @@ export function previewHandlers({
         first.size += stats.size;
       }
       return { first };
+    },
+    preview_outer_gitignore: async ({ group_id, path, ...rest }, { signal }) => {
+      const own = (await folders.active()).filter(({ record }) => record.groupId === group_id);
+      const roots =
+        path === null ? own.flatMap(({ record }) => (record.mode === 'receive' ? [] : record.path)) : [path];
+      for (const root of roots) {
+        const folder = own.find(({ record }) => record.path === root);
+        const files = async function* (): AsyncGenerator<string> {
+          const known = client.tracker ? null : folder?.view.progress.settings;
+          const group = known ?? (await modes.settingsOf(group_id, waitOf(rest, signal)));
+          const sources = {
+            isTeam: group.team,
+            group: group.rules,
+            local: folder?.record.localRules ?? [],
+            nested: [],
+          };
+          const kept = folder?.view.progress.keptRules;
+          const rules = new IgnoreRules({ ...sources, kept, mode: 'two-way', isDeep: folder?.record.isDeep ?? true });
+          if (!rules.usesGitignore) return;
+          let count = 0;
+          for await (const entry of syncedEntries(root, rules, signal)) {
+            if (count++ === ENTRIES_MAX) return;
+            if (!entry.isDirectory) yield entry.path.normalize();
+          }
+        };
+        const found = await findOuterGitignore(root, files, readGitignore);
+        if (found) return { found };
+      }
+      return { found: null };
     },
     preview_archive: async ({ group_id }) => {
       await folders.active();
@@ -101,8 +127,26 @@ export function previewHandlers({
   };
 }
 
+/** The entries that neither the rules nor, if they count, the directory's .gitignore files exclude. */
+function syncedEntries(
+  root: string,
+  rules: IgnoreRules,
+  signal: AbortSignal,
+  onGitignore?: () => void,
+): AsyncGenerator<Entry> {
+  const gitignores = new Map<string, string[]>();
+  const isWanted = ({ path, isDirectory }: Entry): boolean =>
+    rules.ignoredBy(path.normalize(), isDirectory, (directory) => gitignores.get(directory)) === null;
+  return diskEntries(root, isWanted, signal, async (directory) => {
+    onGitignore?.();
+    if (rules.usesGitignore) gitignores.set(directory.normalize(), await readGitignore(join(root, directory)));
+  });
+}
+
 async function readGitignore(directory: string): Promise<string[]> {
-  const head = createReadStream(join(directory, GITIGNORE), { end: GITIGNORE_BYTES_MAX - 1 });
+  const file = join(directory, GITIGNORE);
+  if (!(await lstat(file).catch(() => null))?.isFile()) return [];
+  const head = createReadStream(file, { end: GITIGNORE_BYTES_MAX });
   return await buffer(head).then(parseGitignore, () => []);
 }
 

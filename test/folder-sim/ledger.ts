@@ -72,6 +72,11 @@ export class Ledger {
     this.#destroyedAtMs.set(hash, this.#sim.nowMs);
   }
 
+  /** The owner purges the group's last use of a text. */
+  onPurged(text: string): void {
+    this.#excused.add(hashOf(text));
+  }
+
   /** A user deletes a file. */
   onUserDeletes({ engine, record, selection }: Computer, path: string, text: string): void {
     const name = path.normalize();

@@ -3,11 +3,13 @@
 import { pastMarkOf } from '../../cluster/state/base/past-contents.ts';
 import { mayUse } from '../../cluster/state/lookups.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
+import { MESSAGES } from '../../daemon/folder/core/messages.ts';
 import { fingerprintOf, ok } from '../state/world.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
+import { visibleEntries } from './users.ts';
 
 const G = { group_id: 'g' };
 
@@ -111,7 +113,11 @@ export class Purges {
     const isPurged = (hash: string) =>
       before.some((version) => version.hash === hash) && !others.some((version) => version.hash === hash);
     for (const [, node] of sim.computers.flatMap(filesOn))
-      if (isPurged(hashOf(node.text))) this.barred.set(node, node.text);
+      if (isPurged(hashOf(node.text))) {
+        this.barred.set(node, node.text);
+        // A restore may list it again.
+        sim.ledger.onPurged(node.text);
+      }
     return true;
   }
 
@@ -120,6 +126,25 @@ export class Purges {
     if (this.#named.size === 0) return;
     const used = new Set(versionsOf(this.#sim).map(({ hash }) => pastMarkOf(hash)));
     for (const mark of this.#named) if (!used.has(mark)) this.#unused.add(mark);
+  }
+
+  /** The user publishes the files that the status names as purged. @returns whether there are any. */
+  attend(computer: Computer): boolean {
+    const { engine } = computer;
+    const waiting = visibleEntries(computer).filter(([path]) =>
+      engine?.view.rows.get(path.normalize()).problem?.message.startsWith(MESSAGES.purged),
+    );
+    if (waiting.length === 0 || computer.isCommanded) return false;
+    // The engine of a watch takes the same answer, for which its user has `mt upload_file`.
+    return computer.command(async (own) => {
+      const released = (await own.confirmWaiting()).map(({ path }) => path);
+      this.#sim.trace(`  ${computer.name} confirms ${released}`);
+      for (const [path, node] of visibleEntries(computer)) {
+        if (!released.includes(path.normalize())) continue;
+        this.barred.delete(node);
+        this.handled.add(hashOf(node.text));
+      }
+    });
   }
 
   mayBeDestroyed(hash: string): boolean {

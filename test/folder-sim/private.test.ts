@@ -288,7 +288,7 @@ for (const [what, change] of Object.entries(UNCOVERINGS)) {
         assert.not.ok(isLeaked(script));
         assert.is(bob.status().status, 'attention');
         assert.ok(troubles(bob).some((path) => path!.endsWith('my.key')));
-        bob.computer.command((engine) => engine.confirmUncovered());
+        bob.computer.command((engine) => engine.confirmWaiting());
         await sim.rest();
         assert.equal([isLeaked(script), bob.status().status], [true, 'up_to_date']);
       },
@@ -368,7 +368,7 @@ async function restart({ sim, bob }: Script): Promise<void> {
 }
 
 async function confirm({ sim, bob }: Script): Promise<void> {
-  bob.computer.command((engine) => engine.confirmUncovered());
+  bob.computer.command((engine) => engine.confirmWaiting());
   await sim.rest();
 }
 

@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { noManifests } from '../../cluster/state/model/manifests.ts';
+import { hashOf } from './ledger.ts';
 import { removePath } from './people.ts';
 import { type Script, scripted } from './script.ts';
 
@@ -55,6 +56,34 @@ play(
     assert.equal([bob.status().status, bob.archived()], ['up_to_date', ['old']]);
   },
 );
+
+play("a paused folder deletes a purged content's unfinished transfers, and no others", async ({ bob, purge }) => {
+  const { fs, record } = bob.computer;
+  await bob.configure({ isPaused: true });
+  const staging = `.mt-kept/g/.staging-${record.id}`;
+  const staged = [
+    `${staging}/${hashOf('two')}.part`,
+    `${staging}/archive/${hashOf('one')}`,
+    `${staging}/${hashOf('new')}`,
+  ];
+  bob.write(Object.fromEntries(staged.map((path) => [path, 'partial'])));
+  await purge();
+  assert.equal(
+    staged.filter((path) => fs.find(path)),
+    staged.slice(2),
+  );
+});
+
+play('a content that the group never received is not deleted by its path', async ({ sim, bob, purge }) => {
+  sim.trackers.setRole('bob', 'reader');
+  await sim.rest();
+  bob.write({ keys: 'never published' });
+  await sim.rest();
+  bob.computer.command((engine) => engine.guard('undo'));
+  await sim.rest();
+  await purge();
+  assert.equal(bob.archived(), ['never published', 'old']);
+});
 
 play('a later file of the same name keeps its versions', async ({ sim, ann, bob, purge }) => {
   await purge();

@@ -133,6 +133,20 @@ playKeeper('a keeper gives back what a restore has lost, and nothing else', asyn
   assert.equal([ann.content(), bob.status().status], [KEPT, 'up_to_date']);
 });
 
+playKeeper(
+  "the file is its publisher's again, and a version that the keeper may not publish is named",
+  async (script) => {
+    const { sim, ann, bob } = script;
+    await restore(script);
+    assert.equal(bob.status().troubles, [{ file: 'd/old', message: MESSAGES.lostAtKeeper }]);
+    await ann.configure(EVERYTHING);
+    await write(script, ann, { 'd/new': 'edited' });
+    const { publisher } = sim.trackers.tree().find(({ path }) => path === 'd/new')!;
+    assert.equal([publisher, bob.content()], ['ann', { ...KEPT, 'd/new': 'edited' }]);
+  },
+  ({ sim }) => sim.trackers.allowEdits(false),
+);
+
 playKeeper('it does not publish a file that was edited at the keeper', async (script) => {
   await write(script, script.bob, { 'd/new': 'edited' });
   await restore(script);

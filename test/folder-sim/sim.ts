@@ -99,13 +99,15 @@ export class Sim {
     }
   }
 
-  /** Runs until nothing happens any more. @param isAttended users answer the guard, and name a missing folder again. */
+  /** Runs until nothing happens any more. @param isAttended users answer the guard, confirm purged files, and name a missing folder again. */
   async rest(isAttended = false): Promise<void> {
     for (let round = 0, quiet = 0; quiet < QUIET_MS.length; round++) {
       if (round === SETTLE_ROUNDS_MAX) throw new Violation('invariant 5: the folders do not come to rest');
       const before = this.activity;
       this.nowMs += QUIET_MS[quiet]!;
-      const hasActed = isAttended && this.computers.map((computer) => this.#attend(computer)).includes(true);
+      const hasActed =
+        isAttended &&
+        this.computers.map((computer) => this.#attend(computer) || this.purges.attend(computer)).includes(true);
       await this.drain();
       while (this.trackers.late.length > 0) this.#deliverLate();
       quiet = this.activity === before && !hasActed ? quiet + 1 : 0;

@@ -3,7 +3,7 @@
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
-import type { Commit } from '../../../codec/tracker/tree-rpc.ts';
+import { type Commit, PUBLISHER_SINCE, withoutPublishers } from '../../../codec/tracker/tree-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { toHex } from '../../state/base/bytes.ts';
@@ -32,7 +32,8 @@ const commit: Handler<'commit'> = async (context, caller, { request, session, ep
     );
   }
   if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
-  const payload = payloadOfCommit({ ...params, evict: withoutDamaged(context, caller, params) });
+  const steps = context.state().version < PUBLISHER_SINCE ? withoutPublishers(params.steps) : params.steps;
+  const payload = payloadOfCommit({ ...params, steps, evict: withoutDamaged(context, caller, params) });
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
   const speaker = { request, session, fingerprint: caller.fingerprint };

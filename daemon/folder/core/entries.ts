@@ -98,6 +98,10 @@ export interface Marks {
   readonly deselected?: 'stays' | 'leaves' | undefined;
   /** The local content that the user confirmed to the guard; '' for a deletion. */
   readonly confirmed?: string | undefined;
+  /** Why a .gitignore above this new entry could not be applied whole. The entry waits until the user repairs that file, or confirms. */
+  readonly unapplied?: { readonly flaw: string } | 'confirmed' | undefined;
+  /** Whether this local content waits for the user's confirmation, as of the purge that the folder saw at that Unix ms. */
+  readonly purge?: { readonly content: string; readonly seenAtMs: number; readonly waits: boolean } | undefined;
   /** An office program had an earlier version open when this one arrived, so what it saves is a conflict. */
   readonly replacedWhileOpen?: true | undefined;
   /** The rule that makes it ignored. */

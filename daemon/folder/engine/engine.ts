@@ -6,7 +6,7 @@
 //   trackers ──▶ feed ───▶ remote ─┘                 └─▶ publisher ──▶ commit ──▶ trackers
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Hold } from '../../../codec/control/folder-api.ts';
+import type { Hold, Waiting } from '../../../codec/control/folder-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { Claim } from '../../copies/holder.ts';
 import type { Row } from '../core/entries.ts';
@@ -280,12 +280,12 @@ export class Engine {
     });
   }
 
-  /** Publishes what a .gitignore covered until another member changed it. @returns how many paths it releases. */
-  confirmUncovered(): Promise<number> {
+  /** Publishes the entries that wait for confirmation. @returns those entries. */
+  confirmWaiting(): Promise<Waiting[]> {
     return this.#turns.change(() => {
-      const paths = this.#space.exclusions.confirm();
-      for (const path of paths) this.#parts.scanner.request(path, true);
-      return paths.length;
+      const released = this.#space.confirmations.confirm();
+      for (const { path, cause } of released) if (cause === 'uncovered') this.#parts.scanner.request(path, true);
+      return released;
     });
   }
 

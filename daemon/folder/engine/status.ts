@@ -94,10 +94,7 @@ export function statusOf({ space, guard, budget }: Parts, { probe, isWorking, ke
       ...[...space.purgeBacklog.stuck.values()]
         .slice(0, LISTED_MAX)
         .map((file) => ({ file, message: MESSAGES.unpurged })),
-      ...[...space.exclusions.uncovered()].slice(0, LISTED_MAX).map(({ path, rule }) => ({
-        file: path,
-        message: MESSAGES.uncovered(rule, record.groupId),
-      })),
+      ...[...space.confirmations.troubles()].slice(0, LISTED_MAX),
       ...troublesOf(problems),
     ],
     notes: notesOf(space),
@@ -109,10 +106,11 @@ export function statusOf({ space, guard, budget }: Parts, { probe, isWorking, ke
   };
 }
 
-function notesOf({ disk, db, groupId }: Workspace): string[] {
+function notesOf({ disk, db, groupId, exclusions }: Workspace): string[] {
   const watchLimit = `The kernel refuses more watches, so changes are found later, by scanning. ${WATCH_LIMIT_ADVICE}`;
   const notes = [disk.isAtWatchLimit ? watchLimit : null, describeKeptRules(db.progress.keptRules ?? [], groupId)];
-  return notes.filter((note) => note !== null);
+  const flaws = exclusions.flaws().map((flaw) => `${flaw}. New files in and below its directory wait.`);
+  return [...notes.filter((note) => note !== null), ...flaws];
 }
 
 /** The files that do not fit on the disk share one message. */

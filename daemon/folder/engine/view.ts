@@ -103,6 +103,11 @@ export class FolderView {
     return !this.#parts.committer.hasUnreported;
   }
 
+  /** Whether a row waits for `mt sync --confirm`. */
+  get hasWaiting(): boolean {
+    return this.#space.confirmations.waitingRows().length > 0;
+  }
+
   /** Whether a change is being debounced or hashed. */
   get isUnsettled(): boolean {
     return this.#parts.scanner.debounce.isWaiting || this.#space.trees.has('unsettled');

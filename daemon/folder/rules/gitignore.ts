@@ -2,6 +2,7 @@
 
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
 import { parentOf } from '../../../codec/group-path.ts';
+import { decodeText, LINE_BREAK, withoutMark } from '../../../codec/text/typed-text.ts';
 import { join } from '../core/paths.ts';
 import { Matcher } from './matcher.ts';
 
@@ -14,12 +15,44 @@ export type GitignoreLookup = (directory: string) => readonly string[] | undefin
 
 const matchers = new WeakMap<readonly string[], Matcher>();
 
-/** Accepts what editors save: a byte order mark, CRLF, and the UTF-16 of Windows PowerShell's `>`. */
-export function parseGitignore(bytes: Uint8Array): string[] {
-  const mark = (bytes[0] ?? 0) * 256 + (bytes[1] ?? 0);
-  const encoding = mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : 'utf-8';
-  const lines = new TextDecoder(encoding).decode(bytes).normalize().split(/\r?\n/);
-  return lines.filter((line) => line.trim() !== '' && !line.startsWith('#'));
+/** Why a file cannot be applied whole. */
+const FLAWS = {
+  unreadable: 'it cannot be read',
+  long: `it is longer than ${GITIGNORE_BYTES_MAX / 1024} KiB`,
+  mixed: "it has NUL bytes or mixes two encodings, as after PowerShell's >>",
+} as const;
+type Flaw = keyof typeof FLAWS;
+
+/** A file's comments are dropped, so comment lines among its patterns are free to record how it was read. */
+const FLAW_LINE = '#flaw ';
+const IGNORE_CASE_LINE = '#ignore case';
+const LINE_FEED = 0x0a;
+
+/** @param bytes at least one more than GITIGNORE_BYTES_MAX if the file is longer. @param ignoresCase its disk does. */
+export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[] {
+  const isLong = bytes.length > GITIGNORE_BYTES_MAX;
+  const text = decodeText(Buffer.from(bytes.subarray(0, GITIGNORE_BYTES_MAX)));
+  const lines = text.normalize().split(LINE_BREAK).map(withoutMark);
+  // A line that was cut short may match more than the whole one.
+  if (isLong) lines.pop();
+  const patterns = lines.filter((line) => line.trim() !== '' && !line.startsWith('#') && !line.includes('\0'));
+  if (ignoresCase && patterns.length > 0) patterns.push(IGNORE_CASE_LINE);
+  // Single bytes that were appended to UTF-16 decode to other letters, and their line feed is lost.
+  const isMixed = text.includes('\0') || (bytes.at(-1) === LINE_FEED && lines.at(-1) !== '');
+  return isLong ? withFlaw(patterns, 'long') : isMixed ? withFlaw(patterns, 'mixed') : patterns;
+}
+
+export function withFlaw(patterns: readonly string[], flaw: Flaw): string[] {
+  return [FLAW_LINE + flaw, ...patterns.filter((line) => !line.startsWith(FLAW_LINE))];
+}
+
+export function flawOf(patterns: readonly string[] | undefined): Flaw | null {
+  return patterns?.[0]?.startsWith(FLAW_LINE) ? (patterns[0].slice(FLAW_LINE.length) as Flaw) : null;
+}
+
+/** As in `src/.gitignore cannot be applied whole, because it cannot be read`. */
+export function describeFlaw(directory: string, flaw: Flaw): string {
+  return `${join(directory, GITIGNORE)} cannot be applied whole, because ${FLAWS[flaw]}`;
 }
 
 /** The rule that ignores the path's last level, as the status names it: `*.o (src/.gitignore)`. */
@@ -28,7 +61,7 @@ export function gitignoreRuleOf(lookup: GitignoreLookup, path: string, isDirecto
     directory = parentOf(directory);
     const patterns = lookup(directory);
     if (!patterns) continue;
-    if (!matchers.has(patterns)) matchers.set(patterns, new Matcher(patterns));
+    if (!matchers.has(patterns)) matchers.set(patterns, new Matcher(patterns, patterns.includes(IGNORE_CASE_LINE)));
     const verdict = matchers
       .get(patterns)!
       .judge(directory === '' ? path : path.slice(directory.length + 1), isDirectory);
@@ -40,9 +73,11 @@ export function gitignoreRuleOf(lookup: GitignoreLookup, path: string, isDirecto
 /** A file's patterns, written as they would be at the top of the folder. */
 export function listGitignore(directory: string, patterns: readonly string[]): IgnoreRule[] {
   const prefix = directory.replaceAll(/[\\*?[]/g, '\\$&');
-  return patterns.map((line) => {
-    const [, negation, body] = /^(!?)(.*)$/s.exec(line)!;
-    const below = /\/./.test(body!) ? body!.replace(/^\//, '') : `**/${body}`;
-    return { pattern: directory === '' ? line : `${negation}/${prefix}/${below}`, source: 'gitignore' };
-  });
+  return patterns
+    .filter((line) => !line.startsWith('#'))
+    .map((line) => {
+      const [, negation, body] = /^(!?)(.*)$/s.exec(line)!;
+      const below = /\/./.test(body!) ? body!.replace(/^\//, '') : `**/${body}`;
+      return { pattern: directory === '' ? line : `${negation}/${prefix}/${below}`, source: 'gitignore' };
+    });
 }

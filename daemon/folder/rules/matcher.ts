@@ -10,12 +10,14 @@ export type Verdict = string | false | null;
 
 export class Matcher {
   readonly #patterns: readonly string[];
+  readonly #ignoresCase: boolean;
   /** By the number of a path's ancestors. */
   readonly #byDepth = new Map<number, Ignore>();
   #compiled: Ignore | null = null;
   #cachedCount = 0;
 
-  constructor(patterns: readonly string[]) {
+  constructor(patterns: readonly string[], ignoresCase = false) {
+    this.#ignoresCase = ignoresCase;
     this.#patterns = patterns;
   }
 
@@ -30,9 +32,9 @@ export class Matcher {
   #at(depth: number): Ignore {
     let matcher = this.#byDepth.get(depth);
     if (!matcher) {
-      this.#compiled ??= empty().add(this.#patterns);
+      this.#compiled ??= empty(this.#ignoresCase).add(this.#patterns);
       const ancestors = Array.from({ length: depth }, (_, index) => `!/${'*/'.repeat(index + 1)}`);
-      matcher = empty().add(this.#compiled).add(ancestors);
+      matcher = empty(this.#ignoresCase).add(this.#compiled).add(ancestors);
       this.#byDepth.set(depth, matcher);
     }
     return matcher;
@@ -59,7 +61,7 @@ export function firstOfLevels<T>(
   return find(path, isDirectory);
 }
 
-function empty(): Ignore {
+function empty(ignorecase: boolean): Ignore {
   // A name such as `...` looks like a relative path to the library's own check.
-  return ignore({ ignorecase: false, allowRelativePaths: true });
+  return ignore({ ignorecase, allowRelativePaths: true });
 }

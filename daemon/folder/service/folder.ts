@@ -5,6 +5,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
+import { PUBLISHER_PROTOCOL, withoutPublishers } from '../../../codec/tracker/tree-rpc.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { proofPortsOf } from '../../proof/ports.ts';
 import { computerName } from '../../session/computer-name.ts';
@@ -123,7 +124,11 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
       const isKnown = (client.link?.version ?? PROOF_PROTOCOL) >= PROOF_PROTOCOL;
       return client.read('changes', { group_id, since, after, ...(isKnown && newer) }, call);
     },
-    commit: (commit) => client.command('commit', { group_id, ...commit }, call),
+    commit: (commit) => {
+      const isKnown = (client.link?.version ?? 0) >= PUBLISHER_PROTOCOL;
+      const steps = isKnown ? commit.steps : withoutPublishers(commit.steps);
+      return client.command('commit', { group_id, ...commit, steps }, call);
+    },
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
     revisionAt: async (at) => {
       try {

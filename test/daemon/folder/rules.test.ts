@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { pathProblem } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { isSelected, withDeselected, withSelected } from '../../../daemon/folder/core/selection.ts';
-import { parseGitignore } from '../../../daemon/folder/rules/gitignore.ts';
+import { flawOf, GITIGNORE_BYTES_MAX, parseGitignore } from '../../../daemon/folder/rules/gitignore.ts';
 import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
 import { type KeptRules, keepLostRules } from '../../../daemon/folder/rules/kept-rules.ts';
 import { conflictName, originalOf } from '../../../daemon/system/conflict-name.ts';
@@ -111,6 +111,25 @@ test(".gitignore files apply as in git, below the group's rules, and include not
   assert.equal(paths.map(under([GITIGNORE_DIRECTIVE])), [log, null, build, null, key, null, '.*', '*.tmp']);
   assert.equal(paths.map(under([])), [null, null, null, null, null, null, '.*', '*.tmp']);
   assert.equal(['build/x', 'build/x.log'].map(under([GITIGNORE_DIRECTIVE, '!build/'])), [null, log]);
+});
+
+test('a .gitignore is decoded like other typed text, or has a flaw', () => {
+  const [utf8, utf16] = [Buffer.from('*.log\n'), Buffer.from('.env\r\n', 'utf16le')];
+  const marked = Buffer.from('\ufeff.env\r\n', 'utf16le');
+  assert.equal(parseGitignore(utf16), ['.env']);
+  assert.equal(parseGitignore(Buffer.concat([marked, marked])), ['.env', '.env']);
+  assert.equal(parseGitignore(Buffer.from('schl\xfcssel\r*.log', 'latin1')), ['schlüssel', '*.log']);
+  const flaws = [
+    [utf8, utf16],
+    [utf8, marked],
+    [marked, utf8],
+    [marked, Buffer.from('.env\n')],
+  ].map((parts) => flawOf(parseGitignore(Buffer.concat(parts))));
+  assert.equal(flaws, Array(4).fill('mixed'));
+  assert.equal(
+    [0, 1].map((more) => flawOf(parseGitignore(Buffer.alloc(GITIGNORE_BYTES_MAX + more, '#\n')))),
+    [null, 'long'],
+  );
 });
 
 test('the rules that are kept over restores ignore all that was ignored before', () => {

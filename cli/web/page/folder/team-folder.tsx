@@ -49,7 +49,8 @@ export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
   const isPaused = status === 'paused';
   const pause = () =>
     attempt(() => ask('sync', { group_id, path: null, selection: null, paused: !isPaused })).then(onChanged);
-  const decide = (action: 'confirm' | 'undo') => attempt(() => ask('guard', { group_id, action })).then(onChanged);
+  const decide = (action: 'confirm' | 'undo') =>
+    attempt(() => ask('guard', { group_id, action, only_held: true })).then(onChanged);
   return (
     <div class={`status-line is-${isStale ? 'offline' : status}`}>
       <div class="team-folder">

@@ -3,6 +3,7 @@
 
 import { isBelow, isInsideLink } from '../../../../codec/group-path.ts';
 import type { Refusal } from '../../../../codec/tracker/tree-rpc.ts';
+import { toHex } from '../../base/bytes.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf, REFUSALS_MAX } from '../../base/limits.ts';
 import type { LoggedStep } from '../../log/commit-payload.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
@@ -21,6 +22,16 @@ export interface Author {
   readonly daemon: Daemon;
   /** How many current versions its user may share. */
   readonly shareLimit: number;
+  /** The revision up to which a folder had read the feed when it decided its steps. */
+  readonly seenRevision?: number | undefined;
+}
+
+/** Since these rules, a folder must have seen the latest purge to publish a purged content. */
+const SEEN_PURGE_SINCE = 5;
+
+/** Whose a new entry becomes. */
+export function publisherOf(group: Group, step: LoggedStep, author: User): User {
+  return (step.op === 'put' && step.publisher !== undefined && group.members.get(step.publisher)?.user) || author;
 }
 
 /** The first REFUSALS_MAX refused steps. A refused step is skipped, so later ones that depend on it may be refused too. */
@@ -65,11 +76,20 @@ class Plan {
       const parent = step.op === 'move' ? this.#overlay.along(step.to).at(-2) : ancestors.at(-1);
       if (parent?.node?.revision !== step.parent) return stale('Its directory has changed in the group');
     }
+    if (step.op === 'put' && this.#isPurgedUnseen(step)) return stale('Its content was purged');
     if (step.op === 'put' || step.op === 'mkdir' || step.op === 'link') return this.#write(step, slot, ancestors);
     if (node === undefined) return stale('It does not exist in the group');
     if (step.op === 'move') return this.#move(slot, step);
     if (step.op === 'remove') return this.#remove(slot);
     return node.kind === 'file' ? this.#forbidden(node) : stale('It is not a file in the group');
+  }
+
+  #isPurgedUnseen({ manifest_hash, path }: Step<'put'>): boolean {
+    const { version, purges } = this.#state;
+    const { seenRevision = Number.POSITIVE_INFINITY } = this.#author;
+    if (version < SEEN_PURGE_SINCE || (this.#group.tree?.purged ?? 0) <= seenRevision) return false;
+    const hash = toHex(manifest_hash);
+    return purges.hasContent(this.#group, hash) || purges.timeAt(this.#group, hash, path) > 0;
   }
 
   #write(step: Step<'put' | 'mkdir' | 'link'>, slot: Slot, ancestors: readonly Slot[]): Problem | null {
@@ -94,7 +114,7 @@ class Plan {
     const kind = step.op === 'put' ? 'file' : step.op === 'link' ? 'link' : 'directory';
     const target = step.op === 'link' ? step.target : '';
     const bytes = step.op === 'put' ? metadataSizeOf({ pieceCount: step.piece_count }) : entrySizeOf({ target });
-    const publisher = before?.kind === kind ? before.publisher : this.#user;
+    const publisher = before?.kind === kind ? before.publisher : publisherOf(this.#group, step, this.#user);
     return { kind, revision: before?.revision ?? 0, target, publisher, bytes, file: null };
   }
 

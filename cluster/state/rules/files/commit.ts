@@ -31,7 +31,7 @@ import {
 import { move } from '../../tree/moves.ts';
 import { createDirectory, createLink, removeEntry, touchEntry, treeOf } from '../../tree/tree.ts';
 import { makeRoom, placeOf, succeed } from '../../tree/versions.ts';
-import { refusalsOf } from './commit-plan.ts';
+import { publisherOf, refusalsOf } from './commit-plan.ts';
 import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts';
 import { setKeeping } from './keeping.ts';
 
@@ -53,7 +53,12 @@ export const commitRules = {
     const others = daemon.folders.filter((other) => other.group === group && other !== known);
     const keeps = [report, ...others].some(({ mode }) => receives(mode));
     const shareLimit = shareLimitOf(state, daemon.user, keeps || state.keepers.areOf(daemon.user));
-    const refusals = refusalsOf(state, group, { daemon, shareLimit }, commit.steps);
+    const refusals = refusalsOf(
+      state,
+      group,
+      { daemon, shareLimit, seenRevision: commit.cursor?.revision },
+      commit.steps,
+    );
     if (refusals.length > 0) return { outcome: 'refused', refusals };
 
     // The last thing that can throw, and it does so before it changes anything.
@@ -141,7 +146,8 @@ export function putVersion(
   const attributes = { mtime: step.mtime_ms, executable: step.executable };
   let file = tx.state.entries.file(group, name);
   if (file === undefined) {
-    file = publish(tx, group, name, content, daemon.user, { ...attributes, hidden: isHiddenName(name) });
+    const publisher = publisherOf(group, step, daemon.user);
+    file = publish(tx, group, name, content, daemon.user, { ...attributes, hidden: isHiddenName(name) }, publisher);
   } else if (file.content.manifestHash === content.manifestHash) {
     touch(tx, file, step);
   } else {

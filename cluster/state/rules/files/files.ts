@@ -326,11 +326,15 @@ export function publish(
   content: Content,
   user: User,
   attributes: Attributes,
+  publisher = user,
 ): File {
   const { state } = tx;
   const place = state.entries.ensurePlace(group, pathOfFileName(name));
   const removed = state.version < TREE_SINCE ? undefined : versionsAt(state, place).removed.at(-1);
-  const file = removed ? succeed(tx, removed, content, user, user, attributes) : newVersion(tx, place, content, user);
+  const file = removed
+    ? succeed(tx, removed, content, user, publisher, attributes)
+    : newVersion(tx, place, content, publisher);
+  file.by = user.id;
   if (removed) makeRoom(state, file);
   else addVersion(state, file, attributes);
   const about = {

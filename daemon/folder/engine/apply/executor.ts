@@ -229,9 +229,9 @@ export class Executor {
   #makeConflictCopy(row: Row, isUnshared: boolean): void {
     const { trees } = this.#space;
     const path = freeConflictName(this.#space, row.path);
-    const { deselected, lost } = row.marks;
+    const { deselected, lost, preexisting } = row.marks;
     this.#move(row, path, false);
-    trees.update(path, { marks: { deselected, lost, ...(isUnshared && { unshared: true }) } });
+    trees.update(path, { marks: { deselected, lost, preexisting, ...(isUnshared && { unshared: true }) } });
   }
 
   #move(source: Row, path: string, keepsBase: boolean): void {

@@ -8,7 +8,7 @@ import {
   type Refusal,
   stepBytes,
 } from '../../../../codec/tracker/tree-rpc.ts';
-import { assumedRemote, mtimeMsOf, type Remote, type Row } from '../../core/entries.ts';
+import { assumedRemote, isLostCopy, mtimeMsOf, type Remote, type Row } from '../../core/entries.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
 import { freeConflictName } from '../archive/archive.ts';
@@ -111,7 +111,13 @@ export class Publisher {
         const effect = becomes({ mtimeMs, executable: local!.executable }, step.op === 'put');
         const attributes = { ...at, mtime_ms: mtimeMs, executable };
         if (step.op === 'touch') return { paths, effect, step: { op: 'touch', ...attributes } };
-        return { paths, effect, step: { op: 'put', ...attributes, ...into, manifest: this.#manifestOf(row) } };
+        const publisher = !remote && isLostCopy(row) && row.marks.lost!.publisher;
+        const credit = publisher && publisher !== this.#space.userId && { publisher };
+        return {
+          paths,
+          effect,
+          step: { op: 'put', ...attributes, ...into, ...credit, manifest: this.#manifestOf(row) },
+        };
       }
       case 'mkdir':
         return {

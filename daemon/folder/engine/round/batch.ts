@@ -28,6 +28,8 @@ class Batch {
   readonly #parts: Parts;
   readonly #removals: boolean;
   readonly #asked: Row[] = [];
+  /** Files that are published unless their content was purged. */
+  readonly #suspects: Row[] = [];
   readonly #strays: Strays;
 
   constructor(parts: Parts, removals: boolean) {
@@ -48,6 +50,7 @@ class Batch {
     if (guard.admitsCommit()) await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
     if (this.#asked.length > 0) await this.#ask();
+    if (this.#suspects.length > 0) await this.#checkSuspects();
   }
 
   async #reconcileRows(): Promise<void> {
@@ -142,12 +145,31 @@ class Batch {
   #publish(row: Row, step: PublishStep): void {
     const { space, guard, publisher, scanner } = this.#parts;
     if (!row.remote && step.op !== 'move' && this.#awaitsRules(row)) return;
+    if (this.#awaitsConfirmation(row, step)) return;
     const mayBeRenamed =
       step.op === 'remove' && !row.local && (scanner.hasUnreadRename || this.#strays.has(row.base!.local));
     const state = mayBeRenamed ? 'waiting' : guard.blocks(step);
     if (state) space.trees.update(row.path, { state, problem: null });
     else publisher.add(row, step);
     if (space.trees.get(row.path).state === 'publishing') guard.onPublishing(row, step);
+  }
+
+  #awaitsConfirmation(row: Row, step: PublishStep): boolean {
+    const { confirmations, trees } = this.#parts.space;
+    const verdict = confirmations.review(row, step);
+    if (verdict === 'ask') {
+      this.#suspects.push(row);
+      trees.setState(row.path, 'publishing');
+    }
+    return verdict !== 'publish';
+  }
+
+  async #checkSuspects(): Promise<void> {
+    const { confirmations, disk, trackers } = this.#parts.space;
+    disk.release();
+    const items = this.#suspects.map(({ path, local }) => ({ path, hash: hashBytesOf(local!.content) }));
+    const verdicts = await trackers.checkPurged(items);
+    for (const [index, row] of this.#suspects.entries()) confirmations.onChecked(row, verdicts[index]!);
   }
 
   /** A new entry is published only once the .gitignore files above it are fetched and read. @throws StaleScan */

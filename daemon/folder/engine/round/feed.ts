@@ -45,6 +45,7 @@ export async function readFeed(space: Workspace, scanner: Scanner): Promise<void
     if (!isMoveTaken && db.progress.deferredMove) await expand(space, scanner);
     if (move && !isMoveTaken) continue;
     if (isForgotten) await distrustGroup(space, isOtherLog);
+    if (page.purged !== undefined) notePurge(space, page.purged, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
     Object.assign(db.progress, { epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
     const isFirstOfLoad = since === 0 && after === null;
@@ -71,6 +72,14 @@ export async function readFeed(space: Workspace, scanner: Scanner): Promise<void
     }
     if (pageCount % PAGES_PER_CHECKPOINT === 0) await space.checkpoint();
   }
+}
+
+/** Another log may have given the same revision to another purge. */
+function notePurge({ db: { progress }, trees, clock }: Workspace, revision: number, isOtherLog: boolean): void {
+  if (revision === progress.purged && progress.purgeSeenAtMs !== undefined && !isOtherLog) return;
+  progress.purgeSeenAtMs = Math.floor(clock.wallMs());
+  // The trackers refuse a purged content as stale until the folder has seen the purge.
+  trees.wake(['waiting']);
 }
 
 function adoptSettings({ db: { progress } }: Workspace, settings: GroupSettings): void {

@@ -333,6 +333,7 @@ export class Scanner {
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
+          ...this.#space.confirmations.markOfNew(row),
         }
       : marksOfMissing(row);
     trees.update(row.path, { local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });

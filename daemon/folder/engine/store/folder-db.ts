@@ -107,6 +107,8 @@ export interface Progress {
   archiveSinceMs?: number;
   /** The revision of the group's latest purge. */
   purged?: number | undefined;
+  /** Unix ms, by this computer's clock, at which the folder learned of it. */
+  purgeSeenAtMs?: number;
   /** The purge after which the archive and the staging area were last found clean. Absent once a file has been archived since. */
   cleanAfter?: number;
   /** The user's choice. Without one, the guard is on in a team group. */

@@ -8,7 +8,7 @@ import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts
 import { isSame, isSameFile, type Local, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { join, lastName } from '../../core/paths.ts';
-import { GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
+import { describeFlaw, flawOf, GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
 import { type IgnoreRules, isWithinDepth, type Rules } from '../../rules/ignore.ts';
 import { firstOfLevels, Matcher } from '../../rules/matcher.ts';
 import { PathRecords } from '../store/path-records.ts';
@@ -176,9 +176,37 @@ export class Exclusions {
           this.#rules.ignoredBy(origin, isDirectory, gitignores.beforeAll, depth) !== null &&
           this.#rules.ignoredBy(origin, isDirectory, gitignores.current, depth) === null,
       );
-    const isChanged = gitignores.refresh(directory, release);
+    const isChanged = gitignores.refresh(directory, () => {
+      release();
+      if (flawOf(gitignores.beforeAll(directory))) this.#onRepaired(directory);
+    });
     this.#isRuleChanged ||= isChanged;
     return isChanged;
+  }
+
+  /** False also before the first scan. */
+  get usesGitignore(): boolean {
+    return (this.#rules as IgnoreRules | undefined)?.usesGitignore === true;
+  }
+
+  /** Why a .gitignore above the path cannot be applied whole, now or before a change that has not been scanned. */
+  flawAbove(path: string): { flaw: string } | null {
+    if (!this.usesGitignore) return null;
+    const { current, beforeAll } = this.gitignores;
+    const paths = [path, ...this.#formerPaths(path).map(({ from }) => from)];
+    for (const directory of paths.flatMap(directoriesAbove)) {
+      const flaw = flawOf(current(directory)) ?? flawOf(beforeAll(directory));
+      if (flaw && path !== join(directory, GITIGNORE)) return { flaw: describeFlaw(directory, flaw) };
+    }
+    return null;
+  }
+
+  /** One sentence for each .gitignore that cannot be applied whole. */
+  flaws(): string[] {
+    return [...this.gitignores.records.all].flatMap(([directory, { patterns }]) => {
+      const flaw = flawOf(patterns);
+      return flaw ? describeFlaw(directory, flaw) : [];
+    });
   }
 
   /** Whether the group has a .gitignore above this path that is still to be fetched. A new entry is not published before that. */
@@ -273,6 +301,14 @@ export class Exclusions {
         path,
         [...known, ...added.values()].sort((a, b) => a.order - b.order),
       );
+  }
+
+  /** The user has changed a .gitignore that could not be applied whole. The entries below it are judged anew. */
+  #onRepaired(directory: string): void {
+    const { trees } = this.#space;
+    for (const { path, marks } of trees.below(directory))
+      if (typeof marks.unapplied === 'object')
+        trees.update(path, { marks: { ...marks, unapplied: undefined }, state: 'dirty' });
   }
 
   #retainedAt(path: string, depth?: number): Retained | null {

@@ -1,12 +1,19 @@
 // The .gitignore files that a folder has read. A changed file keeps its former patterns for a while: after a change by the user until the
 // file is quiet, since an editor may empty it first; after any other change until a scan has found what they covered.
 
-import { isBelow } from '../../../../codec/group-path.ts';
+import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isSame } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
-import { hasStamp, type Stat } from '../../ports/disk.ts';
-import { GITIGNORE, GITIGNORE_BYTES_MAX, type GitignoreLookup, parseGitignore } from '../../rules/gitignore.ts';
+import { errnoOf, hasStamp, type Stat } from '../../ports/disk.ts';
+import {
+  flawOf,
+  GITIGNORE,
+  GITIGNORE_BYTES_MAX,
+  type GitignoreLookup,
+  parseGitignore,
+  withFlaw,
+} from '../../rules/gitignore.ts';
 import { PathRecords } from '../store/path-records.ts';
 import { Debounce } from './debounce.ts';
 import type { FolderContext } from './folder-context.ts';
@@ -38,6 +45,8 @@ export class GitignoreFiles {
   readonly #space: FolderContext;
   /** The directories whose file has former patterns. */
   readonly #changed = new Set<string>();
+  /** Stored patterns are read once more, since another release or another disk may have made them. */
+  readonly #parsed = new WeakSet<readonly string[]>();
 
   constructor(space: FolderContext) {
     this.#space = space;
@@ -108,19 +117,34 @@ export class GitignoreFiles {
     for (const directory of this.records.all.keys()) this.#store(directory, NO_FILE);
   }
 
-  /** A file that cannot be read keeps its patterns. As in git, a link has none. */
+  /** As in git, a link has no patterns. */
   #read(path: string, known: GitignoreFile): GitignoreFile {
-    const { disk } = this.#space;
     const diskPath = this.#space.diskPath(path);
     try {
-      const found = disk.stat(diskPath);
+      const found = this.#space.disk.stat(diskPath);
       const stat = found?.kind === 'file' ? found : null;
-      if (stat ? hasStamp(known.stat, stat) : known.stat === null) return known;
-      const patterns = stat ? parseGitignore(disk.readHead(diskPath, Math.min(stat.size, GITIGNORE_BYTES_MAX))) : [];
-      return patterns.join('\n') === known.patterns.join('\n') ? { ...known, stat } : { stat, patterns };
+      const isCurrent = this.#parsed.has(known.patterns) && flawOf(known.patterns) !== 'unreadable';
+      if (stat ? isCurrent && hasStamp(known.stat, stat) : known.stat === null) return known;
+      const patterns = stat ? this.#parse(diskPath, stat, known) : [];
+      const file = patterns.join('\n') === known.patterns.join('\n') ? { ...known, stat } : { stat, patterns };
+      this.#parsed.add(file.patterns);
+      return file.patterns === known.patterns && stat && hasStamp(known.stat, stat) ? known : file;
     } catch (error) {
       if (isErrno(error)) return known;
       throw error;
+    }
+  }
+
+  /** A file that cannot be read keeps its patterns. */
+  #parse(diskPath: string, stat: Stat, known: GitignoreFile): string[] {
+    const { disk } = this.#space;
+    try {
+      const twin = disk.stat(join(parentOf(diskPath), GITIGNORE.toUpperCase()));
+      const ignoresCase = twin?.size === stat.size && twin.mtime === stat.mtime;
+      return parseGitignore(disk.readHead(diskPath, Math.min(stat.size, GITIGNORE_BYTES_MAX + 1)), ignoresCase);
+    } catch (error) {
+      if (!isErrno(error) || errnoOf(error) === 'ENOENT') throw error;
+      return withFlaw(known.patterns, 'unreadable');
     }
   }
 
@@ -129,7 +153,8 @@ export class GitignoreFiles {
     const { trees, hasMarker } = this.#space;
     const { base, local, remote, state, marks } = trees.get(path);
     if (!hasMarker || state === 'ignored') return true;
-    const isAsRead = local?.kind === 'unsettled' || (stat ? hasStamp(local, stat) : local === null);
+    const isAsRead =
+      local?.kind === 'unsettled' || local?.kind === 'problem' || (stat ? hasStamp(local, stat) : local === null);
     // A run that crashed may have applied a change that the group has taken back since.
     return isAsRead && isSame(remote, base?.remote) && remote?.began === base?.remote.began && !marks.incoming;
   }

@@ -17,6 +17,7 @@ import { ArchiveStore } from '../store/archive-store.ts';
 import { Contents } from '../store/contents.ts';
 import { FolderDb } from '../store/folder-db.ts';
 import { Trees } from '../store/trees.ts';
+import { Confirmations } from './confirmations.ts';
 import type { EnginePorts } from './engine-ports.ts';
 import { Exclusions } from './exclusions.ts';
 import { FullScan } from './full-scan.ts';
@@ -43,6 +44,7 @@ export class Workspace {
   readonly marker: Marker;
   readonly inUse: InUse;
   readonly exclusions: Exclusions;
+  readonly confirmations: Confirmations;
   readonly fullScan = new FullScan();
   readonly archiveDirectory: string;
   readonly stagingDirectory: string;
@@ -91,6 +93,7 @@ export class Workspace {
     this.stagingDirectory = `${this.archiveDirectory}/.staging-${id}`;
     this.inUse = new InUse(this);
     this.exclusions = new Exclusions(this);
+    this.confirmations = new Confirmations(this, this.exclusions);
     this.marker = new Marker(this.disk, this.groupId, id);
   }
 

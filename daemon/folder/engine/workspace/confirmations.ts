@@ -1,0 +1,108 @@
+// The entries that wait for `mt sync --confirm`, because something that happened elsewhere or by accident could otherwise publish them.
+//
+//   uncovered   another member has changed the .gitignore that covered it. It stays ignored (exclusions.ts)
+//   unapplied   it is new, and a .gitignore above it cannot be applied whole
+//   purged      the owner has purged its content, and it was here before the folder learned of that
+//
+// The last two are problems of their rows, and marks remember them, so that they follow the renames of other members.
+
+import type { Waiting } from '../../../../codec/control/folder-api.ts';
+import type { PurgeVerdict } from '../../../../codec/tracker/purge-rpc.ts';
+import { isLostCopy, type Local, type Marks, mtimeMsOf, type Problem, type Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import type { PublishStep } from '../../core/steps.ts';
+import type { Exclusions } from './exclusions.ts';
+import type { FolderContext } from './folder-context.ts';
+
+const CODE = 'NEEDS_ATTENTION';
+
+export class Confirmations {
+  readonly #space: FolderContext;
+  readonly #exclusions: Exclusions;
+
+  constructor(space: FolderContext, exclusions: Exclusions) {
+    this.#space = space;
+    this.#exclusions = exclusions;
+  }
+
+  /** The mark for an entry that the scanner has found or that is about to be published. Another member's change does not end it. */
+  markOfNew(row: Row): Pick<Marks, 'unapplied'> | null {
+    if (row.base || row.remote || row.marks.unapplied) return null;
+    const unapplied = this.#exclusions.flawAbove(row.path);
+    return unapplied && { unapplied };
+  }
+
+  /** Makes the row wait if it must. `ask`: that depends on the trackers' verdict, which `onChecked` takes. */
+  review(row: Row, { op }: PublishStep): 'publish' | 'wait' | 'ask' {
+    if (op !== 'put' && op !== 'mkdir' && op !== 'link') return 'publish';
+    const marks = { ...row.marks, ...this.markOfNew(row) };
+    const reason = this.#reasonOf({ ...row, marks });
+    if (!reason) return op === 'put' && this.#needsCheck(row) ? 'ask' : 'publish';
+    const problem: Problem = { code: CODE, message: `${reason.text}. ${this.#advice()}` };
+    this.#space.trees.update(row.path, { state: 'problem', problem, marks });
+    return 'wait';
+  }
+
+  /** @param asked the row for which `review` answered `ask`. */
+  onChecked(asked: Row, { purged, at_path }: PurgeVerdict): void {
+    const { trees, db } = this.#space;
+    // The group had such a copy at that path after the purge, or the trackers would have called it an old one.
+    const waits = at_path ? !isLostCopy(asked) : purged;
+    const purge = { content: asked.local!.content, seenAtMs: db.progress.purgeSeenAtMs!, waits };
+    trees.update(asked.path, { marks: { ...trees.get(asked.path).marks, purge }, state: 'dirty' });
+  }
+
+  /** What the status names, apart from the rows' problems. */
+  *troubles(): Generator<{ file: string; message: string }> {
+    for (const { path, rule } of this.#exclusions.uncovered())
+      yield { file: path, message: `${MESSAGES.uncovered(rule)}. ${this.#advice()}` };
+  }
+
+  waitingRows(): Waiting[] {
+    return this.#space.trees.withProblem().flatMap((row) => {
+      const cause = row.problem!.code === CODE && this.#reasonOf(row)?.cause;
+      return cause ? { path: row.path, cause } : [];
+    });
+  }
+
+  /** Lets the waiting entries sync. An entry with a second cause then waits for that one. @returns all that it has released. */
+  confirm(): Waiting[] {
+    const { trees } = this.#space;
+    const released = this.#exclusions.confirm().map((path): Waiting => ({ path, cause: 'uncovered' }));
+    for (const { path, cause } of this.waitingRows()) {
+      const { marks } = trees.get(path);
+      const change: Marks =
+        cause === 'purged' ? { purge: { ...marks.purge!, waits: false } } : { unapplied: 'confirmed' };
+      trees.update(path, { marks: { ...marks, ...change }, state: 'dirty' });
+      released.push({ path, cause });
+    }
+    return released;
+  }
+
+  #reasonOf(row: Row): { cause: Waiting['cause']; text: string } | null {
+    const { unapplied, purge } = row.marks;
+    const isNew = !row.remote && !isLostCopy(row);
+    if (typeof unapplied === 'object' && isNew && this.#exclusions.usesGitignore)
+      return { cause: 'unapplied', text: MESSAGES.unapplied(unapplied) };
+    return purge?.waits && purge.content === row.local?.content ? { cause: 'purged', text: MESSAGES.purged } : null;
+  }
+
+  #needsCheck({ local, marks }: Row): boolean {
+    const { purged, purgeSeenAtMs: seenAtMs } = this.#space.db.progress;
+    // An empty file tells nothing.
+    if (purged === undefined || seenAtMs === undefined || local!.size === 0) return false;
+    if (marks.purge?.content === local!.content && marks.purge.seenAtMs === seenAtMs) return false;
+    return marks.preexisting === true || mayPredate(local!, seenAtMs);
+  }
+
+  #advice(): string {
+    const { groupId, mode } = this.#space.record;
+    return mode === 'send' ? MESSAGES.waitsInWatch : MESSAGES.waitsForConfirm(groupId);
+  }
+}
+
+/** By its own times, which also cover a file that was ignored, unreadable or renamed meanwhile. A bundle has none. */
+function mayPredate(local: Local, atMs: number): boolean {
+  const times = [local.mtime, local.birth || local.ctime];
+  return local.kind !== 'file' || times.some((mtime) => mtimeMsOf({ mtime }) <= atMs);
+}

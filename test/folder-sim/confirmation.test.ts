@@ -1,0 +1,197 @@
+// Scripted cases of files that wait for `mt sync --confirm` after a purge, or below a .gitignore that cannot be applied whole.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
+import { MESSAGES } from '../../daemon/folder/core/messages.ts';
+import { GITIGNORE_BYTES_MAX } from '../../daemon/folder/rules/gitignore.ts';
+import { removePath } from './people.ts';
+import { type Desk, type Script, scripted } from './script.ts';
+
+const test = suite('files that wait for confirmation');
+
+const published = ({ sim }: Script) =>
+  sim.trackers
+    .tree()
+    .flatMap(({ path, kind }) => (kind === 'directory' ? [] : path))
+    .sort();
+const named = (desk: Desk) => desk.status().troubles.map(({ file }) => file);
+
+async function restart({ sim, bob }: Script): Promise<void> {
+  bob.computer.kill();
+  bob.computer.start();
+  await sim.rest();
+}
+
+/** @returns what the answer names. */
+async function confirm({ sim, bob }: Script): Promise<string[]> {
+  const released: string[] = [];
+  sim.purges.barred.clear();
+  bob.computer.command(async (engine) => {
+    for (const { path, cause } of await engine.confirmWaiting()) released.push(`${path} ${cause}`);
+  });
+  await sim.rest();
+  return released;
+}
+
+function purge({ sim }: Script): void {
+  sim.nowMs += 1_000;
+  assert.ok(removePath(sim, 'conf') && sim.purges.purge('conf'));
+}
+
+function playPurge(name: string, body: (script: Script) => Promise<void>): void {
+  test(name, scripted({ 'conf/key': 'secret', 'docs/f': 'f' }, body));
+}
+
+playPurge('a purged file in a directory that was renamed offline waits, and the rest syncs', async (script) => {
+  const { sim, ann, bob } = script;
+  bob.computer.kill();
+  bob.computer.fs.rename('conf', 'docs/settings');
+  bob.write({ 'docs/new': 'new' });
+  purge(script);
+  await restart(script);
+  assert.equal([published(script), bob.status().status], [['docs/f', 'docs/new'], 'attention']);
+  ann.computer.fs.rename('docs', 'papers');
+  sim.trackers.setRules(['!key'], []);
+  await restart(script);
+  assert.equal(named(bob), ['papers/settings/key']);
+  assert.equal(await confirm(script), ['papers/settings/key purged']);
+  assert.equal([ann.content()['papers/settings/key'], bob.status().status], ['secret', 'up_to_date']);
+});
+
+playPurge('a copy that was ignored during the purge waits once its rule goes, until it is edited', async (script) => {
+  const { sim, bob } = script;
+  await bob.configure({ localRules: ['old/'] });
+  bob.write({ 'old/key': 'secret' });
+  purge(script);
+  await sim.rest();
+  await bob.configure({ localRules: [] });
+  assert.equal([published(script), named(bob)], [['docs/f'], ['old/key']]);
+  bob.write({ 'old/key': 'cleaned' });
+  await sim.rest();
+  assert.equal([published(script), named(bob)], [['docs/f', 'old/key'], []]);
+});
+
+playPurge('a file that is written after the folder has learned of the purge is published', async (script) => {
+  purge(script);
+  await script.sim.rest();
+  script.bob.write({ again: 'secret' });
+  await script.sim.rest();
+  assert.equal(published(script), ['again', 'docs/f']);
+});
+
+playPurge('a watch names the file, and offers no --confirm', async (script) => {
+  const { bob } = script;
+  await bob.configure({ mode: 'send' });
+  bob.computer.kill();
+  bob.computer.fs.rename('conf', 'settings');
+  purge(script);
+  await restart(script);
+  const trouble = { file: 'settings/key', message: `${MESSAGES.purged}. ${MESSAGES.waitsInWatch}` };
+  assert.equal([published(script), bob.status().troubles], [['docs/f'], [trouble]]);
+});
+
+playPurge('a commit that was decided before the purge does not publish the content', async (script) => {
+  const { sim, bob } = script;
+  const { computer } = bob;
+  bob.write({ copy: 'secret' });
+  const overtake = () => {
+    const isDecided = computer.engine!.view.rows.get('copy').state === 'publishing';
+    if (isDecided && sim.onStep.delete(overtake)) purge(script);
+  };
+  sim.onStep.add(overtake);
+  await sim.rest();
+  assert.equal([published(script), named(bob)], [['docs/f'], ['copy']]);
+});
+
+playPurge(
+  'a file that a restore has lost waits if its content is purged before it is published again',
+  async (script) => {
+    const { sim, ann, bob } = script;
+    sim.trackers.takeBackup();
+    ann.computer.kill();
+    bob.write({ copy: 'secret' });
+    await sim.rest();
+    await bob.configure({ mode: 'receive' });
+    bob.computer.kill();
+    sim.trackers.recover(true);
+    purge(script);
+    await restart(script);
+    assert.equal([published(script), named(bob)], [['docs/f'], ['copy']]);
+  },
+);
+
+const APPENDED = `*.log\n${Buffer.from('.env\r\n', 'utf16le').toString('latin1')}`;
+
+function playGitignore(name: string, body: (script: Script) => Promise<void>): void {
+  const start = async (script: Script) => {
+    script.sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+    await script.sim.rest();
+    await body(script);
+  };
+  test(name, scripted({ 'p/.gitignore': '*.log\n', 'p/main': 'main' }, start));
+}
+
+const FLAWS: Record<string, (bob: Desk) => void> = {
+  'NUL bytes': (bob) => bob.write({ 'p/.gitignore': APPENDED }),
+  'longer than': (bob) => bob.write({ 'p/.gitignore': `${'#'.repeat(GITIGNORE_BYTES_MAX)}\n.env\n` }),
+  'cannot be read': ({ computer: { fs } }) => fs.modify(fs.find('p/.gitignore')!, { isUnreadable: true }),
+};
+for (const [cause, spoil] of Object.entries(FLAWS)) {
+  playGitignore(`new files wait until the user repairs a .gitignore: ${cause}`, async (script) => {
+    const { sim, ann, bob } = script;
+    spoil(bob);
+    bob.write({ 'p/.env': 'secret', 'p/new': 'new', 'p/main': 'edited', beside: 'beside' });
+    await sim.rest();
+    await restart(script);
+    const { status, troubles } = bob.status();
+    const waiting = troubles.flatMap(({ file, message }) => (message.includes(cause) ? file : []));
+    assert.equal([status, waiting], ['attention', ['p/.env', 'p/new']]);
+    assert.equal([published(script), ann.content()['p/main']], [['beside', 'p/.gitignore', 'p/main'], 'edited']);
+    bob.computer.fs.modify(bob.computer.fs.find('p/.gitignore')!, { isUnreadable: false });
+    bob.write({ 'p/.gitignore': '.env\n' });
+    await sim.rest();
+    assert.equal([published(script), named(bob)], [['beside', 'p/.gitignore', 'p/main', 'p/new'], []]);
+  });
+}
+
+for (const isOffline of [false, true]) {
+  playGitignore(`another member's deletion of that file releases nothing (offline: ${isOffline})`, async (script) => {
+    const { sim, ann, bob } = script;
+    bob.write({ 'p/.gitignore': APPENDED });
+    await sim.rest();
+    if (isOffline) bob.computer.kill();
+    bob.write({ 'p/.env': 'secret' });
+    await sim.rest();
+    ann.computer.fs.remove('p/.gitignore');
+    await sim.rest();
+    ann.computer.fs.rename('p', 'q');
+    await sim.rest();
+    await restart(script);
+    assert.equal([published(script), named(bob)], [['q/main'], ['q/.env']]);
+    assert.equal(await confirm(script), ['q/.env unapplied']);
+    assert.equal(published(script), ['q/.env', 'q/main']);
+  });
+}
+
+playGitignore('a confirmation releases no later file, and a rename is no new file', async (script) => {
+  const { sim, bob } = script;
+  bob.write({ 'p/.gitignore': APPENDED, 'p/src/new': 'new' });
+  bob.computer.fs.rename('p/main', 'p/renamed');
+  await sim.rest();
+  assert.equal(await confirm(script), ['p/src unapplied', 'p/src/new unapplied']);
+  bob.write({ 'p/src/.env': 'secret' });
+  await sim.rest();
+  assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/renamed', 'p/src/new'], ['p/src/.env']]);
+});
+
+playGitignore('patterns ignore case on a disk that does', async (script) => {
+  const { sim, ann, bob } = script;
+  Object.assign(bob.computer.fs, { ignoresCase: true });
+  await restart(script);
+  bob.write({ 'p/bob.LOG': 'bob' });
+  ann.write({ 'p/ann.LOG': 'ann' });
+  await sim.rest();
+  assert.equal(published(script), ['p/.gitignore', 'p/ann.LOG', 'p/main']);
+});
+
+test.run();
