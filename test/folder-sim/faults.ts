@@ -1,7 +1,7 @@
 // What goes wrong, and what administrators do. Each returns false if it does not apply now.
 import { isDeepStrictEqual } from 'node:util';
 import { DEFAULT_SETTINGS } from '../../daemon/folder/rules/settings.ts';
-import { uploadBundle } from './bundles.ts';
+import { isInBundle, uploadBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
@@ -49,6 +49,10 @@ function goBack(sim: Sim, isFoundedAnew: boolean): boolean {
   if (sim.scenario.isAlone || !sim.trackers.recover(isFoundedAnew)) return false;
   // Every computer may now publish what the group has lost.
   sim.passive.clear();
+  // The uploader of a bundle has no folder here, and so does not share it again.
+  const shown = new Set(sim.computers.flatMap(visibleEntries).map(([, { text }]) => text));
+  for (const text of sim.ledger.live)
+    if (isInBundle(sim, hashOf(text)) && !shown.has(text)) sim.ledger.live.delete(text);
   return true;
 }
 
