@@ -5,15 +5,15 @@
 //
 // `--trackers 1` reaches a large state soonest, because the tracker has a core to itself. `--seconds` ends the first sync early, and the
 // table says how many files it has reached.
-import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { readdirSync, rmSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { transformSync } from 'esbuild';
 import { PROGRAM, run, type TestClient, TestCluster, type TestTracker, until } from '../cluster/harness.ts';
 import { batchesOf, Publisher, put } from '../cluster/publisher.ts';
 import { unpackRelease } from '../harness/release.ts';
 import { printProfiles } from './profile.ts';
+import { cpuSecondsOf, fieldOf, fileOf, longestStallOf, probeTrackers } from './tracker-process.ts';
 
 const { values: flags } = parseArgs({
   options: {
@@ -35,23 +35,11 @@ const STRETCH_FILES = 100_000;
 const QUIET_MS = 300;
 const MIB = 1024 * 1024;
 const WAIT = { timeoutMs: 3_600_000, everyMs: 100 };
-const TICKS_PER_S = 100;
 const count = (value: number) => value.toLocaleString('en-US');
 
-const profiling = flags.profile ? ` --cpu-prof --cpu-prof-dir=${flags.profile}` : '';
-// As JavaScript, because Node's type stripper would add to each tracker's memory and restart time.
-const probe = transformSync(readFileSync(join(import.meta.dirname, 'stall-probe.ts')), { loader: 'ts' }).code;
-process.env.MT_NODE_ARGS = `--import=data:text/javascript,${encodeURIComponent(probe)}${profiling}`;
+probeTrackers(flags.profile);
 
-const fileOf = ({ process }: TestTracker, name: string) => readFileSync(`/proc/${process!.pid}/${name}`, 'utf8');
-const fieldOf = (tracker: TestTracker, file: string, name: string) =>
-  Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(fileOf(tracker, file))![1]);
 const memoryOf = (tracker: TestTracker, name: string) => `${Math.round(fieldOf(tracker, 'status', name) / 1024)} MiB`;
-
-function cpuSecondsOf(tracker: TestTracker): number {
-  const [user, system] = fileOf(tracker, 'stat').split(') ')[1]!.split(' ').slice(11, 13).map(Number);
-  return (user! + system!) / TICKS_PER_S;
-}
 
 function sizeOf({ dataDir }: TestTracker, prefix: string): string {
   const names = readdirSync(dataDir).filter((name) => name.startsWith(prefix));
@@ -98,7 +86,7 @@ class Run {
     const program = this.#name === 'today' ? PROGRAM : unpackRelease(this.#name, cluster.dir).trackerd;
     for (const tracker of cluster.trackers) tracker.program = program;
     await cluster.start();
-    await until('the rules are in force', () => cluster.trackers.some(({ stderr }) => /"version":[34]/.test(stderr)));
+    await until('the rules are in force', () => cluster.trackers.some(({ stderr }) => /"version":[345]/.test(stderr)));
     const most = String(10 * this.#files);
     await this.#admin('limits', '--files-per-user', most, '--entries-total', most, '--metadata-per-user', '64G');
     this.#leader = cluster.tracker(await cluster.leader());
@@ -240,14 +228,9 @@ class Run {
   /** Notes the longest stall of all calls with this name. @returns that of this call. */
   async #stall(during: string, work: () => Promise<unknown>): Promise<string> {
     const leader = this.#leader;
-    const longest = async (): Promise<{ cpuMs: number; wallMs: number }> => {
-      leader.stdout = '';
-      leader.process!.kill('SIGUSR2');
-      return JSON.parse((await until('the probe answers', () => /stall (.*)\n/.exec(leader.stdout), WAIT))[1]!);
-    };
-    await longest();
+    await longestStallOf(leader);
     await work();
-    const { cpuMs, wallMs } = await longest();
+    const { cpuMs, wallMs } = await longestStallOf(leader);
     const what = `longest stall during ${during}`;
     const [cpuBefore = 0, wallBefore = 0] = this.rows.get(what)?.match(/\d+/g)?.map(Number) ?? [];
     const shown = (cpu: number, wall: number) => `${Math.round(cpu)} CPU ms, ${Math.round(wall)} ms`;
