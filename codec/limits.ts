@@ -170,3 +170,5 @@ export const LEASE_MS = 15_000;
 /** How often a daemon sends a heartbeat, and how often trackers report live daemons to the leader. */
 export const HEARTBEAT_MS = 3_000;
 export const LEASE_REPORT_MS = 1_000;
+/** The protocol that brought `check_folder`, paced heartbeats and busy signals between trackers. */
+export const CROWD_PROTOCOL = 6;

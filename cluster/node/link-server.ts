@@ -121,8 +121,8 @@ function presenceHandlers(
   requireMember: () => Member,
 ): Pick<Handlers<LinkApi>, 'report_leases' | 'report_reach' | 'pass_call'> {
   return {
-    report_leases: ({ sessions, downloads, shortfalls }) => {
-      requireMember().leases.reported(sessions, { progress: downloads, shortfalls }, performance.now());
+    report_leases: ({ sessions, downloads, shortfalls, pace = 1 }) => {
+      requireMember().leases.reported(sessions, { progress: downloads, shortfalls, pace }, performance.now());
       return {};
     },
     pass_call: ({ to, call }) => ({ heard: requireMember().calls.deliver(to, call, from.number) }),

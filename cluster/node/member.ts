@@ -9,6 +9,7 @@ import {
 } from '../../codec/cluster/tracker-link.ts';
 import type { Address } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
+import { PACE_SINCE } from '../../codec/tracker/pace.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
 import type { Payloads } from '../state/log/payloads.ts';
@@ -146,7 +147,7 @@ export class Member {
       relays: this.relays,
       passwords: new Passwords(),
       key,
-      watches: new WatchHub(this.engine),
+      watches: new WatchHub(this.engine, () => this.engine.state),
       treeWatches: new TreeWatches(this.engine, () => this.engine.state),
       budgets: new AddressBudgets(),
       reports: new PeerReports(),
@@ -226,6 +227,7 @@ export class Member {
   }
 
   #everySecond(): void {
+    if (this.engine.state.version >= PACE_SINCE) this.leases.count(onlineSessions(this.engine.state));
     this.#reportLeases();
     this.#reportReaches();
     if (this.engine.isLeader)
@@ -242,14 +244,15 @@ export class Member {
 
   #reportLeases(): void {
     const writable = (row: DownloadProgress): [string, string, string, number] => [...row];
-    for (const { leases, progress, shortfalls } of this.leases.takeReports(
+    for (const { leases, progress, shortfalls, pace } of this.leases.takeReports(
       LEASES_PER_REPORT_MAX,
       PROGRESS_PER_REPORT_MAX,
     )) {
       const report = {
         sessions: leases.map(([session, epoch]): [string, number] => [session, epoch]),
         downloads: progress.map(writable),
-        // Older trackers do not know this field.
+        // Older trackers do not know these fields.
+        ...(pace > 1 && { pace }),
         ...(shortfalls.length > 0 && { shortfalls: shortfalls.map(writable) }),
       };
       for (const { rpc } of this.#options.links.all) {

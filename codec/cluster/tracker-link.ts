@@ -107,6 +107,8 @@ export const linkApi = {
       downloads: progressSchema,
       /** As in a heartbeat. Older trackers omit it. */
       shortfalls: v.optional(progressSchema, []),
+      /** The pace that these daemons were told (codec/tracker/pace.ts). Absent for 1. */
+      pace: v.optional(countSchema),
     }),
     result: nothing,
   },

@@ -55,7 +55,8 @@ export const eventMethods = {
       ),
       /**
        * Kept groups in which files were added, changed or removed, or lost copies. `file_names` is null if any file may
-       * be affected; list_contents has the details. Sent at most four times a second.
+       * be affected; list_contents has the details. Sent at most four times a second, and only before protocol 6: folders
+       * follow `watch_tree`.
        */
       changed_groups: v.optional(
         v.array(v.strictObject({ group_id: idSchema, file_names: v.nullable(fileNamesSchema) })),

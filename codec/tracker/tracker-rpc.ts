@@ -347,6 +347,8 @@ export const trackerApi = {
       seen: v.optional(ipAddressSchema),
       /** Another daemon with this identity has resumed the session since, and is online. Since protocol 4. */
       superseded: v.optional(v.literal(true)),
+      /** The next heartbeat is due after this many times HEARTBEAT_MS (pace.ts). Absent for 1. Since protocol 6. */
+      pace: v.optional(countSchema),
     }),
   },
 

@@ -323,6 +323,15 @@ export const treeReads = {
       pinned: v.array(v.boolean()),
     }),
   },
+  /** The report and token of the last commit of one of the caller's folders; null if only a commit can tell. Since protocol 6. */
+  check_folder: {
+    params: v.strictObject({ ...ofGroup, id: tokenSchema }),
+    result: v.strictObject({
+      folder: v.nullable(
+        v.strictObject({ token: countSchema, ...v.omit(folderReportSchema, ['id', 'previous', 'next']).entries }),
+      ),
+    }),
+  },
   /** The computers that sync or keep the group. A daemon of an older release has `applied` null. */
   list_devices: {
     params: v.strictObject(ofGroup),
@@ -346,7 +355,7 @@ export const treeReads = {
   },
   /**
    * Notifies of changes in a group, at once and then at most 20 times a second. `sources`: a member's daemon came online, or the holders
-   * of some content or a folder record changed.
+   * of some content or a folder record changed. A large group hears of that less often.
    */
   watch_tree: {
     params: v.strictObject(ofGroup),

@@ -26,7 +26,8 @@ export interface KeepAliveOwner {
 export class KeepAlive {
   readonly #owner: KeepAliveOwner;
   readonly #times: KeepAliveTimes;
-  readonly #timer: NodeJS.Timeout;
+  #timer: NodeJS.Timeout;
+  #factor = 1;
   #heardAt = performance.now();
   /** When output last drained, or began to queue. */
   #sentAt = performance.now();
@@ -55,6 +56,14 @@ export class KeepAlive {
   /** Called when output drains or begins to queue. */
   sent(): void {
     this.#sentAt = performance.now();
+  }
+
+  /** Multiplies the original times by this factor. */
+  slow(factor: number): void {
+    if (factor === this.#factor) return;
+    this.#factor = factor;
+    this.stop();
+    this.#timer = setInterval(() => this.#check(), factor * this.#times.probeMs).unref();
   }
 
   stop(): void {
@@ -90,8 +99,8 @@ export class KeepAlive {
       this.#owner.giveUp('The other side sends a frame too slowly');
       return;
     }
-    if (this.#owner.isPaused() || silentMs < this.#times.probeMs) return;
-    if (silentMs > this.#times.lostMs && this.#probed) {
+    if (this.#owner.isPaused() || silentMs < this.#factor * this.#times.probeMs) return;
+    if (silentMs > this.#factor * this.#times.lostMs && this.#probed) {
       this.#owner.giveUp('The other side went silent');
       return;
     }

@@ -184,6 +184,11 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.send('ping', encodeCbor([0]));
   }
 
+  /** Multiplies the keepalive's original times by this factor. */
+  slowKeepAlive(factor: number): void {
+    if (!this.#over) this.#keepAlive?.slow(factor);
+  }
+
   /** When data last arrived, by performance.now(); 0 if keepalives are off. */
   get heardAtMs(): number {
     return this.#keepAlive?.heardAtMs ?? 0;

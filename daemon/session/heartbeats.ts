@@ -1,8 +1,9 @@
 // Periodic heartbeats to the tracker. They renew the daemon's lease and report its addresses and the pieces that it can
-// serve.
+// serve. In a large cluster, a daemon with nothing to report sends them at the pace that the trackers name.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, rowsThatFit } from '../../codec/ids.ts';
 import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.ts';
+import { boundedPace } from '../../codec/tracker/pace.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { Downloads } from '../transfer/ports.ts';
@@ -30,6 +31,10 @@ export class Heartbeats {
   readonly #parts: HeartbeatParts;
   /** Aborted to send a heartbeat early. */
   #early = new AbortController();
+  /** As the last heartbeat's answer named it; 1 after a heartbeat without an answer. */
+  #pace = 1;
+  /** Whether the last heartbeat named a download or a shortfall, whose end the trackers must learn. */
+  #hadPieces = false;
 
   constructor(parts: HeartbeatParts) {
     this.#parts = parts;
@@ -42,7 +47,10 @@ export class Heartbeats {
   /** Waits until the next heartbeat is due, or `signal` aborts. */
   async due(signal: AbortSignal): Promise<void> {
     const either = AbortSignal.any([signal, this.#early.signal]);
-    await sleep(HEARTBEAT_MS, null, { signal: either, ref: false }).catch(() => {});
+    for (let left = this.#pace; left > 0; left--) {
+      await sleep(HEARTBEAT_MS, null, { signal: either, ref: false }).catch(() => {});
+      if (left > 1 && (either.aborted || this.#hadPieces || this.#hasPieces())) break;
+    }
     // Debounces changes, so that a burst of them causes one heartbeat.
     if (this.#early.signal.aborted) await sleep(BEAT_SOON_MS, null, { signal, ref: false }).catch(() => {});
     this.#early = new AbortController();
@@ -55,11 +63,21 @@ export class Heartbeats {
    */
   async beat(epoch: number, signal: AbortSignal): Promise<'online' | 'offline' | 'superseded'> {
     const { client, localAddresses } = this.#parts;
-    const options = { timeoutMs: HEARTBEAT_MS, signal };
-    const { online, now, seen, superseded } = await client.read('heartbeat', this.#content(epoch), options);
+    const options = { timeoutMs: this.#pace * HEARTBEAT_MS, signal };
+    const content = this.#content(epoch);
+    this.#pace = 1;
+    this.#hadPieces = content.downloads.length > 0 || content.shortfalls !== undefined;
+    const { online, now, seen, superseded, pace = 1 } = await client.read('heartbeat', content, options);
+    this.#pace = boundedPace(pace);
+    client.setPace(this.#pace);
     client.clock.heard(now);
     if (seen) localAddresses.seenFrom(seen);
     return online ? 'online' : superseded ? 'superseded' : 'offline';
+  }
+
+  #hasPieces(): boolean {
+    const { shares, dataPlane } = this.#parts;
+    return dataPlane.partials().length > 0 || shares.shortfalls().length > 0;
   }
 
   #content(epoch: number) {

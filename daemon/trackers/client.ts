@@ -91,6 +91,11 @@ export class TrackerClient {
     this.#session = token;
   }
 
+  /** Slows keepalives and spreads redials. @param pace as a tracker has named it (codec/tracker/pace.ts). */
+  setPace(pace: number): void {
+    this.#connector.setPace(pace);
+  }
+
   /** The tracker that serves us now. */
   get tracker(): { address: Address; number: number; clusterId: string | null } | null {
     const link = this.#connector.current;
@@ -224,7 +229,7 @@ export class TrackerClient {
     const either = AbortSignal.any([signal, this.#closing.signal]);
     while (!either.aborted) {
       try {
-        const link = await this.#connector.link(either);
+        const link = await this.#connector.link(either, false);
         await link.rpc.call(method, full, { signal: either, onEvent });
       } catch (error) {
         if (either.aborted) return;
@@ -319,7 +324,7 @@ export class TrackerClient {
       const leftMs = Math.ceil(attempts.deadlineMs - performance.now());
       if (leftMs <= 0) throw verdictOf(attempts, this.linkError);
       try {
-        const answer = send(link, Math.min(ATTEMPT_MS_MAX, leftMs));
+        const answer = send(link, Math.min(this.#connector.patience * ATTEMPT_MS_MAX, leftMs));
         return await this.#connector.answered(link, answer);
       } catch (error) {
         if (attempts.signal.aborted || !isRetryable(error))

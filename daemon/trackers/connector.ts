@@ -1,5 +1,5 @@
 // Maintains a connection to one working tracker. It chooses at random to spread the load, fails over as soon as the
-// connection breaks, and backs off while none answers.
+// connection breaks, and backs off while none answers. In a large cluster it waits for a random time first, unless a call needs the link.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
@@ -20,6 +20,10 @@ const SHORT_MS = 1_000;
 /** The maximum backoff while a command waits, and while none does. */
 const BACKOFF_WANTED_MS_MAX = 400;
 const BACKOFF_IDLE_MS_MAX = 5_000;
+/** Redials are spread over this time for each step of the pace above 1, which leaves a tracker some 5 ms for each handshake. */
+const SPREAD_MS_PER_STEP = 1_500;
+/** In a large cluster a tracker gets this many times as long to answer, since leaving a busy one adds to the load of all. */
+const PATIENCE_MAX = 2;
 
 export interface ConnectorOptions {
   readonly identity: TlsIdentity;
@@ -30,6 +34,7 @@ export interface ConnectorOptions {
 }
 
 interface Waiter {
+  readonly isUrgent: boolean;
   resolve(link: TrackerLink): void;
   reject(error: MtError): void;
 }
@@ -51,6 +56,9 @@ export class TrackerConnector {
   readonly #left = new Set<TrackerLink>();
   /** Ends the pause between two rounds. */
   #wake: AbortController | null = null;
+  /** Ends the wait that spreads redials. */
+  #hurry: AbortController | null = null;
+  #pace = 1;
 
   constructor(options: ConnectorOptions) {
     this.#options = options;
@@ -65,6 +73,17 @@ export class TrackerConnector {
     return this.#link ? null : this.#lastError;
   }
 
+  /** The factor for the times after which a tracker counts as unresponsive. */
+  get patience(): number {
+    return Math.min(this.#pace, PATIENCE_MAX);
+  }
+
+  /** @param pace the cluster's (codec/tracker/pace.ts). It also holds for later links. */
+  setPace(pace: number): void {
+    this.#pace = pace;
+    this.#link?.rpc.slowKeepAlive(pace);
+  }
+
   start(): void {
     this.#running ??= this.#run();
   }
@@ -77,17 +96,20 @@ export class TrackerConnector {
       if (link) await this.#hold(link);
       if (link && performance.now() - beganMs > SHORT_MS) failedRounds = 0;
       else await this.#pause(failedRounds++, link !== null);
+      await this.#spread();
     }
   }
 
   /**
    * The link, as soon as there is one.
+   * @param isUrgent false for a stream, which can wait while redials are spread.
    * @throws MtError UNTRUSTED_CLUSTER or PROTOCOL_VERSION at once, CANCELLED when `signal` aborts first.
    */
-  link(signal: AbortSignal): Promise<TrackerLink> {
+  link(signal: AbortSignal, isUrgent = true): Promise<TrackerLink> {
     if (this.#link?.rpc.isOpen) return Promise.resolve(this.#link);
     if (signal.aborted || this.#closing.signal.aborted) return Promise.reject(cancelled());
     this.#wake?.abort();
+    if (isUrgent) this.#hurry?.abort();
     return new Promise((resolve, reject) => {
       const onAbort = () => waiter.reject(cancelled());
       const settle = () => {
@@ -95,6 +117,7 @@ export class TrackerConnector {
         this.#waiters.delete(waiter);
       };
       const waiter: Waiter = {
+        isUrgent,
         resolve: (link) => {
           settle();
           resolve(link);
@@ -137,7 +160,7 @@ export class TrackerConnector {
   async answered<T>(link: TrackerLink, answer: Promise<T>): Promise<T> {
     this.#awaited.set(link, (this.#awaited.get(link) ?? 0) + 1);
     try {
-      return await whileAlive(link, answer, (why) => this.leave(link, why));
+      return await whileAlive(link, answer, this.patience, (why) => this.leave(link, why));
     } finally {
       const others = this.#awaited.get(link)! - 1;
       if (others > 0) this.#awaited.set(link, others);
@@ -182,7 +205,7 @@ export class TrackerConnector {
         (error: unknown) => void errors.push(toMtError(error)),
       );
       attempts.push(attempt);
-      await Promise.race([attempt, sleep(HEDGE_MS, null, { ref: false })]);
+      await Promise.race([attempt, sleep(this.patience * HEDGE_MS, null, { ref: false })]);
       if (signal.aborted) break;
     }
     const link = await Promise.race([won.promise, Promise.all(attempts).then(() => null)]);
@@ -210,6 +233,7 @@ export class TrackerConnector {
     this.#letGo = left.resolve;
     this.#link = link;
     this.#avoided = null;
+    link.rpc.slowKeepAlive(this.#pace);
     this.#options.onLink(link);
     for (const waiter of [...this.#waiters]) waiter.resolve(link);
     const why = await Promise.race([link.rpc.closed, left.promise]);
@@ -233,6 +257,15 @@ export class TrackerConnector {
     // Woken by a command right after a round: the round is not repeated at once.
     if (wanted.aborted) await sleep(BACKOFF_MS_MIN, null, { signal: this.#closing.signal }).catch(() => {});
     this.#wake = null;
+  }
+
+  /** All daemons of a tracker lose it at the same moment. */
+  async #spread(): Promise<void> {
+    if (this.#pace === 1 || [...this.#waiters].some(({ isUrgent }) => isUrgent)) return;
+    this.#hurry = new AbortController();
+    const signal = AbortSignal.any([this.#hurry.signal, this.#closing.signal]);
+    await sleep(Math.random() * (this.#pace - 1) * SPREAD_MS_PER_STEP, null, { signal }).catch(() => {});
+    this.#hurry = null;
   }
 
   #order(): Address[] {

@@ -8,10 +8,11 @@ const ASK_AFTER_MS = 500;
 /** A tracker that works on a command, or waits for a quorum, answers a ping at once. */
 const ANSWER_MS_MAX = 800;
 
-/** @param onSilent called if the tracker stops responding while its answer is pending. */
+/** @param patience multiplies the times. @param onSilent called if the tracker stops responding while its answer is pending. */
 export async function whileAlive<T>(
   { rpc }: TrackerLink,
   answer: Promise<T>,
+  patience: number,
   onSilent: (why: MtError) => void,
 ): Promise<T> {
   let isOver = false;
@@ -22,8 +23,8 @@ export async function whileAlive<T>(
     const askedAtMs = performance.now();
     rpc.ping();
     // Read pending input first, in case this process was suspended.
-    timer = setTimeout(() => setImmediate(() => check(askedAtMs)), ANSWER_MS_MAX);
-  }, ASK_AFTER_MS);
+    timer = setTimeout(() => setImmediate(() => check(askedAtMs)), patience * ANSWER_MS_MAX);
+  }, patience * ASK_AFTER_MS);
   try {
     return await answer;
   } finally {

@@ -171,7 +171,12 @@ export class LightDaemon {
 
   async #checkToken(): Promise<void> {
     this.#hasGap = false;
-    await this.#commit([], []);
+    const { folder } = await this.client.read(
+      'check_folder',
+      { group_id: this.account.groupId, id: this.#folderId },
+      CALL,
+    );
+    if (folder?.token !== this.#token) throw new Error('the trackers have another token');
   }
 
   async #commit(steps: CommitStep[], hold: Uint8Array<ArrayBuffer>[], applied = this.applied): Promise<number> {

@@ -8,7 +8,13 @@ import { listContents } from '../../cluster/state/queries/copy-queries.ts';
 import { locateHolders } from '../../cluster/state/queries/proof-queries.ts';
 import { checkPurged } from '../../cluster/state/queries/purge-plan.ts';
 import { resolveMoment } from '../../cluster/state/queries/timeline-queries.ts';
-import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/queries/tree-queries.ts';
+import {
+  changes,
+  checkContents,
+  checkFolder,
+  checkPast,
+  listDevices,
+} from '../../cluster/state/queries/tree-queries.ts';
 import { allWith, forgetVersion } from '../../cluster/state/tree/versions.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Change, Commit, CommitResult } from '../../codec/tracker/tree-rpc.ts';
@@ -250,6 +256,7 @@ export class Trackers {
       },
       changes: (position) => call(() => this.#page(computer, position)),
       commit: (commit) => call(() => this.#commit(computer, { ...G, ...commit }), true),
+      checkFolder: (id) => call(() => checkFolder(world.state, actor(), { ...G, id }).folder),
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
       revisionAt: (at) => call(() => this.#revisionAt(computer, at)),
       checkPurged: (items) => call(() => checkPurged(world.state, actor(), { ...G, items }).verdicts),

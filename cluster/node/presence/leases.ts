@@ -1,8 +1,9 @@
 // Knows which daemons are online. This is not in the log: each daemon has a lease, which its heartbeats extend, and the trackers tell
 // each other about them. When a lease runs out, the leader logs that the daemon is offline. A new leader starts all leases again.
-// Heartbeats also tell how far downloads are.
+// A lease's length follows from the pace that its daemon was told. Heartbeats also tell how far downloads are.
 import { rowsOfName } from '../../../codec/ids.ts';
 import { LEASE_MS } from '../../../codec/limits.ts';
+import { leaseMsAt, paceFor } from '../../../codec/tracker/pace.ts';
 import { EXPIRED_PER_COMMAND_MAX } from '../../state/base/limits.ts';
 
 /** Session and presence epoch. */
@@ -14,14 +15,18 @@ export type DownloadProgress = readonly [session: string, group: string, file: s
 export interface HeartbeatDetails<Row> {
   readonly progress: readonly Row[];
   readonly shortfalls: readonly Row[];
+  /** 1 if absent. */
+  readonly pace?: number;
 }
 export interface Report extends HeartbeatDetails<DownloadProgress> {
   readonly leases: Lease[];
+  readonly pace: number;
 }
 
 interface Heard {
   epoch: number;
   atMs: number;
+  pace: number;
 }
 interface OfFile {
   readonly group_id: string;
@@ -33,6 +38,8 @@ interface OfFile {
 type Pieces = Map<string, Map<string, number>>;
 
 export class Leases {
+  /** What a daemon that knows of paces is told. */
+  pace = 1;
   readonly #heard = new Map<string, Heard>();
   /** Replaced by each heartbeat, so an entry ends with its download. */
   readonly #progress: Pieces = new Map();
@@ -48,14 +55,22 @@ export class Leases {
     this.#onAvailability = onAvailability;
   }
 
-  /** Records a heartbeat from a daemon of this tracker. */
+  /** Adapts the pace to the number of online daemons. */
+  count(online: Iterable<unknown>): void {
+    let count = 0;
+    for (const _ of online) count++;
+    this.pace = paceFor(count);
+  }
+
+  /** Records a heartbeat from a daemon of this tracker. @param pace what that daemon is told. */
   heartbeat(
     session: string,
     epoch: number,
     told: { readonly downloads: readonly OfFile[]; readonly shortfalls: readonly OfFile[] },
     nowMs: number,
+    pace = 1,
   ): void {
-    this.#note(session, epoch, nowMs);
+    this.#note(session, epoch, nowMs, pace);
     this.#unreported.set(session, epoch);
     const byFile = (rows: readonly OfFile[]) =>
       new Map(rows.map((row) => [keyOf(row.group_id, row.file_name), row.pieces]));
@@ -78,7 +93,7 @@ export class Leases {
     const progress = bySession(told.progress);
     const shortfalls = bySession(told.shortfalls);
     for (const [session, epoch] of leases) {
-      this.#note(session, epoch, nowMs);
+      this.#note(session, epoch, nowMs, told.pace ?? 1);
       this.#setProgress(session, progress.get(session) ?? new Map());
       this.#setShortfalls(session, shortfalls.get(session) ?? new Map());
     }
@@ -89,16 +104,18 @@ export class Leases {
    * @param leasesMax, rowsMax the limits of one part. The rows of one session are never split.
    */
   takeReports(leasesMax: number, rowsMax: number): Report[] {
-    const reports: { leases: Lease[]; progress: DownloadProgress[]; shortfalls: DownloadProgress[] }[] = [];
+    const reports: { leases: Lease[]; progress: DownloadProgress[]; shortfalls: DownloadProgress[]; pace: number }[] =
+      [];
+    const paceOf = ([session]: Lease): number => this.#heard.get(session)?.pace ?? 1;
     let rows = 0;
-    for (const lease of this.#unreported) {
+    for (const lease of [...this.#unreported].sort((a, b) => paceOf(a) - paceOf(b))) {
       const [session] = lease;
       const progress = rowsOf(session, this.#progress);
       const shortfalls = rowsOf(session, this.#shortfalls);
       const more = [...progress, ...shortfalls].reduce((sum, [, , file]) => sum + rowsOfName(file), 0);
       let report = reports[reports.length - 1];
-      if (!report || report.leases.length === leasesMax || rows + more > rowsMax) {
-        report = { leases: [], progress: [], shortfalls: [] };
+      if (report?.pace !== paceOf(lease) || report.leases.length === leasesMax || rows + more > rowsMax) {
+        report = { leases: [], progress: [], shortfalls: [], pace: paceOf(lease) };
         reports.push(report);
         rows = 0;
       }
@@ -144,10 +161,9 @@ export class Leases {
     for (const { session, epoch } of online) {
       alive.add(session);
       const heard = this.#heard.get(session);
-      // Just logged in or resumed: its lease begins when it is first seen here.
-      if (!heard || heard.epoch < epoch) this.#note(session, epoch, nowMs);
-      else if (nowMs - heard.atMs > LEASE_MS && expired.length < EXPIRED_PER_COMMAND_MAX)
-        expired.push({ session, epoch });
+      // Just logged in or resumed: its lease begins when it is first seen here. Another tracker may have told it the cluster's pace.
+      if (!heard || heard.epoch < epoch) this.#note(session, epoch, nowMs, heard?.pace ?? this.pace);
+      else if (this.#isOver(heard, nowMs) && expired.length < EXPIRED_PER_COMMAND_MAX) expired.push({ session, epoch });
     }
     for (const session of this.#heard.keys()) if (!alive.has(session)) this.#forget(session);
     return expired;
@@ -155,13 +171,17 @@ export class Leases {
 
   /** Drops long-expired leases on a follower, where `expired` does not run. */
   prune(nowMs: number): void {
-    for (const [session, { atMs }] of this.#heard) if (nowMs - atMs > 2 * LEASE_MS) this.#forget(session);
+    for (const [session, { atMs, pace }] of this.#heard) if (nowMs - atMs > 2 * leaseMsAt(pace)) this.#forget(session);
   }
 
-  #note(session: string, epoch: number, atMs: number): void {
+  #isOver({ atMs, pace }: Heard, nowMs: number): boolean {
+    return nowMs - Math.max(atMs, this.#leaderSinceMs) > leaseMsAt(pace);
+  }
+
+  #note(session: string, epoch: number, atMs: number, pace: number): void {
     const heard = this.#heard.get(session);
-    if (!heard) this.#heard.set(session, { epoch, atMs });
-    else if (epoch >= heard.epoch) Object.assign(heard, { epoch, atMs });
+    if (!heard) this.#heard.set(session, { epoch, atMs, pace });
+    else if (epoch >= heard.epoch) Object.assign(heard, { epoch, atMs, pace });
   }
 
   #forget(session: string): void {

@@ -61,6 +61,8 @@ export interface Caller {
   readonly trackerHost: string;
   /** Protocol version of the connection, once it is ready. */
   readonly version: () => number;
+  /** Slows the connection's keepalives to the pace that its daemon is told. */
+  readonly setPace: (pace: number) => void;
 }
 
 type Output<M extends keyof TrackerApi> = v.InferOutput<TrackerApi[M]['params']>;

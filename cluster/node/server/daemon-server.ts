@@ -48,7 +48,6 @@ const HANDLERS = {
   watch_file: watchFile,
   watch_session: watchSession,
 } as HandlerTable;
-const METHODS = Object.keys(trackerApi) as (keyof TrackerApi)[];
 
 type DaemonConnection = RpcConnection<Record<never, never>, TrackerApi, typeof daemonHelloSchema>;
 
@@ -94,7 +93,14 @@ export class DaemonServer {
     const connection: DaemonConnection = new RpcConnection(socket, {
       calls: {},
       serves: trackerApi,
-      handlers: this.#handlersFor({ fingerprint, remote, seen, trackerHost, version: () => connection.version }),
+      handlers: this.#handlersFor({
+        fingerprint,
+        remote,
+        seen,
+        trackerHost,
+        version: () => connection.version,
+        setPace: (pace) => connection.slowKeepAlive(pace),
+      }),
       hello: hello(),
       helloSchema: daemonHelloSchema,
       fairCalls: this.#turns,
@@ -120,12 +126,13 @@ export class DaemonServer {
 
   /** Bounds the memory of unsent answers by closing the connection that has the most. */
   #boundUnsent(): void {
+    let total = 0;
+    for (const { duplex } of this.#connections) total += duplex.writableLength;
+    if (total <= UNSENT_BYTES_MAX) return;
     const unsent = [...this.#connections].map((connection) => ({
       connection,
       bytes: connection.duplex.writableLength,
     }));
-    let total = unsent.reduce((sum, { bytes }) => sum + bytes, 0);
-    if (total <= UNSENT_BYTES_MAX) return;
     unsent.sort((a, b) => b.bytes - a.bytes);
     for (const { connection, bytes } of unsent) {
       if (total <= UNSENT_BYTES_MAX) return;
@@ -134,13 +141,12 @@ export class DaemonServer {
     }
   }
 
+  /** A proxy, because a closure for each method and connection would cost more memory than the rest of the connection's state. */
   #handlersFor(caller: Caller): Handlers<TrackerApi> {
-    const handlers: Record<string, unknown> = {};
-    for (const method of METHODS) {
-      const handler = HANDLERS[method] as (...all: unknown[]) => unknown;
-      handlers[method] = (params: unknown, call: CallContext) => handler(this.#context(), caller, params, call);
-    }
-    return handlers as Handlers<TrackerApi>;
+    return new Proxy({} as Handlers<TrackerApi>, {
+      get: (_, method: keyof TrackerApi) => (params: unknown, call: CallContext) =>
+        (HANDLERS[method] as (...all: unknown[]) => unknown)(this.#context(), caller, params, call),
+    });
   }
 
   #context(): ServerContext {

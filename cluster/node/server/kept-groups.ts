@@ -52,7 +52,7 @@ export class KeptGroups {
 
   #onEvent(event: StateEvent): void {
     const { keepers, users } = this.#state();
-    if (keepers.size === 0) return;
+    if (keepers.size === 0 || this.#listeners.size === 0) return;
     if (event.type === 'daemon_offline' || event.type === 'daemon_online') {
       const user = users.get(event.user_id);
       const daemon = user?.daemons.get(event.fingerprint);

@@ -3,7 +3,13 @@
 
 import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/auth/ticket.ts';
 import { rowsThatFit } from '../../../codec/ids.ts';
-import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_LIFE_MS, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
+import {
+  CROWD_PROTOCOL,
+  PARTIALS_MAX,
+  SHORTFALLS_MAX,
+  TICKET_LIFE_MS,
+  TREE_PROTOCOL_MIN,
+} from '../../../codec/limits.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import { type Columns, PACKED_SINCE, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
@@ -143,12 +149,14 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   // This tracker may be behind by a moment: a session of a later epoch than it knows is kept alive as well.
   const online = epoch > info.epoch || (info.online && epoch === info.epoch);
   const told = { downloads: rowsThatFit(downloads, PARTIALS_MAX), shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX) };
-  if (online) context.leases.heartbeat(session, epoch, told, performance.now());
-  const now = context.medianClock.nowMs();
-  if (!reach) return { online, now };
+  const pace = caller.version() < CROWD_PROTOCOL ? 1 : context.leases.pace;
+  caller.setPace(pace);
+  if (online) context.leases.heartbeat(session, epoch, told, performance.now(), pace);
+  const answer = { online, now: context.medianClock.nowMs(), ...(pace > 1 && { pace }) };
+  if (!reach) return answer;
   if (online) context.reaches.heartbeat(session, reach, performance.now());
   const isSuperseded = info.online && epoch < info.epoch && !actorOf(caller, params).isLegacy;
-  return { online, now, seen: caller.seen, ...(isSuperseded && { superseded: true as const }) };
+  return { ...answer, seen: caller.seen, ...(isSuperseded && { superseded: true as const }) };
 };
 
 type ReadMethod =

@@ -13,7 +13,7 @@ import { filesWith } from '../../state/model/state.ts';
 import { PROOF_SINCE, TREE_SINCE } from '../../state/model/tree-records.ts';
 import { locateHolders } from '../../state/queries/proof-queries.ts';
 import { leftOf } from '../../state/queries/queries.ts';
-import { changes, checkContents, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
+import { changes, checkContents, checkFolder, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
 import { needsCopy } from '../../state/tree/holding.ts';
 import { packManifests } from '../../store/manifest-pack.ts';
 import { proposeAs, requireMember, requireRules } from './commands.ts';
@@ -103,6 +103,7 @@ type TreeMethod =
   | 'commit'
   | 'locate_holders'
   | 'changes'
+  | 'check_folder'
   | 'check_past'
   | 'check_contents'
   | 'list_devices'
@@ -116,6 +117,7 @@ export const treeHandlers: HandlerTable<TreeMethod> = {
     const page = await read(context, caller, params, call);
     return { epoch: context.epoch, ...page, changes: withTimesFor(caller, page.changes) };
   },
+  check_folder: reading(({ state }, actor, params) => checkFolder(state(), actor, params)),
   check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
   check_contents: reading(({ state, leases }, actor, params) =>
     checkContents(state(), actor, params, leases.shortfallOf),

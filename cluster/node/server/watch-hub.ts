@@ -1,10 +1,14 @@
 // Brings changes of the state to the watch streams, by file and by session. Streams carry only changes. When a snapshot replaced the
 // state, or a stream is too slow, it starts again from the beginning. This file owns no connection; a stream ends by its own signal.
+//
+// Streams are indexed by user, group and file, so a change visits only those of its own group, and each session once for a command.
 import type { Applied, StateEvent } from '../../state/log/types.ts';
-import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../base/settings.ts';
+import type { State } from '../../state/model/state.ts';
+import { EVENT_ROWS_MAX } from '../base/settings.ts';
 import type { Engine } from '../replication/engine.ts';
+import { type Deliverable, Deliveries } from './deliveries.ts';
 
-export interface FileWatcher {
+export interface FileWatcher extends Deliverable {
   readonly group_id: string;
   readonly file_name: string;
   /** A daemon came online, went offline or changed. */
@@ -16,204 +20,209 @@ export interface FileWatcher {
   fileReplaced(): void;
   /** The state was replaced. */
   reset(): void;
-  /** Called once after each turn that had events for it. */
-  deliver(): void;
 }
 
-export interface SessionWatcher {
-  onEvent(event: StateEvent): void;
-  /** These groups lost more files than an event can name. */
-  onManyRemoved(groupIds: ReadonlySet<string>): void;
+type EventOfType<T extends StateEvent['type']> = StateEvent & { readonly type: T };
+const GROUP_EVENTS = [
+  'member_left',
+  'computer_retired',
+  'contents_purged',
+  'link_ended',
+  'file_removed',
+  'file_replaced',
+  'file_restored',
+] as const;
+/** The events that concern every session of a group's members. */
+export type GroupEvent = EventOfType<(typeof GROUP_EVENTS)[number]>;
+
+export interface SessionWatcher extends Deliverable {
+  readonly userId: string;
+  /** The events of one command in a group of which the user is a member. */
+  onGroupEvents(groupId: string, events: readonly GroupEvent[]): void;
+  /** Such a group lost more files than an event can name. */
+  onManyRemoved(groupId: string): void;
+  onJoined(groupId: string): void;
+  onLeft(groupId: string): void;
+  /** Of this user, or of a member of one of the user's groups. */
+  onSessionEnded(event: EventOfType<'session_ended'>): void;
   reset(): void;
   membersChanged(): void;
-  deliver(): void;
+}
+
+interface OfDaemon {
+  readonly fingerprint: string;
+  readonly user: { readonly id: string };
 }
 
 export class WatchHub {
-  readonly #files = new Map<string, Set<FileWatcher>>();
-  readonly #sessions = new Set<SessionWatcher>();
-  readonly #dirty = new Set<FileWatcher | SessionWatcher>();
-  #scheduled = false;
+  readonly #state: () => State;
+  readonly #byFile = new Index<FileWatcher>();
+  readonly #byGroup = new Index<FileWatcher>();
+  readonly #byUser = new Index<SessionWatcher>();
+  readonly #deliveries = new Deliveries();
 
-  constructor(engine: Engine) {
+  constructor(engine: Pick<Engine, 'watch'>, state: () => State) {
+    this.#state = state;
     engine.watch((applied) => this.#onApplied(applied));
   }
 
   addFile(watcher: FileWatcher): () => void {
     const key = fileKey(watcher.group_id, watcher.file_name);
-    const watchers = this.#files.get(key) ?? new Set();
-    this.#files.set(key, watchers.add(watcher));
+    this.#byFile.add(key, watcher);
+    this.#byGroup.add(watcher.group_id, watcher);
     return () => {
-      watchers.delete(watcher);
-      this.#dirty.delete(watcher);
-      if (watchers.size === 0 && this.#files.get(key) === watchers) this.#files.delete(key);
+      this.#byFile.delete(key, watcher);
+      this.#byGroup.delete(watcher.group_id, watcher);
+      this.#deliveries.delete(watcher);
     };
   }
 
   addSession(watcher: SessionWatcher): () => void {
-    this.#sessions.add(watcher);
+    this.#byUser.add(watcher.userId, watcher);
     return () => {
-      this.#sessions.delete(watcher);
-      this.#dirty.delete(watcher);
+      this.#byUser.delete(watcher.userId, watcher);
+      this.#deliveries.delete(watcher);
     };
   }
 
   /** The cluster has other members now. */
   membersChanged(): void {
-    for (const watcher of this.#sessions) {
-      watcher.membersChanged();
-      this.#touch(watcher);
-    }
+    this.#tell(this.#byUser.all(), (watcher) => watcher.membersChanged());
   }
 
   /** The servable part of a daemon's share has changed. */
-  availabilityChanged(groupId: string, fileName: string, daemon: { fingerprint: string; user: { id: string } }): void {
-    for (const watcher of this.#files.get(fileKey(groupId, fileName)) ?? []) {
-      watcher.daemonChanged(daemon.fingerprint, daemon.user.id);
-      this.#touch(watcher);
-    }
+  availabilityChanged(groupId: string, fileName: string, { fingerprint, user }: OfDaemon): void {
+    this.#tell(this.#byFile.of(fileKey(groupId, fileName)), (watcher) => watcher.daemonChanged(fingerprint, user.id));
   }
 
-  /** A daemon's addresses have changed. */
-  reachChanged(daemon: { fingerprint: string; user: { id: string } }): void {
-    for (const watcher of this.#fileWatchers()) {
-      watcher.daemonChanged(daemon.fingerprint, daemon.user.id);
-      this.#touch(watcher);
-    }
+  /** A daemon's addresses or presence have changed. */
+  reachChanged({ fingerprint, user }: OfDaemon): void {
+    this.#tell(this.#filesNear(user.id), (watcher) => watcher.daemonChanged(fingerprint, user.id));
   }
 
   #onApplied(applied: Applied | null): void {
     if (!applied) {
-      for (const watcher of this.#all()) {
-        watcher.reset();
-        this.#touch(watcher);
-      }
+      this.#tell([...this.#byGroup.all(), ...this.#byUser.all()], (watcher) => watcher.reset());
       return;
     }
-    const { events } = applied;
-    if (events.length === 0 || (this.#files.size === 0 && this.#sessions.size === 0)) return;
+    if (!this.#byUser.isEmpty) this.#routeToSessions(applied.events);
+    if (!this.#byGroup.isEmpty) for (const event of applied.events) this.#routeToFiles(event);
+  }
+
+  #routeToSessions(events: readonly StateEvent[]): void {
+    const byGroup = new Map<string, GroupEvent[]>();
+    // Naming each of many removed files to every member would cost members × files.
     const areMany = events.length > EVENT_ROWS_MAX || events.some(({ type }) => type === 'directory_removed');
-    if (areMany) this.#onManyRemoved(events);
-    for (const event of events) this.#route(event, areMany);
-  }
-
-  /** Many files were removed or moved. Notifying every daemon of each would cost daemons × files. */
-  #onManyRemoved(events: readonly StateEvent[]): void {
-    const groups = new Set<string>();
+    const emptied = new Set<string>();
     for (const event of events) {
-      if (event.type === 'file_removed' || event.type === 'directory_removed') groups.add(event.group_id);
+      if (areMany && (event.type === 'file_removed' || event.type === 'directory_removed')) emptied.add(event.group_id);
+      else if (isGroupEvent(event)) byGroup.get(event.group_id)?.push(event) ?? byGroup.set(event.group_id, [event]);
+      this.#routeToUser(event);
     }
-    for (const watcher of this.#sessions) {
-      watcher.onManyRemoved(groups);
-      this.#touch(watcher);
-    }
+    for (const id of emptied) this.#tell(this.#sessionsIn(id), (watcher) => watcher.onManyRemoved(id));
+    for (const [id, own] of byGroup) this.#tell(this.#sessionsIn(id), (watcher) => watcher.onGroupEvents(id, own));
   }
 
-  #route(event: StateEvent, areManyRemoved: boolean): void {
-    const isTold = areManyRemoved && event.type === 'file_removed';
-    if (SESSION_EVENTS.has(event.type) && !isTold) {
-      for (const watcher of this.#sessions) {
-        watcher.onEvent(event);
-        this.#touch(watcher);
-      }
-    }
+  #routeToUser(event: StateEvent): void {
     switch (event.type) {
-      case 'share_started':
-      case 'share_completed':
-      case 'share_stopped':
-        for (const watcher of this.#files.get(fileKey(event.group_id, event.file_name)) ?? []) {
-          watcher.daemonChanged(event.fingerprint, event.user_id);
-          this.#touch(watcher);
-        }
-        return;
-      case 'daemon_online':
-      case 'daemon_offline':
-        for (const watcher of this.#fileWatchers()) {
-          watcher.daemonChanged(event.fingerprint, event.user_id);
-          this.#touch(watcher);
-        }
-        return;
-      case 'session_ended':
-        for (const watcher of this.#fileWatchers()) this.#touch(watcher);
-        return;
-      case 'file_replaced':
-      case 'file_restored':
-      case 'file_removed':
-        for (const watcher of this.#files.get(fileKey(event.group_id, event.file_name)) ?? []) {
-          if (event.type === 'file_removed') watcher.fileRemoved();
-          else watcher.fileReplaced();
-          this.#touch(watcher);
-        }
-        return;
-      case 'computer_retired':
+      case 'group_created':
+      case 'member_joined':
+        return this.#tell(this.#byUser.of(event.user_id), (watcher) => watcher.onJoined(event.group_id));
       case 'member_left':
-        for (const watcher of this.#fileWatchers()) {
-          if (watcher.group_id !== event.group_id) continue;
-          watcher.memberLeft(event.user_id);
-          this.#touch(watcher);
-        }
-        return;
-      case 'directory_removed':
-        for (const watcher of this.#fileWatchers()) {
-          if (watcher.group_id !== event.group_id || !watcher.file_name.startsWith(`${event.file_name}\u2215`))
-            continue;
-          watcher.fileRemoved();
-          this.#touch(watcher);
-        }
-        return;
-      case 'group_ended':
-        for (const watcher of this.#fileWatchers()) {
-          if (watcher.group_id !== event.group_id) continue;
-          watcher.fileRemoved();
-          this.#touch(watcher);
-        }
-        return;
+        return this.#tell(this.#byUser.of(event.user_id), (watcher) => watcher.onLeft(event.group_id));
+      case 'session_ended': {
+        const watchers = new Set(this.#byUser.of(event.user_id));
+        for (const { id } of this.#groupsOf(event.user_id)) for (const one of this.#sessionsIn(id)) watchers.add(one);
+        return this.#tell(watchers, (watcher) => watcher.onSessionEnded(event));
+      }
       default:
         return;
     }
   }
 
-  *#fileWatchers(): Generator<FileWatcher> {
-    for (const watchers of this.#files.values()) yield* watchers;
-  }
-
-  *#all(): Generator<FileWatcher | SessionWatcher> {
-    yield* this.#fileWatchers();
-    yield* this.#sessions;
-  }
-
-  /** The changes of one turn are sent as one event per watcher. */
-  #touch(watcher: FileWatcher | SessionWatcher): void {
-    this.#dirty.add(watcher);
-    if (this.#scheduled) return;
-    this.#scheduled = true;
-    setImmediate(() => this.#deliver());
-  }
-
-  /** Delivers for a bounded time per event loop turn, so that many watchers do not delay other work. */
-  #deliver(): void {
-    this.#scheduled = false;
-    const endsAtMs = performance.now() + DELIVERY_MS_MAX;
-    for (const watcher of this.#dirty) {
-      if (performance.now() > endsAtMs) return this.#touch(watcher);
-      this.#dirty.delete(watcher);
-      watcher.deliver();
+  #routeToFiles(event: StateEvent): void {
+    switch (event.type) {
+      case 'share_started':
+      case 'share_completed':
+      case 'share_stopped':
+        return this.availabilityChanged(event.group_id, event.file_name, daemonIn(event));
+      case 'daemon_online':
+      case 'daemon_offline':
+      case 'session_ended':
+        return this.reachChanged(daemonIn(event));
+      case 'file_replaced':
+      case 'file_restored':
+      case 'file_removed':
+        return this.#tell(this.#byFile.of(fileKey(event.group_id, event.file_name)), (watcher) =>
+          event.type === 'file_removed' ? watcher.fileRemoved() : watcher.fileReplaced(),
+        );
+      case 'computer_retired':
+      case 'member_left':
+        return this.#tell(this.#byGroup.of(event.group_id), (watcher) => watcher.memberLeft(event.user_id));
+      case 'directory_removed': {
+        const isInside = ({ file_name }: FileWatcher): boolean => file_name.startsWith(`${event.file_name}\u2215`);
+        return this.#tell([...this.#byGroup.of(event.group_id)].filter(isInside), (watcher) => watcher.fileRemoved());
+      }
+      case 'group_ended':
+        return this.#tell(this.#byGroup.of(event.group_id), (watcher) => watcher.fileRemoved());
+      default:
+        return;
     }
+  }
+
+  #tell<W extends Deliverable>(watchers: Iterable<W>, tell: (watcher: W) => void): void {
+    for (const watcher of watchers) {
+      tell(watcher);
+      this.#deliveries.add(watcher);
+    }
+  }
+
+  #groupsOf(userId: string): Iterable<{ readonly id: string }> {
+    return this.#state().users.get(userId)?.groups ?? [];
+  }
+
+  *#sessionsIn(groupId: string): Generator<SessionWatcher> {
+    for (const { user } of this.#state().groups.get(groupId)?.members.values() ?? []) yield* this.#byUser.of(user.id);
+  }
+
+  /** The watchers of files in the user's groups. */
+  *#filesNear(userId: string): Generator<FileWatcher> {
+    for (const { id } of this.#groupsOf(userId)) yield* this.#byGroup.of(id);
   }
 }
 
-const SESSION_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
-  'group_created',
-  'member_joined',
-  'member_left',
-  'computer_retired',
-  'contents_purged',
-  'session_ended',
-  'link_ended',
-  'file_removed',
-  'file_replaced',
-  'file_restored',
-]);
+class Index<W> {
+  readonly #sets = new Map<string, Set<W>>();
+
+  get isEmpty(): boolean {
+    return this.#sets.size === 0;
+  }
+
+  of(key: string): Iterable<W> {
+    return this.#sets.get(key) ?? [];
+  }
+
+  *all(): Generator<W> {
+    for (const watchers of this.#sets.values()) yield* watchers;
+  }
+
+  add(key: string, watcher: W): void {
+    this.#sets.set(key, (this.#sets.get(key) ?? new Set<W>()).add(watcher));
+  }
+
+  delete(key: string, watcher: W): void {
+    const watchers = this.#sets.get(key);
+    if (watchers?.delete(watcher) && watchers.size === 0) this.#sets.delete(key);
+  }
+}
+
+function isGroupEvent(event: StateEvent): event is GroupEvent {
+  return (GROUP_EVENTS as readonly string[]).includes(event.type);
+}
+
+function daemonIn({ fingerprint, user_id }: { readonly fingerprint: string; readonly user_id: string }): OfDaemon {
+  return { fingerprint, user: { id: user_id } };
+}
 
 function fileKey(groupId: string, fileName: string): string {
   return `${groupId}/${fileName}`;

@@ -2,7 +2,7 @@
 // epochs, removed files and groups, the end of the daemon's own session, and the list of trackers.
 import type { MtError } from '../../../codec/errors.ts';
 import { rowsOfName, rowsThatFit } from '../../../codec/ids.ts';
-import { FILES_NAMED_MAX, PAGE_ITEMS_MAX, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
+import { CROWD_PROTOCOL, FILES_NAMED_MAX, PAGE_ITEMS_MAX, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
@@ -12,7 +12,7 @@ import { groupsOf, mayUse, sessionInfo } from '../../state/lookups.ts';
 import { EVENT_ROWS_MAX } from '../base/settings.ts';
 import type { Handler, ServerContext } from './context.ts';
 import type { ChangedGroup } from './kept-groups.ts';
-import type { SessionWatcher } from './watch-hub.ts';
+import type { GroupEvent, SessionWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
 
 type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
@@ -23,9 +23,9 @@ type Changed = NonNullable<SessionEvent['changed_files']>[number];
 const CHANGED_GROUPS_MAX = PAGE_ITEMS_MAX / FILES_NAMED_MAX;
 
 class SessionStream implements SessionWatcher {
+  readonly userId: string;
   readonly #context: ServerContext;
   readonly #actor: Reader;
-  readonly #userId: string;
   readonly #call: CallContext<SessionEvent>;
   readonly #end: EndStream;
   #pending: SessionEvent | null = null;
@@ -34,49 +34,60 @@ class SessionStream implements SessionWatcher {
   constructor(context: ServerContext, actor: Reader, call: CallContext<SessionEvent>, end: EndStream) {
     this.#context = context;
     this.#actor = actor;
-    this.#userId = requireSession(context.state(), actor).daemon.user.id;
+    this.userId = requireSession(context.state(), actor).daemon.user.id;
     this.#call = call;
     this.#end = end;
   }
 
-  onEvent(event: StateEvent): void {
-    if (this.#fresh) return; // the reset covers it
-    if ('hidden' in event && this.#actor.isLegacy) return;
-    switch (event.type) {
-      case 'group_created':
-      case 'member_joined':
-        if (event.user_id === this.#userId) this.#addEpoch(event.group_id);
-        return;
-      case 'member_left':
-        this.#memberLeft(event.group_id, event.user_id);
-        return;
-      case 'computer_retired':
-        if (event.barred) this.#computerBarred(event);
-        return;
-      case 'contents_purged':
-        if (this.#isIn(event.group_id)) this.#purged(event.group_id);
-        return;
-      case 'file_removed':
-        if (this.#isIn(event.group_id)) this.#fileRemoved(event);
-        return;
-      case 'file_replaced':
-      case 'file_restored':
-        if (this.#isIn(event.group_id)) this.#fileChanged(event as unknown as Changed);
-        return;
-      case 'session_ended':
-        this.#sessionEnded(event.user_id, event.fingerprint, event.reason === 'renewed');
-        return;
-      case 'link_ended':
-        if (!this.#isIn(event.group_id)) return;
-        this.#draft().revoked.push({ user_id: event.maker, fingerprint: event.fingerprint, group_id: null });
-        return;
-      default:
-        return;
+  onGroupEvents(groupId: string, events: readonly GroupEvent[]): void {
+    if (!this.#isIn(groupId)) {
+      // A barred computer gets a reset without the group, and so empties its cache of it.
+      const { fingerprint } = this.#actor;
+      if (events.some((event) => event.type === 'computer_retired' && event.fingerprint === fingerprint)) this.reset();
+      return;
+    }
+    for (const event of events) {
+      if (this.#fresh) return; // the reset covers it
+      if (!('hidden' in event && this.#actor.isLegacy)) this.#onGroupEvent(event);
     }
   }
 
-  onManyRemoved(groupIds: ReadonlySet<string>): void {
-    for (const groupId of groupIds) if (this.#isIn(groupId)) this.reset();
+  #onGroupEvent(event: GroupEvent): void {
+    switch (event.type) {
+      case 'member_left':
+        return this.#revoke(event.group_id, event.user_id, null);
+      case 'computer_retired':
+        if (event.barred) this.#revoke(event.group_id, event.user_id, event.fingerprint);
+        return;
+      case 'contents_purged':
+        return this.#purged(event.group_id);
+      case 'file_removed':
+        return this.#fileRemoved(event);
+      case 'link_ended':
+        this.#draft().revoked.push({ user_id: event.maker, fingerprint: event.fingerprint, group_id: null });
+        return;
+      default:
+        return this.#fileChanged(event as unknown as Changed);
+    }
+  }
+
+  onManyRemoved(groupId: string): void {
+    if (this.#isIn(groupId)) this.reset();
+  }
+
+  onJoined(groupId: string): void {
+    this.#addEpoch(groupId);
+  }
+
+  onLeft(groupId: string): void {
+    this.#draft().left_groups.push(groupId);
+    this.#draft().revoked.push({ user_id: this.userId, fingerprint: null, group_id: groupId });
+  }
+
+  /** A login that renewed the session keeps its key, so nothing is revoked. */
+  onSessionEnded({ user_id, fingerprint, reason }: Extract<StateEvent, { type: 'session_ended' }>): void {
+    if (reason === 'renewed' || (user_id !== this.userId && !this.#sharesGroupWith(user_id))) return;
+    this.#draft().revoked.push({ user_id, fingerprint, group_id: null });
   }
 
   reset(): void {
@@ -118,7 +129,7 @@ class SessionStream implements SessionWatcher {
     if (!update) return;
     if (this.#fresh) {
       update.reset = true;
-      update.epochs = [...groupsOf(state, this.#userId)].filter(({ group_id }) => this.#isIn(group_id));
+      update.epochs = [...groupsOf(state, this.userId)].filter(({ group_id }) => this.#isIn(group_id));
       update.trackers = this.#context.members();
       const purged = update.epochs.flatMap(({ group_id }) =>
         state.groups.get(group_id)!.tree?.purged ? group_id : [],
@@ -152,32 +163,16 @@ class SessionStream implements SessionWatcher {
     else draft.changed_files.push(row);
   }
 
-  /** Revokes the leaver's transfers and shares in the group, and reports the group's new epoch to everyone. */
-  #memberLeft(groupId: string, userId: string): void {
-    if (userId === this.#userId) this.#draft().left_groups.push(groupId);
-    else if (!this.#isIn(groupId)) return;
-    else this.#addEpoch(groupId);
-    this.#draft().revoked.push({ user_id: userId, fingerprint: null, group_id: groupId });
+  /** Revokes the transfers and shares of a user, or of one of the user's computers, and reports the group's new epoch. */
+  #revoke(group_id: string, user_id: string, fingerprint: string | null): void {
+    this.#addEpoch(group_id);
+    this.#draft().revoked.push({ user_id, fingerprint, group_id });
   }
 
   #purged(groupId: string): void {
     const draft = this.#draft();
     draft.purged_groups = [...new Set([...(draft.purged_groups ?? []), groupId])];
     this.#addEpoch(groupId);
-  }
-
-  /** The computer itself gets a reset without the group, and so empties its cache of it. */
-  #computerBarred({ group_id, user_id, fingerprint }: Extract<StateEvent, { type: 'computer_retired' }>): void {
-    if (user_id === this.#userId && fingerprint === this.#actor.fingerprint) return this.reset();
-    if (!this.#isIn(group_id)) return;
-    this.#addEpoch(group_id);
-    this.#draft().revoked.push({ user_id, fingerprint, group_id });
-  }
-
-  /** A login that renewed the session keeps its key, so nothing is revoked. */
-  #sessionEnded(userId: string, fingerprint: string, renewed: boolean): void {
-    if (renewed || (userId !== this.#userId && !this.#sharesGroupWith(userId))) return;
-    this.#draft().revoked.push({ user_id: userId, fingerprint, group_id: null });
   }
 
   #addEpoch(groupId: string): void {
@@ -264,7 +259,10 @@ export const watchSession: Handler<'watch_session'> = async (context, caller, pa
     const stream = new SessionStream(context, actor, call, end);
     const stopWatching = context.watches.addSession(stream);
     const stopListening = context.calls.listen(caller, (call) => stream.deliverCall(call));
-    const stopKeeping = context.keptGroups.listen(caller.fingerprint, (groups) => stream.keptChanged(groups));
+    const stopKeeping =
+      caller.version() < CROWD_PROTOCOL
+        ? context.keptGroups.listen(caller.fingerprint, (groups) => stream.keptChanged(groups))
+        : () => {};
     const stop = () => {
       stopWatching();
       stopKeeping();

@@ -10,10 +10,16 @@ import { syncedGroup } from '../../state/queries/tree-queries.ts';
 import type { Engine } from '../replication/engine.ts';
 import { requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
+import { type Deliverable, Deliveries } from './deliveries.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
 
-/** Between two events of one stream. */
+/** Between two notifications of one group. */
 const PAUSE_MS = 50;
+/**
+ * Every member changes the sources, and every member is told. Without a new revision, the pause therefore grows with the group's streams,
+ * which keeps the cost linear.
+ */
+const SOURCES_PAUSE_MS_PER_STREAM = 10;
 
 const CHANGES_SOURCES: ReadonlySet<StateEvent['type']> = new Set([
   'share_started',
@@ -25,12 +31,26 @@ const CHANGES_SOURCES: ReadonlySet<StateEvent['type']> = new Set([
   'keeping_ended',
 ]);
 
-type Notify = (sources: boolean) => void;
+interface TreeWatcher extends Deliverable {
+  sourcesChanged(): void;
+}
+
+/** The streams of one group, and what they have not been told yet. */
+interface Audience {
+  readonly watchers: Set<TreeWatcher>;
+  toldRevision: number;
+  toldAtMs: number;
+  sources: boolean;
+  timer: NodeJS.Timeout | undefined;
+  /** When the timer fires; infinite without one. */
+  dueAtMs: number;
+}
 
 /** Routes applied commands to the streams of their group. */
 export class TreeWatches {
   readonly #state: () => State;
-  readonly #byGroup = new Map<string, Set<Notify>>();
+  readonly #byGroup = new Map<string, Audience>();
+  readonly #deliveries = new Deliveries();
 
   constructor(engine: Pick<Engine, 'watch'>, state: () => State) {
     this.#state = state;
@@ -42,11 +62,22 @@ export class TreeWatches {
   }
 
   /** @returns a function that unsubscribes. */
-  add(groupId: string, notify: Notify): () => void {
-    const watchers = this.#byGroup.get(groupId) ?? new Set();
-    this.#byGroup.set(groupId, watchers.add(notify));
+  add(groupId: string, watcher: TreeWatcher): () => void {
+    const audience = this.#byGroup.get(groupId) ?? {
+      watchers: new Set(),
+      toldRevision: this.#revisionOf(groupId),
+      toldAtMs: performance.now(),
+      sources: false,
+      timer: undefined,
+      dueAtMs: Number.POSITIVE_INFINITY,
+    };
+    audience.watchers.add(watcher);
+    this.#byGroup.set(groupId, audience);
     return () => {
-      if (watchers.delete(notify) && watchers.size === 0) this.#byGroup.delete(groupId);
+      this.#deliveries.delete(watcher);
+      if (!audience.watchers.delete(watcher) || audience.watchers.size > 0) return;
+      clearTimeout(audience.timer);
+      this.#byGroup.delete(groupId);
     };
   }
 
@@ -72,21 +103,43 @@ export class TreeWatches {
   }
 
   notify(groupId: string, sources: boolean): void {
-    for (const notify of this.#byGroup.get(groupId) ?? []) notify(sources);
+    const audience = this.#byGroup.get(groupId);
+    if (audience === undefined) return;
+    audience.sources ||= sources;
+    const isRevised = this.#revisionOf(groupId) !== audience.toldRevision;
+    const pauseMs = Math.max(PAUSE_MS, isRevised ? 0 : audience.watchers.size * SOURCES_PAUSE_MS_PER_STREAM);
+    const dueAtMs = audience.toldAtMs + pauseMs;
+    if (dueAtMs >= audience.dueAtMs) return;
+    clearTimeout(audience.timer);
+    audience.dueAtMs = dueAtMs;
+    audience.timer = setTimeout(() => this.#tell(groupId, audience), Math.max(0, dueAtMs - performance.now()));
+  }
+
+  #tell(groupId: string, audience: Audience): void {
+    for (const watcher of audience.watchers) {
+      if (audience.sources) watcher.sourcesChanged();
+      this.#deliveries.add(watcher);
+    }
+    audience.toldRevision = this.#revisionOf(groupId);
+    audience.toldAtMs = performance.now();
+    audience.sources = false;
+    audience.dueAtMs = Number.POSITIVE_INFINITY;
+  }
+
+  #revisionOf(groupId: string): number {
+    return this.#state().groups.get(groupId)?.tree?.revision ?? 0;
   }
 }
 
 type Event = EventOf<TrackerApi, 'watch_tree'>;
 
-class TreeStream {
+class TreeStream implements TreeWatcher {
   readonly #revision: () => number;
   readonly #call: CallContext<Event>;
   readonly #end: EndStream;
   #sentRevision = -1;
-  #sentAtMs = Number.NEGATIVE_INFINITY;
   /** True at first: a stream that restarts may have missed any change. */
   #sources = true;
-  #timer: NodeJS.Timeout | null = null;
 
   /** @param revision throws when the watcher may no longer see the group. */
   constructor(revision: () => number, call: CallContext<Event>, end: EndStream) {
@@ -95,28 +148,20 @@ class TreeStream {
     this.#end = end;
   }
 
-  notify(sources: boolean): void {
-    this.#sources ||= sources;
-    this.#timer ??= setTimeout(() => this.deliver(), Math.max(0, this.#sentAtMs + PAUSE_MS - performance.now()));
+  sourcesChanged(): void {
+    this.#sources = true;
   }
 
   deliver(): void {
-    this.stop();
     try {
       const event = { revision: this.#revision(), sources: this.#sources };
       if (event.revision === this.#sentRevision && !event.sources) return;
       this.#sentRevision = event.revision;
-      this.#sentAtMs = performance.now();
       this.#sources = false;
       if (!this.#call.emit(event)) this.#end(tooSlow());
     } catch (error) {
       this.#end(error as MtError);
     }
-  }
-
-  stop(): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#timer = null;
   }
 }
 
@@ -126,11 +171,6 @@ export const watchTree: Handler<'watch_tree'> = async (context, caller, { sessio
   const revision = () => syncedGroup(context.state(), actor, group_id).tree?.revision ?? 0;
   return runStream(context, caller, call, (end) => {
     const stream = new TreeStream(revision, call, end);
-    const remove = context.treeWatches.add(group_id, (sources) => stream.notify(sources));
-    const stop = () => {
-      remove();
-      stream.stop();
-    };
-    return { deliver: () => stream.deliver(), stop };
+    return { deliver: () => stream.deliver(), stop: context.treeWatches.add(group_id, stream) };
   });
 };

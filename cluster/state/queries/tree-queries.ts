@@ -131,6 +131,16 @@ export function checkContents(
   };
 }
 
+export function checkFolder(state: State, actor: Actor, { group_id, id }: OfGroup & { readonly id: string }) {
+  const group = syncedGroup(state, actor, group_id);
+  const { daemon } = requireSession(state, actor);
+  const folder = state.folders.get({ group, daemon, id });
+  // A keeper that made room for others while it was logged out becomes one again by a commit.
+  if (folder === undefined || (receives(folder.mode) && !state.keepers.get(group, daemon))) return { folder: null };
+  const { token, mode, name, applied, state: own, versions } = folder;
+  return { folder: { token, mode, name, applied, ...(own && { state: own }), ...(versions > 0 && { versions }) } };
+}
+
 /** Every daemon with a receiving folder is a keeper, so the keepers are the devices. @param nowMs when those online were last seen. */
 export function listDevices(state: State, actor: Actor, { group_id }: OfGroup, nowMs = state.now) {
   const group = syncedGroup(state, actor, group_id);

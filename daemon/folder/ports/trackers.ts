@@ -31,6 +31,8 @@ export interface FolderTrackers {
     whole_move?: boolean;
   }): Promise<Result<typeof treeReads, 'changes'>>;
   commit(commit: Omit<Commit, 'group_id'>): Promise<CommitResult>;
+  /** What the trackers have of this folder's last commit; null if only a commit can tell. */
+  checkFolder(id: string): Promise<Result<typeof treeReads, 'check_folder'>['folder']>;
   checkPast(
     items: { path: string; hash: Uint8Array<ArrayBuffer> | null; listed_at?: number }[],
   ): Promise<readonly boolean[]>;

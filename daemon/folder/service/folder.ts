@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
+import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import { PUBLISHER_PROTOCOL, withoutPublishers } from '../../../codec/tracker/tree-rpc.ts';
 import type { FileHasher } from '../../disk/hash.ts';
@@ -128,6 +129,10 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
       const isKnown = (client.link?.version ?? 0) >= PUBLISHER_PROTOCOL;
       const steps = isKnown ? commit.steps : withoutPublishers(commit.steps);
       return client.command('commit', { group_id, ...commit, steps }, call);
+    },
+    checkFolder: async (id) => {
+      const isKnown = (client.link?.version ?? 0) >= CROWD_PROTOCOL;
+      return isKnown ? (await client.read('check_folder', { group_id, id }, call)).folder : null;
     },
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
     revisionAt: async (at) => {

@@ -2,6 +2,7 @@
 // stored first. After a crash or a lost answer the token tells whether it was applied, so that the folder never mistakes its own change for
 // somebody else's.
 
+import { printable } from '../../../../codec/ids.ts';
 import { BATCH_ITEMS_MAX, type Commit, type CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
 import { lastingMarks } from '../../core/entries.ts';
 import { UNJUDGED } from '../../core/states.ts';
@@ -105,6 +106,16 @@ export class Committer {
     }
     db.progress.intent = null;
     return result;
+  }
+
+  /** Finds out whether the trackers still have the last commit. Only if a read does not show that, an empty commit deals with the rest. */
+  async checkToken(): Promise<void> {
+    const { db, disk, trackers, record, ports } = this.#space;
+    disk.release();
+    const known = await trackers.checkFolder(record.id);
+    if (known?.token === db.progress.token && known.name === printable(ports.computerName))
+      db.progress.reported = reportKey(known);
+    else await this.send(NO_STEPS);
   }
 
   /** Learns the outcome of a commit that got no answer. An empty commit takes the token, so the old one can no longer arrive late. */

@@ -310,7 +310,7 @@ export class Loop {
       await readFeed(space, this.parts.scanner);
       if (space.db.progress.intent) await committer.settle();
       // After a gap the token shows whether the trackers still have this folder's last commit. No step may come before that.
-      else if (space.db.progress.reported === '' && space.db.progress.token !== 0) await committer.send(NO_STEPS);
+      else if (space.db.progress.reported === '' && space.db.progress.token !== 0) await committer.checkToken();
     }
     if (space.db.progress.hasStaleClaims) await claimCounted(space);
   }

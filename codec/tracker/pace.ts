@@ -1,0 +1,24 @@
+// The pace of a cluster: the factor by which its daemons slow their heartbeats and keepalives, so that the trackers' idle work does not grow
+// with their number. A tracker names it in the answer to a heartbeat, since protocol 6. Daemons of earlier releases always have pace 1.
+import { HEARTBEAT_MS, LEASE_MS } from '../limits.ts';
+
+/** The online daemons for each step of the pace. */
+const DAEMONS_PER_STEP = 1_000;
+/** A heartbeat every 30 s. Routers forget an idle connection after a few minutes. */
+const PACE_MAX = 10;
+/** The rules that brought the pace. Before them the leader may be of an earlier release, and end every lease after LEASE_MS. */
+export const PACE_SINCE = 5;
+/** A lease grows by this many times as much as the pause between two heartbeats. */
+const LEASE_HEARTBEATS = 3;
+
+export function paceFor(onlineCount: number): number {
+  return boundedPace(Math.round(onlineCount / DAEMONS_PER_STEP));
+}
+
+export function boundedPace(pace: number): number {
+  return Math.min(Math.max(pace, 1), PACE_MAX);
+}
+
+export function leaseMsAt(pace: number): number {
+  return LEASE_MS + (pace - 1) * LEASE_HEARTBEATS * HEARTBEAT_MS;
+}
