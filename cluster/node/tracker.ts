@@ -100,6 +100,7 @@ export class Tracker {
         onOutcomes: (outcomes) => this.#member?.engine.onOutcomes(outcomes),
         onUp: (_number, theirs) => this.#member?.onLinkUp(theirs.incarnation),
         onDown: (_number, theirs) => this.#member?.engine.onLinkDown(theirs.incarnation),
+        onBusy: (node) => this.#member?.engine.driver.input({ type: 'busy', node }),
         linkHandlers: (from) => this.#linkHandlers(from),
         attachment: (entry) => this.#store.log.attachment(entry),
         onInternalError: (error) => this.#onInternalError(error),

@@ -40,6 +40,7 @@
 import {
   campaignNow,
   countOwnVote,
+  onBusy,
   onRequestVote,
   onRequestVoteReply,
   onTimeoutNow,
@@ -168,6 +169,8 @@ function take(s: RaftState, input: Input): void {
     case 'unreachable':
       suspect(s, input.node);
       return onPeerUnreachable(s, input.node);
+    case 'busy':
+      return onBusy(s, input.node);
     case 'disk':
       return onDisk(s, input.state === 'full');
     case 'round_trip':

@@ -44,6 +44,13 @@ export function suspect(s: RaftState, node: NodeId): void {
   s.timeoutTicks = Math.min(s.timeoutTicks, soon);
 }
 
+/** A follower goes on waiting for a busy leader, and a leader goes on counting a busy follower toward its quorum. */
+export function onBusy(s: RaftState, node: NodeId): void {
+  if (s.role === 'follower' && s.leader === node && !s.leaderSuspected) s.silentTicks = 0;
+  const peer = s.peers.get(node);
+  if (peer !== undefined) peer.contactTick = s.now;
+}
+
 function isElectable(s: RaftState): boolean {
   return s.mayStand && !s.diskFull && s.heldSnapshot === null;
 }

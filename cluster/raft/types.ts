@@ -154,6 +154,8 @@ export type Input =
   | { readonly type: 'snapshot_sent'; readonly to: NodeId; readonly index: Index; readonly ok: boolean }
   /** The link to `node` broke. A lost leader is suspected at once instead of after a whole election timeout. */
   | { readonly type: 'unreachable'; readonly node: NodeId }
+  /** That node runs, but cannot send messages for the moment. It counts as heard; nothing is acknowledged. */
+  | { readonly type: 'busy'; readonly node: NodeId }
   /** full: no proposals, votes, campaigns or new entries; leadership is handed over as soon as someone can have it. The driver keeps unwritten writes, in order. */
   | { readonly type: 'disk'; readonly state: 'ok' | 'full' }
   /** As if the election timeout had passed. For tests and for a node that knows it is alone. */

@@ -70,7 +70,7 @@ class Run {
     const stalls = await Promise.all(this.running.map(longestStallOf));
     const longest = (kind: 'cpuMs' | 'wallMs') => Math.round(Math.max(...stalls.map((stall) => stall[kind])));
     const after = await this.position();
-    if (this.crowd.sum('failures') > 0) throw new Error(`${this.crowd.sum('failures')} calls of the daemons failed`);
+    await this.crowd.untilAtRest();
     const cells = [
       what,
       (cpuSeconds / times).toFixed(2),

@@ -39,11 +39,13 @@ interface Account {
 export class LightDaemon {
   readonly account: Account;
   readonly client: TrackerClient;
-  readonly counts = { links: 0, resets: 0, heartbeats: 0, expiries: 0, treeEvents: 0, sessionEvents: 0, failures: 0 };
+  readonly counts = { links: 0, resets: 0, heartbeats: 0, expiries: 0, treeEvents: 0, sessionEvents: 0 };
   /** The revision that the folder has reported. */
   applied = 0;
   /** Whether both event streams are open. */
   isBack = false;
+  /** The first call that failed. */
+  failure: unknown = null;
   readonly #closing = new AbortController();
   readonly #folderId = token();
   #group = { epoch: '', created_at: 0 };
@@ -83,7 +85,7 @@ export class LightDaemon {
     const { signal } = this.#closing;
     const group_id = this.account.groupId;
     const { epoch } = await client.command('resume', { address: PEER_ADDRESS }, CALL);
-    void this.#stayOnline(epoch).catch(() => counts.failures++);
+    void this.#stayOnline(epoch).catch(this.#onFailure);
     const page = await client.read('changes', { group_id, since: 0, after: null }, CALL);
     this.#group = { epoch: page.epoch, created_at: page.settings!.created_at };
     await this.#commit([], []);
@@ -98,8 +100,8 @@ export class LightDaemon {
       this.isBack = true;
       if (revision !== this.#revision) this.#wake();
     };
-    client.watch('watch_session', {}, onSession, signal).catch(() => counts.failures++);
-    client.watch('watch_tree', { group_id }, onTree, signal).catch(() => counts.failures++);
+    client.watch('watch_session', {}, onSession, signal).catch(this.#onFailure);
+    client.watch('watch_tree', { group_id }, onTree, signal).catch(this.#onFailure);
   }
 
   /** @returns the commit's revision. */
@@ -135,12 +137,16 @@ export class LightDaemon {
     }
   }
 
+  readonly #onFailure = (error: unknown): void => {
+    this.failure ??= error;
+  };
+
   #wake(): void {
     if (this.#pendingRounds > 1) return;
     this.#pendingRounds++;
     this.#rounds = this.#rounds
       .then(() => this.#round())
-      .catch(() => this.counts.failures++)
+      .catch(this.#onFailure)
       .finally(() => this.#pendingRounds--);
   }
 
@@ -236,8 +242,10 @@ export class Crowd {
 
   /** Until every daemon is connected, and those of this group have reported this revision. */
   async untilAtRest(groupId = '', revision = 0): Promise<void> {
-    const isDone = ({ isAtRest, account, applied }: LightDaemon) =>
-      isAtRest && (account.groupId !== groupId || applied >= revision);
+    const isDone = ({ isAtRest, account, applied, failure }: LightDaemon) => {
+      if (failure) throw failure;
+      return isAtRest && (account.groupId !== groupId || applied >= revision);
+    };
     await until('the daemons are at rest', () => this.daemons.every(isDone), { timeoutMs: 120_000, everyMs: 50 });
   }
 

@@ -20,7 +20,7 @@ export const HEARTBEAT_TICKS = 3;
 export const ROUND_TRIP_TICKS = 3;
 /**
  * 400 to 800 ms of silence. A killed tracker is noticed by its broken links long before (some 100 ms), so this only matters for
- * machines that vanish, and must be well above what a loaded host with slow disks does to a healthy leader.
+ * machines that vanish or freeze. One that is only busy says so (BUSY_SIGNAL).
  */
 export const ELECTION_TICKS = 20;
 
@@ -120,7 +120,13 @@ export const DIAL_BACKOFF_MS_MIN = 50;
 export const DIAL_BACKOFF_MS_MAX = 1_000;
 /** A tracker whose host vanished is noticed after this; a killed one at once. */
 export const LINK_KEEP_ALIVE = { probeMs: 500, lostMs: 2_000 } as const;
+/**
+ * A tracker whose event loop stalls says so at this interval (transport/busy-signals.ts). After a longer stall, such as on a disk that
+ * hangs, it counts as failed.
+ */
+export const BUSY_SIGNAL = { everyMs: 3 * TICK_MS, stallMsMax: LINK_KEEP_ALIVE.lostMs } as const;
 
+assert(HEARTBEAT_TICKS * TICK_MS + 2 * BUSY_SIGNAL.everyMs < (ELECTION_TICKS * TICK_MS) / 2);
 assert(FORWARD_BYTES_MAX + ENTRY_BYTES_MAX < RAFT_PAYLOAD_BYTES_MAX);
 assert(APPEND_BYTES_MAX + ENTRY_BYTES_MAX < RAFT_PAYLOAD_BYTES_MAX);
 assert(INFLIGHT_BYTES_MAX + ENTRY_BYTES_MAX < RPC_UNSENT_BYTES_HARD_MAX);

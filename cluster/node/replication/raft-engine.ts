@@ -291,6 +291,7 @@ export class RaftEngine implements Engine, DriverHost {
   }
 
   onTick(ticks: number): void {
+    this.#options.links.busySignals.tick();
     this.#ticks += ticks;
     this.#reads.retry();
     if (this.#ticks >= SWEEP_TICKS) {

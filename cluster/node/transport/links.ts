@@ -20,11 +20,13 @@ import {
 } from '../../../codec/cluster/tracker-link.ts';
 import { toMtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
+import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
 import { type TrackerHello, trackerHelloSchema } from '../../../codec/tracker/tracker-rpc.ts';
 import { type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { Entry, NodeId } from '../../raft/types.ts';
 import { LINK_KEEP_ALIVE } from '../base/settings.ts';
+import { BusySignals } from './busy-signals.ts';
 import { Link, type LinkConnection, type LinkOptions, otherCluster } from './link.ts';
 import { fromWire, toWire, toWireEntry } from './wire.ts';
 
@@ -44,6 +46,8 @@ export interface LinksHost {
   onOutcomes(outcomes: Outcome[]): void;
   onUp(number: number, hello: TrackerHello): void;
   onDown(number: number, hello: TrackerHello): void;
+  /** That tracker runs, but its event loop stalls. */
+  onBusy(node: NodeId): void;
   /** What other trackers may call. */
   linkHandlers(from: TrackerHello): Handlers<LinkApi>;
   attachment(entry: Entry): Uint8Array | null;
@@ -54,6 +58,7 @@ export interface LinksHost {
 type Accepted = RpcConnection<Record<never, never>, LinkApi, typeof trackerHelloSchema>;
 
 export class Links {
+  readonly busySignals: BusySignals;
   readonly #host: LinksHost;
   readonly #options: Omit<LinkOptions, 'onUp' | 'onDown' | 'onFrame'>;
   readonly #links = new Map<number, Link>();
@@ -66,6 +71,7 @@ export class Links {
   constructor(options: Omit<LinkOptions, 'onUp' | 'onDown' | 'onFrame'>, host: LinksHost) {
     this.#options = options;
     this.#host = host;
+    this.busySignals = new BusySignals(options.identity, options.log);
   }
 
   get all(): IterableIterator<Link> {
@@ -100,10 +106,12 @@ export class Links {
         ...this.#options,
         onUp: (up) => {
           this.#byNode.set(up.hello!.incarnation, up);
+          this.#aimBusySignals();
           this.#host.onUp(number, up.hello!);
         },
         onDown: (down, hello) => {
           if (this.#byNode.get(hello.incarnation) === down) this.#byNode.delete(hello.incarnation);
+          this.#aimBusySignals();
           this.#host.onDown(number, hello);
         },
         onFrame: (from, type, payload) => {
@@ -112,6 +120,16 @@ export class Links {
       });
       this.#links.set(number, link);
     }
+  }
+
+  #aimBusySignals(): void {
+    const links = [...this.#byNode.values()].filter(({ rpc }) => rpc !== null && rpc.version >= CROWD_PROTOCOL);
+    this.busySignals.sendTo(links.map(({ address }) => address));
+  }
+
+  #onBusy(number: number): void {
+    const hello = this.#links.get(number)?.hello;
+    if (hello) this.#host.onBusy(hello.incarnation);
   }
 
   /** Queues a message; it leaves with `flush`, or at the end of the turn. Silently lost when there is no link: Raft repeats. */
@@ -145,6 +163,7 @@ export class Links {
 
   /** A socket whose certificate says that it is tracker `number`. */
   accept(socket: TLSSocket, number: number): void {
+    if (this.busySignals.accept(socket, number, () => this.#onBusy(number))) return;
     socket.on('handlerError', this.#host.onInternalError);
     let peer: AcceptedLink | null = null;
     /** Frames in the same chunk as the hello arrive before the promise below resolves. */
@@ -200,6 +219,7 @@ export class Links {
   }
 
   close(): void {
+    this.busySignals.close();
     for (const link of this.#links.values()) link.close();
     for (const connection of this.#accepted) connection.close();
   }

@@ -1,7 +1,7 @@
 // Starts a worker thread. Its code is the .ts file when run from source, a bundle beside main.js, or a part of the
 // single executable.
 import { Worker, type WorkerOptions } from 'node:worker_threads';
-import { IS_SINGLE, readOwnFile } from '../../codec/system/own-files.ts';
+import { IS_SINGLE, readOwnFile } from './own-files.ts';
 
 /**
  * @param name a `*-worker.ts` file, without its extension.
