@@ -57,9 +57,9 @@ export const events: Subcommand = {
 function print({ row, applied }: Replayed, nowMs: number, { since, user, group, json }: Filter): void {
   if (row.log_index <= since) return;
   const events = applied ? applied.events.map(shown) : membersIn(row);
-  const by = applied?.by ?? null;
   const at = applied?.at ?? nowMs; // a membership change has no timestamp, so use the previous one
   for (const [n, fields] of events.entries()) {
+    const by = applied?.byEvent?.get(applied.events[n]!) ?? applied?.by ?? null;
     if (user !== undefined && by !== user && fields.user_id !== user) continue;
     if (group !== undefined && fields.group_id !== group) continue;
     const { type, ...rest } = fields;

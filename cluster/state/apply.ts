@@ -9,7 +9,7 @@ import { admit, forgetIdleClients, registerClient, remember } from './access/cli
 import { findSession } from './access/guards.ts';
 import { type Rules, Transaction } from './access/transaction.ts';
 import { invariant } from './base/bytes.ts';
-import type { Applied, Command, CommandType, Reply, ResultOf } from './log/types.ts';
+import type { Applied, Command, CommandType, Payloads, Reply, ResultOf } from './log/types.ts';
 import { passTime } from './model/clock.ts';
 import { noManifests } from './model/manifests.ts';
 import type { State } from './model/state.ts';
@@ -57,6 +57,7 @@ const RULES: Rules = {
   ...operatorRules,
   ...clusterRules,
   register_client: registerClient,
+  reports: applyReports,
 };
 
 /** An entry that carries no command (noop, config). */
@@ -99,7 +100,34 @@ function applyCommand(state: State, command: Command): Applied {
     enforceHistoryQuotas(state);
   }
   if (admission) remember(state, admission.client, command.seq, reply);
-  return result(tx, reply);
+  return command.type === 'reports' ? { ...result(tx, reply), byEvent: tx.causes } : result(tx, reply);
+}
+
+/** Each commit is admitted, checked and answered as if it were an entry of its own. */
+function applyReports(tx: Transaction, { reports }: Payloads['reports']): ResultOf<'reports'> {
+  const { state } = tx;
+  const replies = reports.map(({ client_id: clientId, seq, acked, fingerprint, session, commit: payload }) => {
+    const command = {
+      type: 'commit',
+      clientId,
+      seq,
+      acked,
+      actor: { fingerprint, session },
+      at: tx.now,
+      payload,
+    } as const;
+    const admission = admit(state, command);
+    if (admission.client === null) return admission.reply;
+    const own = new Transaction(state, command.actor);
+    const reply = run(own, command);
+    remember(state, admission.client, seq, reply);
+    for (const event of own.events) {
+      tx.emit(event);
+      tx.causes.set(event, own.by!);
+    }
+    return reply;
+  });
+  return { replies: replies as Reply<'commit'>[] };
 }
 
 function run(tx: Transaction, command: Command): Reply {

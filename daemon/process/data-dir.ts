@@ -12,8 +12,8 @@ import { replaceFileSync } from '../../codec/system/durable.ts';
 import { ownProgram } from '../../codec/system/own-files.ts';
 import { isOpenToOthers, makePrivateFile } from '../../codec/system/private.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
-import { stateError } from '../system/disk-error.ts';
 import { workerUrl } from '../../codec/system/thread.ts';
+import { stateError } from '../system/disk-error.ts';
 import type { DaemonArguments } from './arguments.ts';
 import { dataFiles } from './paths.ts';
 

@@ -6,7 +6,7 @@ import type { Outcome } from '../../../codec/cluster/tracker-link.ts';
 import { MtError, noQuorum } from '../../../codec/errors.ts';
 import type { Ref, RefusalReason } from '../../raft/types.ts';
 import { needsNewerTrackers } from '../../state/access/guards.ts';
-import type { Reply } from '../../state/log/types.ts';
+import type { Reply, ResultOf } from '../../state/log/types.ts';
 import { type Attachment, attach, attachmentOf } from '../../store/attachments.ts';
 import { COMMAND_MS_DEFAULT, PENDING_COMMANDS_MAX } from '../base/settings.ts';
 import type { AcceptedLink } from '../transport/links.ts';
@@ -44,6 +44,8 @@ export class PendingCommands {
   #waiting: Ref[] = [];
   /** This tracker's own commands that were forwarded to another one. */
   readonly #away = new Set<Ref>();
+  /** The commands in each `reports` entry, in its order. */
+  readonly #joined = new Map<Ref, readonly Ref[]>();
   #nextRef = 1;
   /** Outcomes for other trackers, sent once a turn. */
   #answers = new Map<AcceptedLink, Outcome[]>();
@@ -92,6 +94,13 @@ export class PendingCommands {
     return ref;
   }
 
+  /** A ref for the `reports` entry that has these commands. Its outcome is theirs. */
+  join(refs: readonly Ref[]): Ref {
+    const ref = this.nextRef();
+    this.#joined.set(ref, refs);
+    return ref;
+  }
+
   /** Takes the waiting commands, for this node's core or, with `forward`, for another tracker. */
   takeWaiting(forward: boolean): Outgoing[] {
     const outgoing: Outgoing[] = [];
@@ -107,6 +116,9 @@ export class PendingCommands {
   }
 
   applied(ref: Ref, reply: Reply): void {
+    for (const [at, part] of this.#takeParts(ref).entries()) {
+      this.applied(part, reply.ok ? (reply.result as ResultOf<'reports'>).replies[at]! : reply);
+    }
     const pending = this.#take(ref);
     if (pending?.kind === 'own') pending.resolve(reply);
     else if (pending)
@@ -114,6 +126,7 @@ export class PendingCommands {
   }
 
   refused(ref: Ref, reason: RefusalReason | string): void {
+    for (const part of this.#takeParts(ref)) this.refused(part, reason);
     const pending = this.#byRef.get(ref);
     if (pending?.kind === 'forwarded') {
       this.#byRef.delete(ref);
@@ -129,6 +142,7 @@ export class PendingCommands {
 
   /** It may or may not have happened. Sent again under its request id: the state machine applies it once. */
   unknown(ref: Ref): void {
+    for (const part of this.#takeParts(ref)) this.unknown(part);
     const pending = this.#byRef.get(ref);
     if (pending?.kind === 'forwarded') {
       this.#byRef.delete(ref);
@@ -182,6 +196,12 @@ export class PendingCommands {
     own.data = own.data.slice();
     if (own.attachment) attach(own.data, own.attachment);
     this.#waiting.push(ref);
+  }
+
+  #takeParts(ref: Ref): readonly Ref[] {
+    const parts = this.#joined.get(ref) ?? [];
+    this.#joined.delete(ref);
+    return parts;
   }
 
   #take(ref: Ref): Own | Forwarded | null {

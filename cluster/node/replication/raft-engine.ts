@@ -39,6 +39,7 @@ import type { Engine, EngineStatus, Proposed, ProposeOptions } from './engine.ts
 import { inFrames, receive } from './forwarding.ts';
 import { PendingCommands, sizeOf } from './pending-commands.ts';
 import { ReadBarriers } from './read-barriers.ts';
+import { ReportBatches } from './report-batches.ts';
 import { rosterOf } from './roster.ts';
 import { waitForRules } from './rules.ts';
 
@@ -64,6 +65,10 @@ export class RaftEngine implements Engine, DriverHost {
   readonly id: NodeId;
   readonly #options: RaftEngineOptions;
   readonly #commands = new PendingCommands();
+  readonly #reports = new ReportBatches(
+    () => this.state,
+    (refs) => this.#commands.join(refs),
+  );
   readonly #reads = new ReadBarriers();
   readonly #watchers = new Set<(applied: Applied | null) => void>();
   /** Commands of this leader's log that somebody waits for, by index. */
@@ -225,16 +230,17 @@ export class RaftEngine implements Engine, DriverHost {
 
   collect(): readonly Input[] {
     const inputs: Input[] = [];
-    const proposals = this.#forwarded;
+    const arrived = this.#forwarded;
     this.#forwarded = [];
     if (this.#commands.hasWaiting) {
       if (this.isLeader) {
         for (const { ref, data } of this.#commands.takeWaiting(false))
-          proposals.push({ ref, data, sizeBytes: sizeOf(data) });
+          arrived.push({ ref, data, sizeBytes: sizeOf(data) });
       } else {
         this.#forward();
       }
     }
+    const proposals = this.#reports.pass(arrived, this.isLeader, performance.now());
     if (proposals.length > 0) {
       const nowMs = this.#options.nowMs();
       for (const { data } of proposals) stampCommand(data, nowMs);

@@ -15,7 +15,7 @@ export class Transaction {
   readonly events: StateEvent[] = [];
   /** The user on whose behalf it ran, once known. */
   by: string | null = null;
-  /** The users behind the events of jobs, which earlier commands may have started. */
+  /** The users behind the events of jobs, which earlier commands may have started, and behind those of `reports`. */
   readonly causes = new Map<StateEvent, string>();
 
   constructor(state: State, actor: Actor) {

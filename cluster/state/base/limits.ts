@@ -16,6 +16,9 @@ export const PEOPLE_SINCE = 4;
 /** The rules under which only a receiving folder confirms a copy, and the history names what is lost with a member. */
 export const CONFIRMERS_SINCE = 5;
 
+/** The rules that brought many folders' reports in one entry, and holdings as jobs. */
+export const CROWD_SINCE = 5;
+
 /** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
 export function hasOldRules({ version }: { readonly version: number }): boolean {
   return version < BOUNDED_SINCE;
@@ -132,3 +135,7 @@ export const FAILURE_ENTRIES_MAX = 10_000;
 
 /** Expiries in one command: keeps it, and its apply, short. */
 export const EXPIRED_PER_COMMAND_MAX = 1_000;
+
+/** The commits in one `reports` entry, and the contents that they name in all: about 30 ms of work each. */
+export const REPORTS_MAX = 500;
+export const REPORTED_CONTENTS_MAX = 2_000;

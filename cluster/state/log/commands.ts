@@ -36,6 +36,7 @@ export const COMMAND_TYPES = Object.keys(payloads) as readonly CommandType[];
 /** The cluster's own: they name no daemon, and may be applied twice without harm. */
 const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
   'expire',
+  'reports',
   'set_limits',
   'set_gateway_url',
   'remove_user',
@@ -80,6 +81,13 @@ function allocate(size: number): Uint8Array {
   }
   slabUsed += size;
   return slab.subarray(slabUsed - size, slabUsed);
+}
+
+/** Whether `encodeCommand` has made these bytes of a command of this type, without decoding them. @param type has under 24 letters. */
+export function isEncodedAs(bytes: Uint8Array, type: CommandType): boolean {
+  // RFC 8949 §3.1: the head of an array of 8, the head of a short text, and its letters.
+  if (bytes[HEADER_SIZE] !== 0x88 || bytes[HEADER_SIZE + 1] !== 0x60 + type.length) return false;
+  return [...type].every((letter, at) => bytes[HEADER_SIZE + 2 + at] === letter.charCodeAt(0));
 }
 
 /** Writes the leader's time into an encoded command. */

@@ -20,7 +20,7 @@ import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/t
 import { loggedCommands, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
 import { since } from '../../../codec/tracker/since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
-import { EXPIRED_PER_COMMAND_MAX } from '../base/limits.ts';
+import { CROWD_SINCE, EXPIRED_PER_COMMAND_MAX, REPORTS_MAX } from '../base/limits.ts';
 
 /** Where a login attempt came from: the IP address of its connection, without the port. */
 /** Release 0.1.0 wrote a "/64" behind IPv6 addresses, and stopped at it: such a log is read again. */
@@ -53,6 +53,23 @@ const [putSchema, ...otherSteps] = stepSchema.options;
 const { manifest: _manifest, ...ofPut } = putSchema.entries;
 const { epoch: _epoch, ...ofCommit } = commitEntries;
 const loggedStepSchema = v.variant('op', [v.strictObject({ ...ofPut, ...ofContent }), ...otherSteps]);
+
+const commitSchema = v.strictObject({
+  ...ofCommit,
+  steps: v.pipe(v.array(loggedStepSchema), v.maxLength(BATCH_ITEMS_MAX)),
+});
+/** A commit that only adds holdings, with the envelope of its command. */
+const reportSchema = v.strictObject({
+  client_id: tokenSchema,
+  seq: v.pipe(countSchema, v.minValue(1)),
+  acked: countSchema,
+  fingerprint: fingerprintSchema,
+  session: tokenSchema,
+  commit: v.pipe(
+    commitSchema,
+    v.check(({ steps, release, evict }) => steps.length + release.length + evict.length === 0, 'a report'),
+  ),
+});
 
 export const payloads = {
   register_client: v.strictObject({ client_id: tokenSchema }),
@@ -111,10 +128,9 @@ export const payloads = {
   /** `replaces`: the content that it takes the place of; null: whatever is there. */
   replace_file: since(2, v.strictObject({ ...ofManifest, replaces: v.nullable(sha256Schema) })),
   /** See commit-payload.ts. */
-  commit: since(
-    3,
-    v.strictObject({ ...ofCommit, steps: v.pipe(v.array(loggedStepSchema), v.maxLength(BATCH_ITEMS_MAX)) }),
-  ),
+  commit: since(3, commitSchema),
+  /** From the leader: the commits of many folders (cluster/node/replication/report-batches.ts). */
+  reports: since(CROWD_SINCE, v.strictObject({ reports: v.pipe(v.array(reportSchema), v.maxLength(REPORTS_MAX)) })),
 
   // The gateway's: codec/tracker/gateway-rpc.ts.
   create_link: since(

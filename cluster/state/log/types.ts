@@ -65,7 +65,9 @@ export type Command = { readonly [T in CommandType]: CommandOf<T> }[CommandType]
 /** What the daemon that asked is told; the cluster's own commands answer {}. */
 export type ResultOf<T extends CommandType> = T extends keyof TrackerApi
   ? Result<TrackerApi, T>
-  : Readonly<Record<never, never>>;
+  : T extends 'reports'
+    ? { readonly replies: readonly Reply<'commit'>[] }
+    : Readonly<Record<never, never>>;
 
 export type Reply<T extends CommandType = CommandType> =
   | { readonly ok: true; readonly result: ResultOf<T> }
@@ -78,6 +80,8 @@ export interface Applied {
   readonly at: number;
   /** The user whose session spoke; null without one. */
   readonly by: string | null;
+  /** For `reports`: that user for each event. */
+  readonly byEvent?: ReadonlyMap<StateEvent, string>;
   readonly reply: Reply;
   /**
    * In order. An event's key is (index, position). Empty for a repeated request, a no-op or an error, except a failed

@@ -143,14 +143,21 @@ export class Entries {
   *withContent(group: Group, hash: string): Generator<File> {
     const { files } = this.#twinsOf(group, hash);
     if (files !== null) return yield* files.sort(hasOldRules(this.#state) ? byNameAndAge : byRank);
-    const prefix = prefixOf(group.number, hash);
-    this.write();
     for (let [after, limit] = [-1, 1]; ; limit = Math.min(8 * limit, 512)) {
-      const until = this.contents.ranks(prefix, after, limit).at(-1);
-      if (until === undefined) return;
-      yield* this.#selectTwins(group, hash, after, until).sort(byRank);
-      after = until;
+      const page = this.twinsAfter(group, hash, after, limit);
+      if (page === undefined) return;
+      yield* page.files;
+      after = page.until;
     }
+  }
+
+  /** The versions with this content that have the next `limit` ranks, and the last of these ranks. Undefined at the end. */
+  twinsAfter(group: Group, hash: string, after: number, limit: number): { files: File[]; until: number } | undefined {
+    this.write();
+    const until = this.contents.ranks(prefixOf(group.number, hash), after, limit).at(-1);
+    return until === undefined
+      ? undefined
+      : { files: this.#selectTwins(group, hash, after, until).sort(byRank), until };
   }
 
   /** As `Table.select`, after the pending changes. */
@@ -226,6 +233,7 @@ export class Entries {
     if (this.#unwritten.size === 0) return;
     for (const entry of this.#unwritten) {
       const before = entry.row;
+      entry.sharers = this.#state.sharerSets.stored(entry.group, entry.sharers);
       entry.row = before ? this.table.update(before, rowOf(entry)) : this.table.insert(rowOf(entry));
       if (before === null) this.#byRowid.set(entry.row.rowid, entry);
       this.#index(before, entry.row);

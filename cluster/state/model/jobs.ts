@@ -7,14 +7,25 @@ import { StateRecord } from '../storage/record-store.ts';
 import { TABLE } from './records.ts';
 import type { State } from './state.ts';
 
-export const JOB_KINDS = ['orphans', 'bequeath', 'erase', 'sweep', 'expire', 'quota', 'unpin', 'thin'] as const;
+export const JOB_KINDS = [
+  'orphans',
+  'bequeath',
+  'erase',
+  'sweep',
+  'expire',
+  'quota',
+  'unpin',
+  'thin',
+  'hold',
+  'release',
+] as const;
 
 /** There is one job at most for each key. */
 export interface JobKey {
   readonly kind: (typeof JOB_KINDS)[number];
   /** The number of its group; 0 for none. */
   readonly tree: number;
-  /** A user id or a place, if the kind needs one. */
+  /** A user id, a place, or a content with a daemon, if the kind needs one. */
   readonly subject: string;
 }
 
@@ -68,7 +79,7 @@ export class Jobs {
 }
 
 /** Starts a job, or starts it again from its beginning. */
-export function startJob(state: State, key: JobKey, fields: Partial<Pick<Job, 'by' | 'until'>> = {}): void {
+export function startJob(state: State, key: JobKey, fields: Partial<Pick<Job, 'by' | 'until' | 'cursor'>> = {}): void {
   const running = state.jobs.byKey.get(key);
   if (running !== undefined) removeJob(state, running);
   const job = Object.assign(new Job(key), fields, { turn: state.index });

@@ -1,5 +1,7 @@
 // The daemons that have a version of a file. Most files of a group have the same ones, so each distinct set is stored once, and a version
 // names its set by number. A member who leaves is taken out of the sets, and no version is rewritten for that.
+// Since rules 5 a set is stored only when a version is written with it, so an entry that adds many holders stores one set, not one for each.
+import { CROWD_SINCE } from '../base/limits.ts';
 import { compareText } from '../base/ordered.ts';
 import { StateDamageError } from '../storage/database.ts';
 import type { Stored, Table } from '../storage/table.ts';
@@ -24,6 +26,8 @@ const SETS = {
 
 /** Sharers in all cached sets: about 5 MiB. */
 const CACHED_MAX = 50_000;
+/** The id of a set that has no row yet. */
+const UNSTORED = -1;
 
 export interface Sharer {
   readonly daemon: Daemon;
@@ -37,10 +41,10 @@ export class SharerSet {
   readonly completeCount: number;
   readonly #items: readonly Sharer[];
 
-  constructor(id: number, items: readonly Sharer[]) {
+  constructor(id: number, items: readonly Sharer[], completeCount = items.filter(({ complete }) => complete).length) {
     this.id = id;
     this.#items = items;
-    this.completeCount = items.reduce((count, { complete }) => count + Number(complete), 0);
+    this.completeCount = completeCount;
   }
 
   get size(): number {
@@ -84,6 +88,8 @@ export class SharerSets {
   #last: { from: SharerSet; group: Group; daemon: Daemon; complete: boolean | null; to: SharerSet } | null = null;
   /** Of this command: the sets that may have no version any more, with their groups' numbers. */
   readonly #released = new Map<number, number>();
+  /** Of this command: what `stored` has made of each set. */
+  readonly #stored = new Map<SharerSet, SharerSet>();
 
   constructor(state: State) {
     this.#state = state;
@@ -102,10 +108,24 @@ export class SharerSets {
       return last.to;
     const items = [...from.values()];
     const at = from.indexFor(daemon);
-    items.splice(at, Number(items[at]?.daemon === daemon), ...(complete === null ? [] : [{ daemon, complete }]));
-    const to = this.of(group, items);
+    const [was] = items.splice(
+      at,
+      Number(items[at]?.daemon === daemon),
+      ...(complete === null ? [] : [{ daemon, complete }]),
+    );
+    const completeCount = from.completeCount - Number(was?.complete === true) + Number(complete === true);
+    const to =
+      this.#state.version < CROWD_SINCE ? this.of(group, items) : new SharerSet(UNSTORED, items, completeCount);
     this.#last = { from, group, daemon, complete, to };
     return to;
+  }
+
+  /** The same sharers as a set that has a row. */
+  stored(group: Group, set: SharerSet): SharerSet {
+    if (set.id !== UNSTORED) return set;
+    const stored = this.#stored.get(set) ?? this.of(group, set.values());
+    this.#stored.set(set, stored);
+    return stored;
   }
 
   /** @param items in order. */
@@ -159,6 +179,7 @@ export class SharerSets {
       if (!this.#state.tallies.hasSharers(tree, id)) this.delete(this.#require(id));
     }
     this.#released.clear();
+    this.#stored.clear();
     this.#last = null;
   }
 

@@ -12,6 +12,7 @@ import { filesWith } from '../model/state.ts';
 import { TREE_SINCE } from '../model/tree-records.ts';
 import { countsForEviction, editsInPlace, snapshotWith } from './confirmers.ts';
 import { hasFolder } from './folders.ts';
+import { isReleasing, twinsOrJob } from './holding-jobs.ts';
 import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
 
 /** How many current versions the user's daemons may share in all. */
@@ -23,7 +24,7 @@ export function shareLimitOf(state: State, user: User, keeps = state.keepers.are
  * A holding beyond the user's limit is not recorded: the group then counts fewer copies than it has, which is safe.
  * @returns whether the daemon has become a complete sharer.
  */
-function addHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
+export function addHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
   const { state } = tx;
   const { user } = daemon;
   const share = file.sharers.get(daemon);
@@ -43,9 +44,9 @@ export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
   tx.emit(share ? { type: 'share_completed', ...about } : { type: 'share_started', ...about, complete: true });
 }
 
-/** @returns the current versions that the daemon did not have before. */
-export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string): File[] {
-  const files = [...filesWith(tx.state, group, hash)].sort(byNameAndAge);
+/** @param isFetch as in `Declaration`. @returns the current versions that the daemon did not have before, except those left to a job. */
+export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string, isFetch: boolean): File[] {
+  const files = twinsOrJob(tx.state, group, daemon, hash, { kind: 'hold', isFetch }).sort(byNameAndAge);
   // Of several versions of one name with the same content, the newest counts the holders.
   const counting = files.filter(({ dir, leaf }, i) => files[i + 1]?.dir !== dir || files[i + 1]?.leaf !== leaf);
   return counting.filter((file) => addHolder(tx, file, daemon) && file.retired === 0);
@@ -71,18 +72,20 @@ export function inheritFrom(tx: Transaction, file: File, source: File): void {
   }
 }
 
-/** @returns the current versions whose last copy this was. */
-export function release(tx: Transaction, group: Group, daemon: Daemon, hash: string): File[] {
-  const lost: File[] = [];
-  for (const file of [...filesWith(tx.state, group, hash)]) {
-    const share = file.sharers.get(daemon);
-    if (share === undefined) continue;
-    tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
-    tx.state.entries.setShare(file, daemon, null);
-    if (file.retired > 0) forgetLost(tx.state, file);
-    else if (share.complete && file.completeCount === 0) lost.push(file);
-  }
-  return lost;
+/** @param fallsBack as in `Declaration`. @returns the current versions whose last copy this was, except those left to a job. */
+export function release(tx: Transaction, group: Group, daemon: Daemon, hash: string, fallsBack = false): File[] {
+  const files = twinsOrJob(tx.state, group, daemon, hash, { kind: 'release', fallsBack });
+  return files.filter((file) => removeHolder(tx, file, daemon));
+}
+
+/** @returns whether that was the last copy of a current version. */
+export function removeHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
+  const share = file.sharers.get(daemon);
+  if (share === undefined) return false;
+  tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+  tx.state.entries.setShare(file, daemon, null);
+  if (file.retired > 0) forgetLost(tx.state, file);
+  return file.retired === 0 && share.complete && file.completeCount === 0;
 }
 
 /** The current versions with this content that no daemon has. */
@@ -101,6 +104,7 @@ export function otherHolders(state: State, group: Group, daemon: Daemon, hash: s
         holders.set(share.daemon, file);
     }
   }
+  for (const holder of holders.keys()) if (isReleasing(state, group, holder, hash)) holders.delete(holder);
   return holders;
 }
 
@@ -144,7 +148,8 @@ export function mayEvict(state: State, group: Group, daemon: Daemon, hash: strin
   const areEnough = (versions: readonly File[], needed: number) => {
     const shares = versions.flatMap(({ sharers }) => sharers.values());
     const holders = new Set(shares.filter((share) => share.complete).map((share) => share.daemon));
-    for (const holder of holders) if (!counts(holder)) holders.delete(holder);
+    for (const holder of holders)
+      if (!counts(holder) || isReleasing(state, group, holder, hash)) holders.delete(holder);
     return needed === 0 || (holders.size >= needed && [...holders].some(({ session }) => session?.online));
   };
   if (held.length === 0) return true;

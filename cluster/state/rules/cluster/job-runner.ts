@@ -6,8 +6,10 @@ import { addJob, type Job, type JobKey, removeJob } from '../../model/jobs.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { expireGroup, isDayOver, passDay, rewindQuota, shrinkToQuota, sweep } from '../../tree/expiry.ts';
+import { hasHoldingJob } from '../../tree/holding-jobs.ts';
 import { THINNING_ROWS, thinSpans, unpin } from '../../tree/timeline.ts';
 import { thinVersions } from '../../tree/versions.ts';
+import { continueHolding } from '../files/holding-job.ts';
 import { hasExpiredLock } from '../files/locks.ts';
 import { isExpiryDue } from '../gateway/links.ts';
 import { erase } from '../groups/dissolving.ts';
@@ -25,7 +27,8 @@ function ofGroup(step: (state: State, group: Group, job: Job, tx: Transaction) =
 }
 
 const STEPS: Readonly<Record<JobKey['kind'], Step>> = {
-  orphans: ofGroup((_state, group, job, tx) => settleOrphans(tx, group, job)),
+  // A file is no orphan if another member's copy is still being recorded.
+  orphans: ofGroup((state, group, job, tx) => !hasHoldingJob(state, 'hold', group) && settleOrphans(tx, group, job)),
   bequeath,
   erase: ({ state }, { tree }) => erase(state, tree),
   sweep: ({ state }, job) => sweep(state, job),
@@ -38,6 +41,8 @@ const STEPS: Readonly<Record<JobKey['kind'], Step>> = {
     return isDone;
   }),
   thin: ofGroup(thin),
+  hold: ofGroup((_state, group, job, tx) => continueHolding(tx, group, job)),
+  release: ofGroup((_state, group, job, tx) => continueHolding(tx, group, job)),
 };
 
 /** Whether the leader should log `expire`. @param elapsedMs as `State.elapsed` */

@@ -6,7 +6,6 @@ import { isProtectedFrom } from '../../access/access.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import { FETCHED_PER_COMMIT_MAX, hasOldRules, NAMED_FETCHES_MAX } from '../../base/limits.ts';
 import { NO_CONTENT, withPast } from '../../base/past-contents.ts';
 import { type LoggedStep, needsProofRules } from '../../log/commit-payload.ts';
 import type { Payloads } from '../../log/types.ts';
@@ -28,11 +27,13 @@ import {
   shareWhole,
   unheldWith,
 } from '../../tree/holding.ts';
+import { hasHoldingJob, isReleasing } from '../../tree/holding-jobs.ts';
 import { move } from '../../tree/moves.ts';
 import { createDirectory, createLink, removeEntry, touchEntry, treeOf } from '../../tree/tree.ts';
-import { makeRoom, placeOf, succeed } from '../../tree/versions.ts';
+import { makeRoom, succeed } from '../../tree/versions.ts';
 import { publisherOf, refusalsOf } from './commit-plan.ts';
 import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts';
+import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
 
 type Commit = Payloads['commit'];
@@ -130,7 +131,9 @@ function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<Logged
   shareWhole(tx, file, daemon);
   const twin = inheritHolders(tx, file);
   // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.
-  if (twin !== undefined && !twin.sharers.get(daemon)?.complete) hold(tx, group, daemon, file.content.manifestHash);
+  const hash = file.content.manifestHash;
+  const lacksTwins = twin !== undefined && !twin.sharers.get(daemon)?.complete;
+  if (lacksTwins || isReleasing(tx.state, group, daemon, hash)) hold(tx, group, daemon, hash, false);
   return file;
 }
 
@@ -162,18 +165,9 @@ function touch({ state }: Transaction, file: File, step: { mtime_ms: number; exe
   touchEntry(state, file, { mtime: step.mtime_ms, executable: step.executable });
 }
 
-function emitFetches(tx: Transaction, group: Group, { id: user_id }: User, fetched: readonly File[]): void {
-  const isCounted = !hasOldRules(tx.state);
-  const named = Math.max(FETCHED_PER_COMMIT_MAX, isCounted ? NAMED_FETCHES_MAX - group.counts.fetches : 0);
-  for (const file of fetched.slice(0, named))
-    tx.emit({ type: 'file_fetched', ...placeOf(file), user_id, version: file.version });
-  if (isCounted && fetched.length > named)
-    tx.emit({ type: 'files_fetched', group_id: group.id, user_id, files: fetched.length - named });
-}
-
 /** @returns the indexes of the evictions that were refused. */
 function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Commit, publishers: Set<User>): number[] {
-  const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => hold(tx, group, daemon, hash));
+  const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => hold(tx, group, daemon, hash, true));
   emitFetches(tx, group, daemon.user, fetched);
   const kept: number[] = [];
   const verdicts = new Map<string, boolean>();
@@ -194,10 +188,15 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   }
   // After all releases, so that no version is chosen that the same commit releases.
   const released = [...new Set(commit.release.map(toHex))];
-  const last = released.flatMap((hash) => release(tx, group, daemon, hash));
-  if (commit.folder.mode !== 'two-way' || commit.ignored) return kept;
+  const fallsBack = commit.folder.mode === 'two-way' && !commit.ignored;
+  const last = released.flatMap((hash) => release(tx, group, daemon, hash, fallsBack));
+  if (!fallsBack) return kept;
+  // A job decides about its own files, and one that is still adding a holder leaves none of them lost.
+  const settled = released.filter(
+    (hash) => !isReleasing(tx.state, group, daemon, hash) && !hasHoldingJob(tx.state, 'hold', group, hash),
+  );
   // Since rules 4 a folder may say that a content is gone after it has given it up for another reason.
-  const lost = tx.state.version < PROOF_SINCE ? last : released.flatMap((hash) => unheldWith(tx.state, group, hash));
+  const lost = tx.state.version < PROOF_SINCE ? last : settled.flatMap((hash) => unheldWith(tx.state, group, hash));
   for (const file of lost)
     if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
   return kept;

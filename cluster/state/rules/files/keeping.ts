@@ -9,6 +9,7 @@ import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { foldersOf, receives, removeFolder } from '../../tree/folders.ts';
 import { needsCopy } from '../../tree/holding.ts';
+import { isReleasing } from '../../tree/holding-jobs.ts';
 import { allWith } from '../../tree/versions.ts';
 import { dropShares, memberOf } from './files.ts';
 
@@ -39,6 +40,8 @@ export const keeperRules = {
       for (const { sharers } of files) {
         for (const share of sharers.values()) if (share.complete && share.daemon !== daemon) holders.add(share.daemon);
       }
+      for (const holder of holders)
+        if (isReleasing(tx.state, group, holder, toHex(manifest_hash))) holders.delete(holder);
       // All of them may be gone for good: one at least is there.
       const isThere = [...holders].some(({ session }) => session?.online);
       if (needed > 0 && (holders.size < needed || !isThere)) throw tooFew(file_name, group, holders.size, needed);

@@ -1,0 +1,137 @@
+// Lets the leader log the reports of many folders in one entry. After a change, each folder of the group reports that it has the new
+// content. In a large group these commits wait here until all are in, or for a second at most, and then enter the log as one `reports`.
+//
+// Only a commit that adds holdings may wait, and nobody is answered before the entry is applied. Any command that could depend on the
+// waiting ones, such as an eviction or a member's leaving, sends them into the log ahead of itself.
+import type { Proposal, Ref } from '../../raft/types.ts';
+import { CROWD_SINCE, REPORTED_CONTENTS_MAX, REPORTS_MAX } from '../../state/base/limits.ts';
+import { decodeCommand, encodeCommand, isEncodedAs } from '../../state/log/commands.ts';
+import type { Command, CommandType, Payloads } from '../../state/log/types.ts';
+import type { Daemon, Group } from '../../state/model/records.ts';
+import type { State } from '../../state/model/state.ts';
+import type { Folder } from '../../state/model/tree-records.ts';
+import { receives } from '../../state/tree/folders.ts';
+
+/** With fewer online folders, a group's reports cost too little to be worth a delay. */
+const FOLDERS_MIN = 16;
+/** A folder does nothing else while its commit waits, and a released daemon gives a tracker 3 s. */
+const WAIT_MS_PER_FOLDER = 5;
+const WAIT_MS_MAX = 1_000;
+/** A commit with a full list of holdings and nothing else is smaller. */
+const REPORT_BYTES_MAX = 40 * 1024;
+
+/** Frequent commands that take no copy and no right away, and so may overtake reports. */
+const INDEPENDENT: ReadonlySet<CommandType> = new Set([
+  'register_client',
+  'resume',
+  'expire',
+  'login_failed',
+  'begin_download',
+  'record_share',
+]);
+
+type Commit = Extract<Command, { readonly type: 'commit' }>;
+
+interface Batch {
+  readonly proposals: Proposal[];
+  readonly reports: Payloads['reports']['reports'];
+  /** The daemons that are behind and have not reported yet. */
+  readonly awaited: Set<Daemon>;
+  readonly dueAtMs: number;
+  contents: number;
+}
+
+export class ReportBatches {
+  readonly #state: () => State;
+  readonly #join: (refs: readonly Ref[]) => Ref;
+  /** By group. */
+  readonly #open = new Map<string, Batch>();
+  #ready: Proposal[] = [];
+
+  /** @param join makes the ref of an entry that answers all of these. */
+  constructor(state: () => State, join: (refs: readonly Ref[]) => Ref) {
+    this.#state = state;
+    this.#join = join;
+  }
+
+  /** @param proposals checked commands, in the order of their arrival. @returns those to propose now. */
+  pass(proposals: readonly Proposal[], isLeader: boolean, nowMs: number): Proposal[] {
+    const mayWait = isLeader && this.#state().version >= CROWD_SINCE;
+    for (const proposal of proposals) {
+      const mayBeReport = mayWait && proposal.sizeBytes <= REPORT_BYTES_MAX && isEncodedAs(proposal.data, 'commit');
+      const command = mayBeReport || this.#open.size > 0 ? decodeCommand(proposal.data) : null;
+      if (mayBeReport && this.#hold(proposal, command as Commit, nowMs)) continue;
+      if (command) this.#closeBefore(command);
+      this.#ready.push(proposal);
+    }
+    for (const [groupId, { dueAtMs }] of this.#open) if (!mayWait || nowMs >= dueAtMs) this.#close(groupId);
+    const ready = this.#ready;
+    this.#ready = [];
+    return ready;
+  }
+
+  /** @returns whether the commit has joined a batch. */
+  #hold(proposal: Proposal, { clientId, seq, acked, actor, payload }: Commit, nowMs: number): boolean {
+    const state = this.#state();
+    const { group_id, folder: report, steps, hold, release, evict } = payload;
+    const group = state.groups.get(group_id);
+    const daemon = state.sessions.get(actor.session ?? '')?.daemon;
+    if (!group || !daemon || steps.length + release.length + evict.length > 0 || !isFollowing(report)) return false;
+    if (state.folders.get({ group, daemon, id: report.id })?.mode !== report.mode) return false;
+    if ((this.#open.get(group_id)?.contents ?? 0) + hold.length > REPORTED_CONTENTS_MAX) this.#close(group_id);
+    const batch = this.#open.get(group_id) ?? openBatch(state, group, nowMs);
+    if (batch === null) return false;
+    this.#open.set(group_id, batch);
+    const sender = { fingerprint: actor.fingerprint!, session: actor.session! };
+    batch.reports.push({ client_id: clientId!, seq, acked, ...sender, commit: payload });
+    batch.proposals.push(proposal);
+    batch.contents += hold.length;
+    batch.awaited.delete(daemon);
+    if (batch.awaited.size === 0 || batch.reports.length === REPORTS_MAX) this.#close(group_id);
+    return true;
+  }
+
+  #closeBefore({ type, payload }: Command): void {
+    if (INDEPENDENT.has(type)) return;
+    const named = 'group_id' in payload ? payload.group_id : null;
+    for (const groupId of named ? [named] : this.#open.keys()) this.#close(groupId);
+  }
+
+  #close(groupId: string): void {
+    const batch = this.#open.get(groupId);
+    if (batch === undefined) return;
+    this.#open.delete(groupId);
+    const { proposals, reports } = batch;
+    if (proposals.length === 1) return void this.#ready.push(proposals[0]!);
+    const actor = { fingerprint: null, session: null };
+    const data = encodeCommand({
+      type: 'reports',
+      clientId: null,
+      seq: 0,
+      acked: 0,
+      actor,
+      at: 0,
+      payload: { reports },
+    });
+    this.#ready.push({ ref: this.#join(proposals.map(({ ref }) => ref)), data, sizeBytes: data.length });
+  }
+}
+
+/** Null for a small group. */
+function openBatch(state: State, group: Group, nowMs: number): Batch | null {
+  const online = state.keepers.of(group).flatMap(({ daemon }) => (daemon.session?.online ? daemon : []));
+  if (online.length < FOLDERS_MIN) return null;
+  const isBehind = (folder: Folder): boolean =>
+    folder.group === group && isFollowing(folder) && folder.applied < (group.tree?.revision ?? 0);
+  const awaited = new Set(online.filter(({ folders }) => folders.some(isBehind)));
+  const dueAtMs = nowMs + Math.min(WAIT_MS_MAX, online.length * WAIT_MS_PER_FOLDER);
+  return { proposals: [], reports: [], awaited, dueAtMs, contents: 0 };
+}
+
+/** Whether a folder fetches the group's changes, and has no problem to report. */
+function isFollowing({
+  mode,
+  state,
+}: Pick<Folder, 'mode'> & { readonly state?: Folder['state'] | undefined }): boolean {
+  return receives(mode) && (!state || state === 'up_to_date' || state === 'syncing');
+}

@@ -1,0 +1,66 @@
+// The bookkeeping for contents that many files have (log rules 5). A daemon's gain or loss of such a content would change every one of
+// those files, so it becomes a job (rules/files/holding-job.ts). A daemon has one at most for each content: that of its latest declaration.
+import { CROWD_SINCE } from '../base/limits.ts';
+import type { File } from '../model/entry.ts';
+import { type Job, type JobKey, removeJob, startJob } from '../model/jobs.ts';
+import type { Daemon, Group } from '../model/records.ts';
+import { filesWith, type State } from '../model/state.ts';
+
+/** This many versions of a content never need a job, and take nothing of the budget. */
+const TWINS_FREE = 4;
+
+export type Declaration =
+  /** `isFetch`: the group's history tells of it. */
+  | { readonly kind: 'hold'; readonly isFetch: boolean }
+  /** `fallsBack`: a current version that nobody has any more gives way to an earlier one. */
+  | { readonly kind: 'release'; readonly fallsBack: boolean };
+
+/** A job's cursor. */
+export interface HoldingPosition {
+  readonly declaration: Declaration;
+  /** The rank up to which the versions were visited. */
+  readonly after: number;
+  /** Whether this pass has changed any. */
+  readonly hasChanged: boolean;
+}
+
+/** The versions with this content, if the command can change them all. Otherwise none, and a job does. */
+export function twinsOrJob(state: State, group: Group, daemon: Daemon, hash: string, declaration: Declaration): File[] {
+  if (state.version < CROWD_SINCE) return [...filesWith(state, group, hash)];
+  for (const kind of ['hold', 'release'] as const) {
+    const earlier = state.jobs.byKey.get(keyOf(kind, group, hash, daemon));
+    if (earlier !== undefined) removeJob(state, earlier);
+  }
+  const limit = Math.max(TWINS_FREE, state.budget);
+  const files: File[] = [];
+  for (const file of filesWith(state, group, hash)) if (files.push(file) > limit) break;
+  if (files.length > TWINS_FREE) state.budget -= files.length;
+  if (files.length <= limit) return files;
+  const start: HoldingPosition = { declaration, after: -1, hasChanged: false };
+  startJob(state, keyOf(declaration.kind, group, hash, daemon), { by: daemon.user.id, cursor: JSON.stringify(start) });
+  return [];
+}
+
+/** Whether the group has a job of this kind; for this content, if one is named. */
+export function hasHoldingJob(state: State, kind: Declaration['kind'], group: Group, hash = ''): boolean {
+  const [job] = state.jobs.size === 0 ? [] : state.jobs.byKey.values({ kind, tree: group.number, subject: hash });
+  return job?.kind === kind && job.tree === group.number && job.subject.startsWith(hash);
+}
+
+/** Whether the daemon has given the content up, although some versions still list it. */
+export function isReleasing(state: State, group: Group, daemon: Daemon, hash: string): boolean {
+  return state.jobs.size > 0 && state.jobs.byKey.has(keyOf('release', group, hash, daemon));
+}
+
+/** The daemon is undefined once nothing is known of it any more. */
+export function subjectOf(
+  state: State,
+  { subject }: Job,
+): { readonly hash: string; readonly daemon: Daemon | undefined } {
+  const [hash, userId, fingerprint] = subject.split('/') as [string, string, string];
+  return { hash, daemon: state.users.get(userId)?.daemons.get(fingerprint) };
+}
+
+function keyOf(kind: Declaration['kind'], group: Group, hash: string, { user, fingerprint }: Daemon): JobKey {
+  return { kind, tree: group.number, subject: `${hash}/${user.id}/${fingerprint}` };
+}
