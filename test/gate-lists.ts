@@ -29,6 +29,7 @@ export const LONG = files(
   'cluster/disk-full',
   'cluster/flipped-bits',
   'cluster/formation',
+  'cluster/many-daemons',
   'cluster/members-change',
   'cluster/planned-stop',
   'cluster/power-cut',

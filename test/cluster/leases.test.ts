@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Leases } from '../../cluster/node/presence/leases.ts';
 import { LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX } from '../../codec/cluster/tracker-link.ts';
-import { FILE_NAME_BYTES_MAX, ID_LENGTH_MAX, RPC_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
+import { FILE_NAME_BYTES_MAX, ID_LENGTH_MAX, LEASE_MS, RPC_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { encodeCbor } from '../../codec/wire/cbor.ts';
 
 const test = suite('leases');
@@ -70,6 +70,25 @@ test('the largest report, names as long as they may be, fits a message', () => {
     shortfalls: [],
   };
   assert.ok(encodeCbor([2 ** 40, 'report_leases', report, 10_000]).length < RPC_PAYLOAD_BYTES_MAX);
+});
+
+test('in a large cluster a lease is as long as the pace that its daemon was told, on every tracker', () => {
+  const [here, leader] = [new Leases(), new Leases()];
+  const paceAt = (count: number) => {
+    here.count(new Array(count).keys());
+    return here.pace;
+  };
+  assert.equal([0, 1_000, 3_000, 50_000].map(paceAt), [1, 1, 3, 10]);
+  const idle = { downloads: [], shortfalls: [] };
+  here.heartbeat('new', 1, idle, 0, here.pace);
+  here.heartbeat('released', 1, idle, 0);
+  for (const report of here.takeReports(100, 100)) leader.reported(report.leases, report, 0);
+  leader.prune(2 * LEASE_MS);
+  const online = ['new', 'released'].map((session) => ({ session, epoch: 1 }));
+  const expiredAt = (nowMs: number) => leader.expired(online, nowMs).map(({ session }) => session);
+  assert.equal([15_000, 15_001, 96_000, 96_001].map(expiredAt), [[], ['released'], ['released'], ['new', 'released']]);
+  leader.startAfresh(100_000);
+  assert.equal([115_001, 196_001].map(expiredAt), [['released'], ['new', 'released']]);
 });
 
 test.run();

@@ -307,4 +307,24 @@ test('one step takes many inputs and answers them once', () => {
   );
 });
 
+test('a node that says that it is busy is waited for, and only while it says so', () => {
+  const c = new TestCluster(3);
+  c.elect(1);
+  const pass = (pairs: [listener: number, busy: string][], isSaid: boolean) => {
+    for (let tick = 0; tick < 3 * TEST_CONFIG.electionTicks; tick++) {
+      for (const [listener, node] of pairs)
+        c.step(listener, { type: 'tick' }, ...(isSaid ? [{ type: 'busy', node } as const] : []));
+      c.drop();
+    }
+    return pairs.map(([listener]) => c.role(listener));
+  };
+  const pairs: [number, string][] = [
+    [1, '2'],
+    [2, '1'],
+    [3, '2'],
+  ];
+  assert.equal(pass(pairs, true), ['leader', 'follower', 'pre_candidate']);
+  assert.equal(pass(pairs, false), ['pre_candidate', 'pre_candidate', 'pre_candidate']);
+});
+
 test.run();

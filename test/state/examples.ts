@@ -109,9 +109,21 @@ const PAYLOADS: Payloads = {
     proof: { asked_at: 7, confirmers: [FINGERPRINT] },
   },
   end_spool: { user_id: 'alice' },
+  reports: {
+    reports: [
+      {
+        ...{ client_id: CLIENT, seq: 2, acked: 1, fingerprint: FINGERPRINT, session: SESSION },
+        commit: {
+          ...{ ...G, created_at: START_MS, steps: [], hold: [manifest_hash], release: [], evict: [] },
+          folder: { id: tokenOf('folder'), mode: 'two-way', name: 'laptop', previous: 1, next: 2, applied: 3 },
+        },
+      },
+    ],
+  },
 };
 
 const CLUSTER: readonly CommandType[] = [
+  'reports',
   'expire',
   'set_limits',
   'set_gateway_url',

@@ -399,4 +399,28 @@ test('members that trackers told are remembered and tried', async () => {
   await second.client.command('create_group', { group_id: 'g' });
 });
 
+test('in a large cluster a stream waits for its turn to redial, and a call does not', async () => {
+  const only = await tracker(1, { watch_session: () => new Promise(() => {}) });
+  const { client: made } = client([only.address]);
+  const { client: unpaced } = client([only.address]);
+  const closing = new AbortController();
+  const { random } = Math;
+  cleanups.push(() => {
+    closing.abort();
+    Math.random = random;
+  });
+  for (const one of [made, unpaced]) void one.watch('watch_session', {}, () => {}, closing.signal);
+  await until('both are connected', () => made.tracker && unpaced.tracker);
+  // The latest turn, in a cluster so large that no test waits for it.
+  Math.random = () => 0.99;
+  made.setPace(1_000);
+  for (let redials = 0; redials < 2; redials++) {
+    only.dropAll();
+    await until('the link is lost', () => !unpaced.tracker, { everyMs: 1 });
+    await until('it has redialled', () => unpaced.tracker);
+  }
+  assert.is(made.tracker, null);
+  assert.equal((await made.read('tracker_status', {})).trackers, []);
+});
+
 test.run();
