@@ -28,6 +28,8 @@ export interface Found {
   /** Unix ms of the last command; 0 when there is none. */
   readonly lastAt: number;
   readonly counts: string;
+  /** The links that show later content or take uploads, which a new cluster suspends. */
+  readonly openLinkCount: number;
 }
 
 export const recover: Subcommand = {
@@ -53,11 +55,20 @@ export const recover: Subcommand = {
       unlock();
     }
     const option = values['data-dir'] ? ` --data-dir ${shellWord(dataDir)}` : '';
+    for (const line of suspensionLines(found)) process.stdout.write(`${line}\n`);
     process.stdout.write(
       `Done. The new cluster is ${planned.clusterId}. Start this tracker: mt trackerd ${shellWord(infoFile)} ${number}${option}\n`,
     );
   },
 };
+
+export function suspensionLines({ openLinkCount }: Found): string[] {
+  if (openLinkCount === 0) return [];
+  return [
+    `Links that show later content or take uploads are suspended (${openLinkCount}), since they may have ended later.`,
+    'List them with mt link <group_id>, and resume each one that is still wanted with --resume <link_id>.',
+  ];
+}
 
 /** Verifies the data first, since a cluster must not be founded on damaged data. */
 export function inspect(archive: Archive, dataDir: string): Found {
@@ -72,6 +83,7 @@ export function inspect(archive: Archive, dataDir: string): Found {
     lastIndex: archive.log.lastIndex(),
     commit: archive.commit(),
     lastAt: state.now,
+    openLinkCount: [...state.gateway.links.values()].filter(({ terms }) => terms.mode !== 'fixed').length,
     counts: Object.entries({ user: state.users.size, group: state.groups.size, file: state.totals.files })
       .map(([noun, count]) => `${count} ${noun}${count === 1 ? '' : 's'}`)
       .join(', '),
@@ -79,7 +91,7 @@ export function inspect(archive: Archive, dataDir: string): Found {
 }
 
 /** This tracker alone votes; the others are awaited under their numbers, and removed numbers stay taken. */
-export function plan(number: number, info: TrackerInfo, { membership }: Found): NewCluster {
+export function plan(number: number, info: TrackerInfo, { membership, lastAt }: Found): NewCluster {
   const incarnation = randomToken();
   const records: Record<string, NodeInfo> = {};
   const known = rosterOf(membership);
@@ -98,7 +110,13 @@ export function plan(number: number, info: TrackerInfo, { membership }: Found): 
     records[each === number ? incarnation : randomToken()] = isGone ? { ...record, removed: 1 } : record;
   }
   const voters = [incarnation];
-  return { number, incarnation, clusterId: randomToken(), membership: { voters, learners: [], info: records } };
+  return {
+    number,
+    incarnation,
+    clusterId: randomToken(),
+    atMs: lastAt,
+    membership: { voters, learners: [], info: records },
+  };
 }
 
 function inWords(dataDir: string, number: number, { membership }: NewCluster, found: Found): string {

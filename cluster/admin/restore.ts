@@ -25,7 +25,7 @@ import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { foundNewCluster, type NewCluster } from '../store/recover.ts';
 import { DATABASE_FILE } from '../store/store.ts';
 import { type BackupInfo, readBackupInfo, writeBackupInfo } from './backup-info.ts';
-import { type Found, inspect, plan } from './recover.ts';
+import { type Found, inspect, plan, suspensionLines } from './recover.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
 
@@ -75,6 +75,7 @@ export const restore: Subcommand = {
       cluster_key: args.clusterKey,
       last_index: found.lastIndex,
       alone: isAlone,
+      suspended_links: isAlone ? found.openLinkCount : 0,
       start,
     };
     const lines = [
@@ -84,6 +85,7 @@ export const restore: Subcommand = {
         ? []
         : ['The backup does not name its key. Members can connect only if this is the one that the tracker had.']),
       ...nextSteps(args, info.addresses[args.number - 1], isAlone),
+      ...(isAlone ? suspensionLines(found) : []),
       `Start it: ${start}`,
     ];
     process.stdout.write(`${values.json ? JSON.stringify(json) : lines.join('\n')}\n`);

@@ -26,7 +26,8 @@ import { removalRules } from './rules/files/remove-directory.ts';
 import { revertRules } from './rules/files/revert.ts';
 import { snapshotRules } from './rules/files/tree-snapshots.ts';
 import { editRules } from './rules/gateway/edits.ts';
-import { endDanglingLinks, endForfeitedLinks, linkRules } from './rules/gateway/links.ts';
+import { followLinkTargets } from './rules/gateway/link-targets.ts';
+import { endForfeitedLinks, linkRules } from './rules/gateway/links.ts';
 import { spoolRules } from './rules/gateway/spools.ts';
 import { computerRules } from './rules/groups/computers.ts';
 import { groupRules } from './rules/groups/groups.ts';
@@ -95,7 +96,7 @@ function applyCommand(state: State, command: Command): Applied {
   if (reply.ok) {
     endForfeitedLinks(tx);
     runJobs(tx, command.type === 'expire');
-    endDanglingLinks(tx);
+    followLinkTargets(tx);
     rememberEvents(tx, command);
     enforceHistoryQuotas(state);
   }

@@ -77,7 +77,8 @@ export function standingOfHolder(
 ): 'valid' | 'logged_out' | 'left' {
   const daemon = state.users.get(user_id)?.daemons.get(fingerprint);
   if (!daemon?.session) {
-    const isMeant = ({ terms }: Link) => terms.fingerprint === fingerprint && terms.maker.id === user_id;
+    const isMeant = ({ terms, suspension }: Link) =>
+      terms.fingerprint === fingerprint && terms.maker.id === user_id && suspension === null;
     return state.gateway.linksIn(group_id).some(isMeant) ? 'valid' : 'logged_out';
   }
   return isMember(state, group_id, user_id) && !isBarred(state.groups.get(group_id)!, daemon) ? 'valid' : 'left';

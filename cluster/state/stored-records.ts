@@ -1,7 +1,7 @@
 // Reads each record's `row()` back. A new kind of record needs one loader here, after the loaders of the records that it names.
 
 import * as v from 'valibot';
-import { linkMakersSchema, linkModeSchema } from '../../codec/tracker/link-api.ts';
+import { LINK_DOUBTS, LINK_LOSSES, linkMakersSchema, linkModeSchema } from '../../codec/tracker/link-api.ts';
 import { folderModeSchema, folderStateSchema } from '../../codec/tracker/tree-rpc.ts';
 import { Client, FAILURE_KINDS, Failures, StoredReply } from './model/caller-records.ts';
 import { oldGroupNumber } from './model/directories.ts';
@@ -280,15 +280,19 @@ export const RECORD_LOADERS: readonly Loader[] = [
       ...(['text', 'text', 'text', 'text', 'text', 'text', 'flag', 'text', 'count'] as const),
       ...(['count', 'count', 'count', 'count', 'count', 'count'] as const),
       ...(['count', 'count', 'count', 'text', 'text'] as const),
+      ...(['text', 'flag', 'text', 'text'] as const),
     ],
     (found, [, id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, ...more]) => {
-      const [endsAt, expiresAt, filesMax, bytesMax, files, bytes, n = 0, r, p, salt, hash] = more;
+      const [endsAt, expiresAt, filesMax, bytesMax, files, bytes, n = 0, r, p, salt, hash, ...later] = more;
+      const [computer = '', isLive = false, loss, doubt] = later;
       const link = new Link({
         ...{ id, group: found.group(group), maker: found.user(maker), secretHash, fingerprint, path, isDirectory },
-        ...{ revision, endsAt, expiresAt, filesMax, bytesMax },
+        ...{ revision, endsAt, expiresAt, filesMax, bytesMax, computer, isLive },
         mode: known(linkModeSchema.options.find((one) => one === mode)),
         password: n === 0 ? null : { n, r, p, salt, hash, version: 0 },
       });
+      if (loss) link.loss = known(LINK_LOSSES.find((one) => one === loss));
+      if (doubt) link.doubt = known(LINK_DOUBTS.find((one) => one === doubt));
       return added(Object.assign(link, { files, bytes }), (one) => found.state.gateway.addLink(one));
     },
     15,

@@ -2,8 +2,10 @@
 // the data a new incarnation, so messages of the old cluster can do no harm.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { LIVE_LINKS_SINCE } from '../../codec/tracker/link-api.ts';
 import { encodeMembership } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
+import { encodeCommand } from '../state/log/commands.ts';
 import { openDatabase } from './database.ts';
 import { EventLog } from './event-log.ts';
 import { ManifestTable } from './manifest-table.ts';
@@ -17,10 +19,13 @@ export interface NewCluster {
   readonly clusterId: string;
   /** This incarnation is its only voter. */
   readonly membership: Membership;
+  /** Unix ms of the last command, so that its own commands leave the state's clock where it is. */
+  readonly atMs: number;
 }
 
 /** In one transaction. Everything in the log counts as decided: whatever was acknowledged is in it, as far as this tracker had it. */
-export function foundNewCluster(dataDir: string, { number, incarnation, clusterId, membership }: NewCluster): void {
+export function foundNewCluster(dataDir: string, cluster: NewCluster): void {
+  const { number, incarnation, clusterId, membership, atMs } = cluster;
   const db = openDatabase(join(dataDir, DATABASE_FILE));
   try {
     const records = new RecordTable(db);
@@ -35,10 +40,23 @@ export function foundNewCluster(dataDir: string, { number, incarnation, clusterI
       const boot = (records.read('identity')?.boot ?? 0) + 1;
       records.write('identity', { number, incarnation, cluster_id: clusterId, founding: null, boot });
       for (const name of ['origin', 'removed'] as const) records.drop(name);
-      log.append([{ index, term, kind: 'config', data, sizeBytes: data.length }]);
-      records.write('hard_state', { term, vote: null, commit: index });
+      const entries = [{ kind: 'config', data } as const, ...firstCommands(atMs)];
+      log.append(entries.map((entry, at) => ({ ...entry, index: index + at, term, sizeBytes: entry.data.length })));
+      records.write('hard_state', { term, vote: null, commit: index + entries.length - 1 });
     })();
   } finally {
     db.close();
   }
+}
+
+/**
+ * They are in the log before the tracker starts, so it serves no link that may have ended since the backup. The only voter would log the
+ * upgrade at once anyway.
+ */
+function firstCommands(at: number): { kind: 'command'; data: Uint8Array }[] {
+  const envelope = { clientId: null, seq: 0, acked: 0, actor: { fingerprint: null, session: null }, at };
+  return [
+    encodeCommand({ ...envelope, type: 'upgrade', payload: { version: LIVE_LINKS_SINCE } }),
+    encodeCommand({ ...envelope, type: 'suspend_links', payload: {} }),
+  ].map((data) => ({ kind: 'command', data }));
 }

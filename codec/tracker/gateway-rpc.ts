@@ -25,6 +25,7 @@ import type { Api } from '../wire/rpc.ts';
 import { batchReads } from './batch.ts';
 import {
   gatewayUrlSchema,
+  linkedFileSchema,
   linkIdSchema,
   linkListEntries,
   linkModeSchema,
@@ -162,8 +163,28 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       result: v.strictObject({ link_id: linkIdSchema, expires_at: countSchema, gateway_url: gatewayUrlSchema }),
     },
     list_links: {
-      params: v.strictObject({ session: tokenSchema, group_id: idSchema, from: v.nullable(linkIdSchema) }),
+      params: v.strictObject({
+        ...{ session: tokenSchema, group_id: idSchema, from: v.nullable(linkIdSchema) },
+        /** Since protocol 6: look for the files of fixed links that no computer has. */
+        check: v.optional(v.literal(true)),
+      }),
       result: v.strictObject({ ...linkListEntries, next: v.nullable(linkIdSchema) }),
+    },
+    /**
+     * Since protocol 6, for members: what a link shows now, sorted by path, or would show if it were resumed. Pass `next` as `from` until it
+     * is null. `entry`: what is at the link's path; null if that is nothing that a link can show.
+     */
+    list_linked_files: {
+      params: v.strictObject({
+        ...{ session: tokenSchema, group_id: idSchema, link_id: linkIdSchema },
+        from: v.nullable(pathTextSchema),
+      }),
+      result: v.strictObject({
+        revision: countSchema,
+        entry: v.nullable(v.strictObject({ id: countSchema, is_directory: v.boolean() })),
+        files: v.array(linkedFileSchema),
+        next: v.nullable(pathTextSchema),
+      }),
     },
     /** The link, or null if it has a password and the pass has no valid proof. NO_SUCH_LINK for a wrong, expired or revoked one. */
     open_link: {

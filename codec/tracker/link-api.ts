@@ -1,8 +1,13 @@
 // Links for people without an account: what the trackers, the daemon and `mt link` say about one. link-secret.ts has its secret.
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
-import { countSchema, idSchema, passwordSchema } from '../ids.ts';
+import { countSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { LINK_LIFE_MS_MAX, LINK_UPLOAD_FILES_MAX } from '../limits.ts';
+import { since } from './since.ts';
+
+/** The log rules, and the protocol, that brought live links, suspension and `list_linked_files`. */
+export const LIVE_LINKS_SINCE = 5;
+export const LIVE_LINKS_PROTOCOL = 6;
 
 export const LINK_ID_LENGTH = 12;
 export const linkIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));
@@ -10,6 +15,13 @@ export const linkIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));
 /** `fixed`: as it was when the link was made. `newest`: as it is when opened. `upload`: visitors add files, and see none. */
 export const linkModeSchema = v.picklist(['fixed', 'newest', 'upload']);
 export type LinkMode = v.InferOutput<typeof linkModeSchema>;
+
+/** Why a live link has lost its entry. */
+export const LINK_LOSSES = ['deleted', 'replaced'] as const;
+/** Why a link's authority is in doubt: the computer that made it was retired, or the trackers went back to a backup. */
+export const LINK_DOUBTS = ['retired', 'recovered'] as const;
+const suspensionSchema = v.picklist([...LINK_LOSSES, ...LINK_DOUBTS]);
+export type Suspension = v.InferOutput<typeof suspensionSchema>;
 
 /** Who may make links in a group. `admins` includes the owner, and readers never may. */
 export const linkMakersSchema = v.picklist(['members', 'admins', 'nobody']);
@@ -24,6 +36,8 @@ export const newLinkEntries = {
   /** '' is the whole group. */
   path: pathTextSchema,
   mode: linkModeSchema,
+  /** Not with `fixed`: it follows its entry through moves, and a deletion only suspends it. */
+  live: since(LIVE_LINKS_SINCE, v.optional(v.literal(true))),
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(LINK_LIFE_MS_MAX)),
   files_max: v.pipe(countSchema, v.maxValue(LINK_UPLOAD_FILES_MAX)),
   bytes_max: countSchema,
@@ -43,8 +57,29 @@ export const linkRowSchema = v.strictObject({
   received: v.nullable(
     v.strictObject({ files: countSchema, bytes: countSchema, files_max: countSchema, bytes_max: countSchema }),
   ),
+  // Trackers before protocol 6 tell none of the following.
+  kind: v.optional(v.picklist(['fixed', 'newest', 'live'])),
+  /** `gone`: no computer has any file of a fixed link. Only a listing with `check` finds that out. */
+  state: v.optional(v.picklist(['active', 'suspended', 'gone'])),
+  suspension: v.optional(suspensionSchema),
+  /** Of a fixed link, with `check`: at least this many of its files are on no computer. */
+  gone_files: v.optional(countSchema),
 });
 export type LinkRow = v.InferOutput<typeof linkRowSchema>;
+
+/** The links that a retirement has suspended. Absent if there are none. */
+export const suspendedLinksSchema = v.optional(v.array(v.strictObject({ group_id: idSchema, link_id: linkIdSchema })));
+export type SuspendedLinks = NonNullable<v.InferOutput<typeof suspendedLinksSchema>>;
+
+/** A file or a bundle that a link shows. `held`: by a keeper, only by other computers, or by none. */
+export const linkedFileSchema = v.strictObject({
+  path: pathTextSchema,
+  size: countSchema,
+  hash: sha256Schema,
+  is_bundle: v.boolean(),
+  held: v.picklist(['kept', 'held', 'gone']),
+});
+export type LinkedFile = v.InferOutput<typeof linkedFileSchema>;
 
 export const linkListEntries = {
   links: v.array(linkRowSchema),
@@ -53,6 +88,8 @@ export const linkListEntries = {
   may_link: v.boolean(),
   /** Null: no gateway is recorded, so no link can be made. */
   gateway_url: v.nullable(gatewayUrlSchema),
+  /** The trackers can make live links. */
+  may_live: v.optional(v.boolean()),
 };
 
 /** The name of a gateway's spool among its user's computers. */

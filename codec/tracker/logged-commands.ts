@@ -21,7 +21,7 @@ import {
 } from '../ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import type { Schema } from '../wire/rpc-types.ts';
-import { linkIdSchema, linkMakersSchema } from './link-api.ts';
+import { linkIdSchema, linkMakersSchema, suspendedLinksSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
@@ -41,6 +41,8 @@ const ofContent = { ...ofFile, manifest_hash: sha256Schema };
 
 /** The empty result. */
 export const nothing = v.strictObject({});
+
+const retiredSchema = v.strictObject({ suspended_links: suspendedLinksSchema });
 
 interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends Schema = Schema> {
   readonly payload: v.StrictObjectSchema<E, undefined>;
@@ -78,6 +80,8 @@ export const userCommands = {
   /** Makes a member the file's publisher, who may replace, restore and remove it. */
   change_publisher: command({ ...ofFile, user_id: idSchema }, { since: 2 }),
   revoke_link: command({ ...ofGroup, link_id: linkIdSchema }, { since: 4 }),
+  /** `entry`: the id of what the user saw at the link's path; 0 for the top. */
+  resume_link: command({ ...ofGroup, link_id: linkIdSchema, entry: countSchema }, { since: 5 }),
   allow_links: command({ ...ofGroup, allow: linkMakersSchema }, { since: 4 }),
   revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: 2 }),
   /** With `version` null, it restores the last version of a removed file, and the previous version of any other. */
@@ -104,11 +108,11 @@ const daemonCommands = {
   resume: command({ address: addressSchema }, { result: v.strictObject({ user_id: idSchema, epoch: countSchema }) }),
   logout: command({}),
   /** Since rules 4 it also retires the computer. */
-  revoke_session: command({ target: tokenSchema }),
+  revoke_session: command({ target: tokenSchema }, { result: retiredSchema }),
   /** With `group_id` null: one of the user's own, from every group. It is also logged out. */
   retire_computer: command(
     { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
-    { since: 4 },
+    { since: 4, result: retiredSchema },
   ),
   name_computer: command({ name: v.pipe(v.string(), v.maxLength(64)) }, { since: 4 }),
   /** The daemon generates the secret, so that no tracker sees it before it is used. */

@@ -167,6 +167,11 @@ export const commitEntries = {
   ),
   /** The feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */
   cursor: since(4, v.optional(cursorSchema)),
+  /**
+   * The ids of entries whose names other files or directories have taken on the disk. Links on and below them that show later content or
+   * take uploads end.
+   */
+  replaced: since(5, v.optional(batchOf(countSchema))),
 };
 export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;
 

@@ -120,6 +120,8 @@ const PAYLOADS: Payloads = {
       },
     ],
   },
+  resume_link: { ...G, link_id: INVITATION, entry: 3 },
+  suspend_links: {},
 };
 
 const CLUSTER: readonly CommandType[] = [
@@ -127,6 +129,7 @@ const CLUSTER: readonly CommandType[] = [
   'expire',
   'set_limits',
   'set_gateway_url',
+  'suspend_links',
   'upgrade',
   'reset_password',
   'remove_group',

@@ -7,11 +7,11 @@ import { toHex } from '../../cluster/state/base/bytes.ts';
 import { SESSIONS_PER_USER_MAX } from '../../cluster/state/base/limits.ts';
 import type { Payloads } from '../../cluster/state/log/types.ts';
 import { sessionInfo, standingOfHolder } from '../../cluster/state/lookups.ts';
+import { listLinks } from '../../cluster/state/queries/link-listing.ts';
 import {
   findLinkEntry,
   linkContent,
   listLinkDirectory,
-  listLinks,
   requireLink,
   viewOf,
 } from '../../cluster/state/queries/link-queries.ts';

@@ -3,16 +3,17 @@ import { timingSafeEqual } from 'node:crypto';
 import { hashLinkSecret, passwordProofOf } from '../../../codec/auth/link-secret.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { GATEWAY_SINCE, type LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
+import { LIVE_LINKS_SINCE } from '../../../codec/tracker/link-api.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { fromHex, toHex } from '../../state/base/bytes.ts';
 import { loginWaitMs, tooManyAttempts } from '../../state/lookups.ts';
 import type { Link } from '../../state/model/gateway-records.ts';
+import { listLinkedFiles, listLinks } from '../../state/queries/link-listing.ts';
 import {
   findLinkEntry,
   linkContent,
   listLinkDirectory,
-  listLinks,
   requireLink,
   viewOf,
 } from '../../state/queries/link-queries.ts';
@@ -29,6 +30,7 @@ import { withReach } from './with-reach.ts';
 const createLink: Handler<'create_link'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password, ...link } = params;
   await requireRules(context, GATEWAY_SINCE, 'A link', timeoutMs);
+  if (link.live) await requireRules(context, LIVE_LINKS_SINCE, 'A live link', timeoutMs);
   await requireMember(context, caller, session, link.group_id, timeoutMs);
   const question = { asker: caller.remote, subject: link.fingerprint };
   const payload = {
@@ -143,6 +145,9 @@ function isUnlocked({ terms: { password } }: Link, { secret, proof }: LinkPass):
 }
 
 const list: Handler<'list_links'> = reading(({ state }, actor, params) => listLinks(state(), actor, params));
+const listFiles: Handler<'list_linked_files'> = reading(({ state }, actor, params) =>
+  listLinkedFiles(state(), actor, params),
+);
 const find: Handler<'link_find_entry'> = visiting(({ state }, link, params) => findLinkEntry(state(), link, params));
 const listDirectory: Handler<'link_list_directory'> = visiting(({ state }, link, params) =>
   listLinkDirectory(state(), link, params),
@@ -151,6 +156,7 @@ const listDirectory: Handler<'link_list_directory'> = visiting(({ state }, link,
 export const linkHandlers = {
   create_link: createLink,
   list_links: list,
+  list_linked_files: listFiles,
   open_link: openLink,
   unlock_link: unlockLink,
   link_find_entry: find,

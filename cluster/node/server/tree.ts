@@ -2,6 +2,7 @@
 // manifests and the data from heartbeats.
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { LIVE_LINKS_SINCE } from '../../../codec/tracker/link-api.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import { type Commit, PUBLISHER_SINCE, withoutPublishers } from '../../../codec/tracker/tree-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
@@ -21,7 +22,12 @@ import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts'
 import { watchTree } from './watch-tree.ts';
 import { withReach } from './with-reach.ts';
 
-const commit: Handler<'commit'> = async (context, caller, { request, session, epoch, ...params }, { timeoutMs }) => {
+const commit: Handler<'commit'> = async (
+  context,
+  caller,
+  { request, session, epoch, replaced, ...params },
+  { timeoutMs },
+) => {
   await requireRules(context, needsProofRules(params) ? PROOF_SINCE : TREE_SINCE, 'A synced folder', timeoutMs);
   await requireMember(context, caller, session, params.group_id, timeoutMs);
   if (epoch !== context.epoch) {
@@ -33,7 +39,10 @@ const commit: Handler<'commit'> = async (context, caller, { request, session, ep
   }
   if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
   const steps = context.state().version < PUBLISHER_SINCE ? withoutPublishers(params.steps) : params.steps;
-  const payload = payloadOfCommit({ ...params, steps, evict: withoutDamaged(context, caller, params) });
+  // Older rules cannot log it, and links then behave as released. This tracker may only be behind with the upgrade.
+  if (replaced && context.state().version < LIVE_LINKS_SINCE) await context.engine.readBarrier(timeoutMs);
+  const told = context.state().version >= LIVE_LINKS_SINCE && { replaced };
+  const payload = payloadOfCommit({ ...params, ...told, steps, evict: withoutDamaged(context, caller, params) });
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
   const speaker = { request, session, fingerprint: caller.fingerprint };

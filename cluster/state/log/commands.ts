@@ -39,6 +39,7 @@ const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
   'reports',
   'set_limits',
   'set_gateway_url',
+  'suspend_links',
   'remove_user',
   'reset_password',
   'remove_group',

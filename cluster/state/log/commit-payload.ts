@@ -16,8 +16,14 @@ export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit
   // The state only informs, so a later release's daemon keeps working with one that is unknown here.
   if (report.state !== undefined && !v.is(folderStateSchema, report.state)) report.state = 'attention';
   const payload = { group_id, created_at, folder: report, steps: steps.map(logged), hold, release, evict };
-  const { ignored, proof, cursor } = commit;
-  return { ...payload, ...(ignored && { ignored }), ...(proof && { proof }), ...(cursor && { cursor }) };
+  const { ignored, proof, cursor, replaced } = commit;
+  return {
+    ...payload,
+    ...(ignored && { ignored }),
+    ...(proof && { proof }),
+    ...(cursor && { cursor }),
+    ...(replaced && { replaced }),
+  };
 }
 
 /** Whether the commit has a field that a tracker of rules 3 cannot read. */

@@ -156,6 +156,8 @@ export const payloads = {
     }),
   ),
   ...spoolPayloads,
+  /** A recovery puts it into the new cluster's log (cluster/store/recover.ts). */
+  suspend_links: since(5, v.strictObject({})),
   /** From an operator. */
   set_gateway_url: since(4, v.strictObject({ url: v.nullable(gatewayUrlSchema) })),
 

@@ -98,7 +98,8 @@ export interface Applied {
  */
 export type SessionEnd = 'logout' | 'revoked' | 'replaced' | 'renewed';
 
-export type LinkEnd = 'revoked' | 'expired' | 'forfeited' | 'purged' | 'gone';
+/** A link that ends as `suspended` may be resumed, which is told as `link_made`. */
+export type LinkEnd = 'revoked' | 'expired' | 'forfeited' | 'purged' | 'gone' | 'suspended';
 
 interface OfUser {
   readonly user_id: string;

@@ -1,5 +1,5 @@
 // The records behind the gateway: links, who may make them, the gateway's address, and the indexes of links and of the gateway's sessions.
-import type { LinkMakers, LinkMode } from '../../../codec/tracker/link-api.ts';
+import type { LINK_DOUBTS, LINK_LOSSES, LinkMakers, LinkMode, Suspension } from '../../../codec/tracker/link-api.ts';
 import { type Compare, compareText, Ordered } from '../base/ordered.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { type RecordStore, StateRecord } from '../storage/record-store.ts';
@@ -30,7 +30,7 @@ export interface LinkTerms {
   readonly path: string;
   readonly isDirectory: boolean;
   readonly mode: LinkMode;
-  /** The group's revision when it was made. */
+  /** The group's revision when it got its path. It shows nothing older. */
   readonly revision: number;
   /** `State.elapsed` at its end, and the same moment in Unix ms for people. */
   readonly endsAt: number;
@@ -38,10 +38,18 @@ export interface LinkTerms {
   readonly filesMax: number;
   readonly bytesMax: number;
   readonly password: StoredPassword | null;
+  /** It follows its entry through moves. */
+  readonly isLive: boolean;
+  /** The fingerprint of the maker's computer or browser; '' for a link from before rules 5. */
+  readonly computer: string;
 }
 
 export class Link extends StateRecord {
-  readonly terms: LinkTerms;
+  /** Only `GatewayRecords.bind` changes them. */
+  terms: LinkTerms;
+  /** Either one suspends the link. While `loss` is null, a link that is not fixed has its entry at its path. */
+  loss: (typeof LINK_LOSSES)[number] | null = null;
+  doubt: (typeof LINK_DOUBTS)[number] | null = null;
   /** What has arrived through an upload link. */
   files = 0;
   bytes = 0;
@@ -51,13 +59,21 @@ export class Link extends StateRecord {
     this.terms = terms;
   }
 
+  get suspension(): Suspension | null {
+    return this.doubt ?? this.loss;
+  }
+
   row(): Row {
     const { id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, password } = this.terms;
-    const { endsAt, expiresAt, filesMax, bytesMax } = this.terms;
+    const { endsAt, expiresAt, filesMax, bytesMax, isLive, computer } = this.terms;
+    // A link that rules 4 can describe keeps the row, and so the hash, that it had under them.
+    const more = computer === '' && this.doubt === null ? [] : [computer, isLive, this.loss ?? '', this.doubt ?? ''];
+    const noPassword = more.length === 0 ? [] : [0, 0, 0, '', ''];
     return [
       ...[TABLE.link, id, group.id, maker.id, secretHash, fingerprint, path, isDirectory, mode, revision],
       ...[endsAt, expiresAt, filesMax, bytesMax, this.files, this.bytes],
-      ...(password ? [password.n, password.r, password.p, password.salt, password.hash] : []),
+      ...(password ? [password.n, password.r, password.p, password.salt, password.hash] : noPassword),
+      ...more,
     ];
   }
 }
@@ -119,6 +135,8 @@ export class GatewayRecords {
   readonly sessionsByEnd = new Ordered<Session, Session>(bySessionEnd);
   /** Of the command that is being applied, in groups with links: the paths that an entry has left. Not content. */
   readonly vacated = new Map<Group, Set<string>>();
+  /** Likewise: the paths, before the command, of the entries that a folder reports as replaced. */
+  readonly replaced = new Map<Group, Set<string>>();
   readonly #records: RecordStore;
   readonly #linksByGroup = new Map<string, Ordered<Link, string>>();
   readonly #linkCounts = new Map<User, number>();
@@ -170,9 +188,31 @@ export class GatewayRecords {
     return [...(this.#linksByGroup.get(groupId)?.values(from) ?? [])];
   }
 
-  noteVacated({ group, path }: Entry): void {
-    if (this.#linksByGroup.has(group.id))
-      this.vacated.set(group, (this.vacated.get(group) ?? new Set<string>()).add(path));
+  hasLinksIn(groupId: string): boolean {
+    return this.#linksByGroup.has(groupId);
+  }
+
+  noteVacated(entry: Entry): void {
+    this.#note(this.vacated, entry);
+  }
+
+  noteReplaced(entry: Entry): void {
+    this.#note(this.replaced, entry);
+  }
+
+  #note(paths: Map<Group, Set<string>>, { group, path }: Entry): void {
+    if (this.hasLinksIn(group.id)) paths.set(group, (paths.get(group) ?? new Set<string>()).add(path));
+  }
+
+  /** Gives a link another path, as of the group's present revision. */
+  bind(link: Link, target: Pick<LinkTerms, 'path' | 'isDirectory'>): void {
+    this.#records.update(link);
+    link.terms = { ...link.terms, ...target, revision: link.terms.group.tree?.revision ?? 0 };
+  }
+
+  setSuspension(link: Link, change: Partial<Pick<Link, 'loss' | 'doubt'>>): void {
+    this.#records.update(link);
+    Object.assign(link, change);
   }
 
   linkCountOf(user: User): number {

@@ -1,40 +1,30 @@
-// The reads about links (codec/tracker/gateway-rpc.ts). A visitor's reads are the maker's, confined to the link: no other path, no other revision,
+// A visitor's reads through a link (codec/tracker/gateway-rpc.ts). They are the maker's, confined to the link: no other path, no other revision,
 // and no content but what the link shows. The gateway confines visitors too, but anybody with a secret can ask the trackers directly.
 import { MtError } from '../../../codec/errors.ts';
 import { isBelow, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
-import { LINK_ID_LENGTH, type LinkRow } from '../../../codec/tracker/link-api.ts';
+import { LINK_ID_LENGTH } from '../../../codec/tracker/link-api.ts';
 import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
-import { mayLink, requireSession } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
-import type { Actor } from '../log/types.ts';
 import type { Link } from '../model/gateway-records.ts';
+import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
 import type { OfContent } from './locating.ts';
 import { directoryIn, entryIn } from './path-queries.ts';
-import { membersGroup, type OfGroup } from './queries.ts';
 import { sourceOf } from './timeline-queries.ts';
 
-/** With the longest paths, a page fits a frame. */
-const PAGE_LINKS_MAX = 100;
-
-export function listLinks(state: State, actor: Actor, params: OfGroup & { readonly from: string | null }) {
-  const group = membersGroup(state, actor, params.group_id);
-  const links = state.gateway.linksIn(group.id, params.from ?? undefined);
-  return {
-    links: links.slice(0, PAGE_LINKS_MAX).map(rowOf),
-    next: links[PAGE_LINKS_MAX]?.terms.id ?? null,
-    allow: state.gateway.makersIn(group.id),
-    may_link: mayLink(state, group, requireSession(state, actor).daemon.user),
-    gateway_url: state.gateway.url,
-  };
+/** @throws MtError NO_SUCH_LINK */
+export function requireLinkIn(state: State, group: Group, linkId: string): Link {
+  const link = state.gateway.links.get(linkId);
+  if (link?.terms.group === group) return link;
+  throw new MtError('NO_SUCH_LINK', `${group.id} has no link ${linkId}`, `List its links: mt link ${group.id}`);
 }
 
-/** @param secretHash in hex. @throws MtError NO_SUCH_LINK, the same for a wrong, expired or revoked one. */
+/** @param secretHash in hex. @throws MtError NO_SUCH_LINK, the same for a wrong, expired, revoked or suspended one. */
 export function requireLink(state: State, secretHash: string, elapsedMs: number): Link {
   const link = state.gateway.links.get(secretHash.slice(0, LINK_ID_LENGTH));
-  if (link?.terms.secretHash === secretHash && link.terms.endsAt > elapsedMs) return link;
+  if (link?.terms.secretHash === secretHash && link.terms.endsAt > elapsedMs && link.suspension === null) return link;
   throw noSuchLink();
 }
 
@@ -108,7 +98,7 @@ function requireShown(state: State, link: Link, path: string, wanted: number | n
 function revisionFor({ terms }: Link, wanted: number | null): number {
   const current = terms.group.tree?.revision ?? 0;
   if (terms.mode === 'fixed') return terms.revision;
-  return Math.max(terms.revision, Math.min(wanted ?? current, current));
+  return Math.max(terms.revision, terms.group.tree?.start ?? 0, Math.min(wanted ?? current, current));
 }
 
 /** A link to a file must not show a directory that has taken its name, nor follow a symbolic link. */
@@ -131,13 +121,4 @@ function forVisitors({ source: _source, copies: _copies, totals: _totals, ...row
 
 function outside(): MtError {
   return new MtError('NO_SUCH_FILE', 'This link has no such file');
-}
-
-function rowOf({ terms, files, bytes }: Link): LinkRow {
-  const { id, path, maker, expiresAt, mode, password, filesMax, bytesMax } = terms;
-  return {
-    ...{ link_id: id, path, user_id: maker.id, expires_at: expiresAt },
-    ...{ upload: mode === 'upload', newest: mode === 'newest', has_password: password !== null },
-    received: mode === 'upload' ? { files, bytes, files_max: filesMax, bytes_max: bytesMax } : null,
-  };
 }

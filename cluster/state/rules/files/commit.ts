@@ -66,6 +66,7 @@ export const commitRules = {
     setKeeping(tx, group, daemon, keeps);
     const folder = known ?? newFolder(tx, group, daemon, report.id);
     const publishers = new Set<User>([daemon.user]);
+    noteReplaced(tx, group, daemon, commit.replaced);
     for (const step of commit.steps) applyStep(tx, group, daemon, step, publishers);
     const kept = applyHoldings(tx, group, daemon, commit, publishers);
     for (const publisher of publishers) makeMetadataRoom(state, publisher);
@@ -85,6 +86,12 @@ export const commitRules = {
     return { outcome: 'applied', revision, is_new: known === undefined, kept };
   },
 } satisfies Partial<Rules>;
+
+/** A reader publishes nothing, so what happens on its disk concerns no link. */
+function noteReplaced({ state }: Transaction, group: Group, { user }: Daemon, ids: readonly number[] = []): void {
+  if (!state.gateway.hasLinksIn(group.id) || group.members.get(user.id)!.isReader) return;
+  for (const entry of ids.flatMap((id) => state.entries.withId(group, id) ?? [])) state.gateway.noteReplaced(entry);
+}
 
 function newFolder(tx: Transaction, group: Group, daemon: Daemon, id: string): Folder {
   const dropped = folderToDrop(tx.state, group, daemon.user);

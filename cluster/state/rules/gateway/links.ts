@@ -1,33 +1,44 @@
 // The life of a link: who may make one, and when it ends. The log has only hashes of its secret and password.
 //
-//   made ──revoked; its time is over; its maker may no longer make links; its content is purged──▶ gone
+//   active ──revoked; its time is over; its maker may no longer make links; its content is purged──▶ ended
+//    │  ▲                                                                                              ▲
+//    │  └──resumed──┐                                                                                  │
+//    └──────────▶ suspended ────────────────────────────the same───────────────────────────────────────┘
 //
-// A link that follows its path (`newest`, `upload`) also ends when that path is deleted or moved away.
+// A link that shows later content or takes uploads is suspended when its computer is retired, and in a recovery. link-targets.ts has what
+// happens to it when its entry is deleted, moved or replaced.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { fileNameOfPath, isBelow, parentOf } from '../../../../codec/group-path.ts';
+import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limits.ts';
-import { LINK_ID_LENGTH, type LinkMode } from '../../../../codec/tracker/link-api.ts';
+import {
+  LINK_ID_LENGTH,
+  LIVE_LINKS_SINCE,
+  type LinkMode,
+  type SuspendedLinks,
+} from '../../../../codec/tracker/link-api.ts';
 import { countFailure, requireNoWait } from '../../access/attempts.ts';
 import { manages, mayLink, requireManager } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { EXPIRED_PER_COMMAND_MAX } from '../../base/limits.ts';
+import { compareText } from '../../base/ordered.ts';
 import type { LinkEnd } from '../../log/types.ts';
 import { GatewayUrl, LastPurge, Link, LinkPolicy } from '../../model/gateway-records.ts';
-import type { Group, User } from '../../model/records.ts';
+import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { hasTarget } from '../../queries/link-queries.ts';
+import { requireLinkIn } from '../../queries/link-queries.ts';
 import { findEntry } from '../../queries/path-queries.ts';
-import { directoryAt } from '../../tree/tree.ts';
 import { storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { memberOf } from '../files/files.ts';
 
 export const linkRules = {
-  create_link(tx, { group_id, path, mode, life_ms, password, ...link }) {
+  create_link(tx, { group_id, path, mode, life_ms, password, live, ...link }) {
     const { state } = tx;
+    const isRecorded = state.version >= LIVE_LINKS_SINCE;
+    if (live && mode === 'fixed') throw new MtError('INVALID_ARGUMENT', 'A link to one version cannot be live');
     const { group, daemon } = memberOf(tx, group_id);
     const maker = daemon.user;
     requireRightToLink(state, group, maker);
@@ -44,6 +55,7 @@ export const linkRules = {
       ...{ id, group, maker, secretHash, fingerprint: link.fingerprint, path, isDirectory, mode },
       ...{ revision: group.tree?.revision ?? 0, endsAt: tx.elapsed + life_ms, expiresAt: tx.now + life_ms },
       ...{ filesMax: link.files_max, bytesMax: link.bytes_max, password: password && storedPassword(password, 0) },
+      ...{ isLive: live === true, computer: isRecorded ? daemon.fingerprint : '' },
     };
     state.gateway.addLink(new Link(terms));
     tx.emit({ type: 'link_made', link_id: id, group_id, user_id: maker.id, file_name: fileNameOfPath(path) });
@@ -59,17 +71,34 @@ export const linkRules = {
   },
 
   revoke_link(tx, { group_id, link_id }) {
-    const { group, daemon } = memberOf(tx, group_id);
-    const link = tx.state.gateway.links.get(link_id);
-    if (link?.terms.group !== group) {
-      throw new MtError('NO_SUCH_LINK', `${group_id} has no link ${link_id}`, `List its links: mt link ${group_id}`);
+    endLink(tx, requireManagedLink(tx, group_id, link_id, 'revoke'), 'revoked');
+    return {};
+  },
+
+  /** Binds the link to what is at its last path. */
+  resume_link(tx, { group_id, link_id, entry }) {
+    const { state } = tx;
+    const link = requireManagedLink(tx, group_id, link_id, 'resume');
+    if (link.suspension === null) return {};
+    const { group, path, mode } = link.terms;
+    const isDirectory = requireLinkable(tx, group, path, mode);
+    if (path !== '' && state.entries.at(group, path)!.id !== entry) {
+      throw new MtError(
+        'VERSION_CONFLICT',
+        `Something else is at "${path}" now`,
+        'Look at it, and resume the link again.',
+      );
     }
-    const { maker } = link.terms;
-    if (maker !== daemon.user && !manages(group, daemon.user)) {
-      const message = `Only ${maker.id}, who made this link, and the owner or an admin of ${group_id} can revoke it`;
-      throw new MtError('FORBIDDEN', message, `Ask ${maker.id} or ${group.owner.id}.`);
-    }
-    endLink(tx, link, 'revoked');
+    state.gateway.bind(link, { path, isDirectory });
+    state.gateway.setSuspension(link, { loss: null, doubt: null });
+    tx.emit({ type: 'link_made', link_id, group_id, user_id: tx.by!, file_name: fileNameOfPath(path) });
+    return {};
+  },
+
+  /** After the backup, any of them may have ended, or its entry may have been replaced. */
+  suspend_links(tx) {
+    for (const link of tx.state.gateway.linksByEnd.values())
+      if (link.terms.mode !== 'fixed') suspendLink(tx, link, { doubt: 'recovered' });
     return {};
   },
 
@@ -101,26 +130,22 @@ export function endForfeitedLinks(tx: Transaction): void {
   }
 }
 
-/** After each command: a link must not show, or add to, whatever takes the name of a deleted or moved entry. */
-export function endDanglingLinks(tx: Transaction): void {
-  const { state } = tx;
-  for (const [group, paths] of state.gateway.vacated) {
-    const isVacated = (path: string): boolean => path !== '' && (paths.has(path) || isVacated(parentOf(path)));
-    state.settle();
-    for (const link of state.gateway.linksIn(group.id)) {
-      const { mode, path } = link.terms;
-      if (mode !== 'fixed' && isVacated(path) && isDangling(state, link)) endLink(tx, link, 'gone');
-    }
-  }
-  state.gateway.vacated.clear();
-}
-
-/** One commit may put another directory in the place of the link's. Another file in the same directory is how editors save. */
-function isDangling(state: State, link: Link): boolean {
-  const { group, path, revision } = link.terms;
-  if (!hasTarget(state, link, state.index)) return true;
-  const entry = state.entries.at(group, path)!;
-  return (directoryAt(state, entry) ?? entry.dir).lastMove > revision;
+/** Suspends the links that this computer has made, or may have made. @param group null: in all of its user's groups. */
+export function suspendLinksOf(
+  tx: Transaction,
+  daemon: Daemon,
+  group: Group | null,
+): { suspended_links?: SuspendedLinks } {
+  if (tx.state.version < LIVE_LINKS_SINCE) return {};
+  const { user, fingerprint } = daemon;
+  const links = (group ? [group.id] : [...user.groups].map(({ id }) => id).sort(compareText))
+    .flatMap((groupId) => tx.state.gateway.linksIn(groupId))
+    .filter(
+      ({ terms }) => terms.mode !== 'fixed' && terms.maker === user && [fingerprint, ''].includes(terms.computer),
+    );
+  for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
+  const suspended_links = links.map(({ terms }) => ({ group_id: terms.group.id, link_id: terms.id }));
+  return links.length === 0 ? {} : { suspended_links };
 }
 
 /** A link must not show whatever takes the purged path's name later. */
@@ -156,11 +181,30 @@ export function expireLinksAndBrowsers(tx: Transaction): void {
   }
 }
 
-function endLink(tx: Transaction, link: Link, reason: LinkEnd): void {
-  const { id, group, maker, fingerprint, path } = link.terms;
+export function endLink(tx: Transaction, link: Link, reason: LinkEnd): void {
   tx.state.gateway.removeLink(link);
+  tellEnded(tx, link, reason);
+}
+
+export function suspendLink(tx: Transaction, link: Link, cause: Partial<Pick<Link, 'loss' | 'doubt'>>): void {
+  if (link.suspension === null) tellEnded(tx, link, 'suspended');
+  tx.state.gateway.setSuspension(link, cause);
+}
+
+function tellEnded(tx: Transaction, { terms }: Link, reason: LinkEnd): void {
+  const { id, group, maker, fingerprint, path } = terms;
   const about = { link_id: id, group_id: group.id, file_name: fileNameOfPath(path) };
   tx.emit({ type: 'link_ended', ...about, maker: maker.id, fingerprint, reason });
+}
+
+/** @throws MtError NO_SUCH_LINK, FORBIDDEN */
+function requireManagedLink(tx: Transaction, groupId: string, linkId: string, verb: 'revoke' | 'resume'): Link {
+  const { group, daemon } = memberOf(tx, groupId);
+  const link = requireLinkIn(tx.state, group, linkId);
+  const { maker } = link.terms;
+  if (maker === daemon.user || manages(group, daemon.user)) return link;
+  const message = `Only ${maker.id}, who made this link, and the owner or an admin of ${groupId} can ${verb} it`;
+  throw new MtError('FORBIDDEN', message, `Ask ${maker.id} or ${group.owner.id}.`);
 }
 
 function requireRightToLink(state: State, group: Group, user: User): void {

@@ -12,11 +12,13 @@ import {
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { PEOPLE_SINCE, RETIREMENTS_PER_GROUP_MAX } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
+import type { ResultOf } from '../../log/types.ts';
 import { removeKeeper } from '../../model/keepers.ts';
 import { type Daemon, type Group, keyOfDaemon, Retirement } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { removeFolder } from '../../tree/folders.ts';
 import { endSession } from '../accounts/end-session.ts';
+import { suspendLinksOf } from '../gateway/links.ts';
 import { removeSharers } from './leaving.ts';
 
 export const computerRules = {
@@ -33,12 +35,12 @@ export const computerRules = {
     const { user } = tx.session().daemon;
     if (group_id === null || user_id === user.id) {
       if (user_id !== user.id) throw noSuchComputer(null);
-      retireOwn(tx, requireComputer(user, fingerprint, null));
-      return {};
+      return retireOwn(tx, requireComputer(user, fingerprint, null));
     }
     const group = requireGroup(tx.state, group_id);
-    retire(tx, group, requireComputer(requireManaged(group, user, user_id).user, fingerprint, group_id));
-    return {};
+    const daemon = requireComputer(requireManaged(group, user, user_id).user, fingerprint, group_id);
+    retire(tx, group, daemon);
+    return suspendLinksOf(tx, daemon, group);
   },
 
   revoke_session(tx, { target }) {
@@ -47,18 +49,18 @@ export const computerRules = {
     if (session?.daemon.user !== user) {
       throw new MtError('INVALID_ARGUMENT', 'You have no such session', 'List your sessions with: mt sessions');
     }
-    retireOwn(tx, session.daemon);
-    return {};
+    return retireOwn(tx, session.daemon);
   },
 } satisfies Partial<Rules>;
 
 /** It may be lost or stolen, so it is also logged out and a stranger to the account again (attempts.ts). */
-function retireOwn(tx: Transaction, daemon: Daemon): void {
+function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_computer'> {
   const { state } = tx;
   if (daemon.session !== null) endSession(tx, daemon.session, 'revoked');
   if (daemon.device !== null) state.removeDevice(daemon.device);
-  if (state.version < PEOPLE_SINCE) return;
+  if (state.version < PEOPLE_SINCE) return {};
   for (const group of [...daemon.user.groups].sort((a, b) => compareText(a.id, b.id))) retire(tx, group, daemon);
+  return suspendLinksOf(tx, daemon, null);
 }
 
 /** A session that the computer still has is barred from the group (guards.ts), and its tickets end with the group's epoch. */

@@ -1,0 +1,133 @@
+// What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, and the files that one shows.
+import { LIVE_LINKS_SINCE, type LinkedFile, type LinkRow } from '../../../codec/tracker/link-api.ts';
+import { mayLink, requireSession } from '../access/guards.ts';
+import { fromHex } from '../base/bytes.ts';
+import type { Actor } from '../log/types.ts';
+import type { Link } from '../model/gateway-records.ts';
+import type { Daemon, Group } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { narrow, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import { requireLinkIn } from './link-queries.ts';
+import { membersGroup, type OfGroup } from './queries.ts';
+import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
+
+/** With the longest paths, a page fits a frame. */
+const PAGE_LINKS_MAX = 100;
+/** The paths that one call reads, and that a listing checks of one link. */
+const PATHS_READ_MAX = 2_000;
+
+export function listLinks(
+  state: State,
+  actor: Actor,
+  params: OfGroup & { readonly from: string | null; readonly check?: true | undefined },
+) {
+  const group = membersGroup(state, actor, params.group_id);
+  const all = state.gateway.linksIn(group.id, params.from ?? undefined);
+  const links: LinkRow[] = [];
+  let readCount = 0;
+  for (const link of all) {
+    if (links.length === PAGE_LINKS_MAX || readCount >= PATHS_READ_MAX) break;
+    const checked = params.check && link.terms.mode === 'fixed' ? checkFiles(state, link) : null;
+    links.push({ ...rowOf(link), ...checked?.fields });
+    readCount += checked?.readCount ?? 0;
+  }
+  return {
+    links,
+    next: all[links.length]?.terms.id ?? null,
+    allow: state.gateway.makersIn(group.id),
+    may_link: mayLink(state, group, requireSession(state, actor).daemon.user),
+    may_live: state.version >= LIVE_LINKS_SINCE,
+    gateway_url: state.gateway.url,
+  };
+}
+
+export function listLinkedFiles(
+  state: State,
+  actor: Actor,
+  params: OfGroup & { readonly link_id: string; readonly from: string | null },
+) {
+  const group = membersGroup(state, actor, params.group_id);
+  const link = requireLinkIn(state, group, params.link_id);
+  const revision = revisionOf(link);
+  const answer = { revision, entry: entryOf(state, link), files: [] as LinkedFile[], next: null as string | null };
+  let [bytes, readCount] = [0, 0];
+  for (const records of link.terms.mode === 'upload' ? [] : pathsShown(state, link, params.from ?? '')) {
+    if (bytes > PAGE_BYTES_MAX || readCount++ === PATHS_READ_MAX) return { ...answer, next: records.path };
+    const file = fileOf(state, group, records, revision);
+    if (file) answer.files.push(file);
+    if (file) bytes += ROW_BYTES_MAX + 3 * file.path.length;
+  }
+  return answer;
+}
+
+function checkFiles(state: State, link: Link): { fields: Pick<LinkRow, 'state' | 'gone_files'>; readCount: number } {
+  const { group, revision, path } = link.terms;
+  let [goneCount, heldCount, readCount] = [0, 0, 0];
+  for (const records of pathsShown(state, link, '')) {
+    if (++readCount > PATHS_READ_MAX) break;
+    const held = fileOf(state, group, records, revision)?.held;
+    if (held === 'gone') goneCount++;
+    else if (held) heldCount++;
+  }
+  // The history no longer has the versions that were replaced before its start.
+  const isForgotten = revision < (group.tree?.start ?? 0) || (path !== '' && entryOf(state, link) === null);
+  const isGone = heldCount === 0 && readCount <= PATHS_READ_MAX && (goneCount > 0 || isForgotten);
+  return { fields: { state: isGone ? 'gone' : 'active', gone_files: goneCount }, readCount };
+}
+
+function revisionOf({ terms }: Link): number {
+  return terms.mode === 'fixed' ? terms.revision : (terms.group.tree?.revision ?? 0);
+}
+
+function ownRecords(state: State, link: Link): PathRecords {
+  const revision = revisionOf(link);
+  return recordsAt(state, wholeTree(state, link.terms.group), link.terms.path, { since: revision, until: revision });
+}
+
+function entryOf(state: State, link: Link): { id: number; is_directory: boolean } | null {
+  if (link.terms.path === '') return { id: 0, is_directory: true };
+  const held = stateAt(ownRecords(state, link), revisionOf(link));
+  if (held === null || held.kind === 'link') return null;
+  return { id: held.id, is_directory: held.kind === 'directory' || isBundle(state, link.terms.group, held, undefined) };
+}
+
+/** The link's file or bundle, or the paths at any depth below its directory. */
+function pathsShown(state: State, link: Link, from: string): Iterable<PathRecords> {
+  const { group, path } = link.terms;
+  const revision = revisionOf(link);
+  if (group.tree === null) return [];
+  state.directories.limitCache();
+  const own = path === '' ? null : ownRecords(state, link);
+  if (own && stateAt(own, revision)?.kind !== 'directory') return [own];
+  const window = { since: revision, until: revision };
+  return pathsOf(state, narrow(state, wholeTree(state, group), path, window), window, from);
+}
+
+function fileOf(state: State, group: Group, records: PathRecords, revision: number): LinkedFile | null {
+  const held = stateAt(records, revision);
+  if (held?.kind !== 'file') return null;
+  const isThinned = (spanAt(records, revision)?.exactUntil ?? Infinity) <= revision;
+  const source = isThinned ? undefined : sourceOf(state, group, held);
+  const isKept = source?.sharers.values().some(({ complete, daemon }) => complete && isKeeper(daemon, group));
+  return {
+    ...{ path: held.path, size: held.size, hash: fromHex(held.content) },
+    is_bundle: isBundle(state, group, held, source),
+    held: isKept ? 'kept' : source ? 'held' : 'gone',
+  };
+}
+
+/** Nobody edits a keeper's files, so a replaced version always reaches its archive. */
+function isKeeper({ folders }: Daemon, group: Group): boolean {
+  return folders.some((folder) => folder.group === group && folder.mode === 'receive');
+}
+
+function rowOf({ terms, files, bytes, suspension }: Link): LinkRow {
+  const { id, path, maker, expiresAt, mode, password, filesMax, bytesMax, isLive } = terms;
+  return {
+    ...{ link_id: id, path, user_id: maker.id, expires_at: expiresAt },
+    ...{ upload: mode === 'upload', newest: mode === 'newest', has_password: password !== null },
+    received: mode === 'upload' ? { files, bytes, files_max: filesMax, bytes_max: bytesMax } : null,
+    kind: isLive ? 'live' : mode === 'fixed' ? 'fixed' : 'newest',
+    ...(suspension === null ? { state: 'active' } : { state: 'suspended', suspension }),
+  };
+}

@@ -1,0 +1,86 @@
+// Keeps a link that shows later content or takes uploads with its own entry. It must never show, or add to, whatever takes that entry's name.
+//
+//   its entry is         | `newest`, `upload` | live
+//   saved, by any method | stays              | stays
+//   moved                | ends               | follows
+//   deleted or replaced  | ends               | is suspended
+import { parentOf, pathProblem } from '../../../../codec/group-path.ts';
+import { LIVE_LINKS_SINCE } from '../../../../codec/tracker/link-api.ts';
+import type { Transaction } from '../../access/transaction.ts';
+import type { Entry } from '../../model/entry.ts';
+import type { Link } from '../../model/gateway-records.ts';
+import type { Group } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { hasTarget } from '../../queries/link-queries.ts';
+import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
+import { directoryAt } from '../../tree/tree.ts';
+import { endLink, suspendLink } from './links.ts';
+
+/** After each command. */
+export function followLinkTargets(tx: Transaction): void {
+  const { state } = tx;
+  const { vacated, replaced } = state.gateway;
+  for (const group of new Set([...vacated.keys(), ...replaced.keys()])) {
+    state.settle();
+    for (const link of state.gateway.linksIn(group.id)) {
+      const { mode, path } = link.terms;
+      if (mode === 'fixed') continue;
+      const hasLeft = isWithin(path, vacated.get(group));
+      if (link.loss === null && isWithin(path, replaced.get(group))) lose(tx, link, 'replaced');
+      else if (link.loss === null && hasLeft && !keepsEntry(state, link)) followOrLose(tx, link);
+      else if (link.loss !== null && hasLeft) followParent(state, link);
+    }
+  }
+  vacated.clear();
+  replaced.clear();
+}
+
+function isWithin(path: string, roots: ReadonlySet<string> | undefined): boolean {
+  return path !== '' && roots !== undefined && (roots.has(path) || isWithin(parentOf(path), roots));
+}
+
+/** One commit may put another entry in the place of the link's. A new one in a file's place is a save, or an unpacked bundle. */
+function keepsEntry(state: State, link: Link): boolean {
+  const { group, path, revision } = link.terms;
+  if (!hasTarget(state, link, state.index)) return false;
+  const entry = state.entries.at(group, path)!;
+  if ((directoryAt(state, entry) ?? entry.dir).lastMove > revision) return false;
+  if (state.version < LIVE_LINKS_SINCE) return true;
+  const before = stateOfPath(state, group, path, state.index - 1);
+  const isNew = stateOfEntry(state, group, entry.id, state.index - 1, path) === null;
+  return before?.id === entry.id || (before?.kind === 'file' && isNew);
+}
+
+function followOrLose(tx: Transaction, link: Link): void {
+  const { state } = tx;
+  const { group, path, isDirectory, isLive } = link.terms;
+  const moved = isLive ? successorOf(state, group, path) : undefined;
+  if (moved) state.gateway.bind(link, { path: moved.path, isDirectory });
+  else lose(tx, link, isLive && state.entries.at(group, path) ? 'replaced' : 'deleted');
+}
+
+function lose(tx: Transaction, link: Link, loss: NonNullable<Link['loss']>): void {
+  if (!link.terms.isLive) return endLink(tx, link, 'gone');
+  suspendLink(tx, link, { loss });
+  followParent(tx.state, link);
+}
+
+/** The last path of a link without an entry moves with its directory, since that is where a restore brings the entry back. */
+function followParent(state: State, link: Link): void {
+  const { group, path, isDirectory } = link.terms;
+  for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
+    const directory = successorOf(state, group, above);
+    if (directory?.kind !== 'directory') continue;
+    if (directory.path !== above)
+      state.gateway.bind(link, { path: directory.path + path.slice(above.length), isDirectory });
+    return;
+  }
+}
+
+/** The entry that was at this path before the command, wherever it is now. */
+function successorOf(state: State, group: Group, path: string): Entry | undefined {
+  const before = stateOfPath(state, group, path, state.index - 1);
+  const entry = before ? state.entries.withId(group, before.id) : undefined;
+  // A move may make a path too long to be named.
+  return entry && pathProblem(entry.path) === null ? entry : undefined;
+}
