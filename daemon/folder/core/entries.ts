@@ -23,7 +23,7 @@ export interface Local {
   readonly executable: boolean;
   /** The ignore rule, the problem, or for a mount point the identity of its volume. */
   readonly note: string;
-  /** Of a file: its birth time, which tells it from a later file with the same inode. '' if that is not known. */
+  /** Of a file or a bundle: its birth time, which tells it from a later one with the same inode. '' if that is not known. */
   readonly birth: string;
 }
 

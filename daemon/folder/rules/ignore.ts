@@ -180,6 +180,11 @@ export function isWithinDepth(level: string, path: string, depth: number | undef
   return depth === undefined || path.slice(level.length).split('/').length <= depth;
 }
 
+/** Whether programs give this name to a file that they are still writing. */
+export function isTemporaryName(name: string): boolean {
+  return new Matcher([...UNFINISHED, ...EDITORS]).judge(name, false) !== null;
+}
+
 /** Whether a file that this rule ignores may be deleted with its directory. */
 export function isLitterRule(rule: string): boolean {
   return LITTER.includes(rule);

@@ -5,6 +5,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
+import { LIVE_LINKS_PROTOCOL } from '../../../codec/tracker/link-api.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import { PUBLISHER_PROTOCOL, withoutPublishers } from '../../../codec/tracker/tree-rpc.ts';
 import type { FileHasher } from '../../disk/hash.ts';
@@ -125,10 +126,12 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
       const isKnown = (client.link?.version ?? PROOF_PROTOCOL) >= PROOF_PROTOCOL;
       return client.read('changes', { group_id, since, after, ...(isKnown && newer) }, call);
     },
-    commit: (commit) => {
+    commit: ({ replaced, ...commit }) => {
       const isKnown = (client.link?.version ?? 0) >= PUBLISHER_PROTOCOL;
       const steps = isKnown ? commit.steps : withoutPublishers(commit.steps);
-      return client.command('commit', { group_id, ...commit, steps }, call);
+      // Without a connection it stays in: a refused commit is repeated, and a dropped report is lost.
+      const isTold = replaced && (client.link?.version ?? LIVE_LINKS_PROTOCOL) >= LIVE_LINKS_PROTOCOL;
+      return client.command('commit', { group_id, ...commit, steps, ...(isTold && { replaced }) }, call);
     },
     checkFolder: async (id) => {
       const isKnown = (client.link?.version ?? 0) >= CROWD_PROTOCOL;

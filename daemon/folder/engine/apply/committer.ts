@@ -20,7 +20,7 @@ export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof'> {
   readonly effects: readonly Effect[];
 }
 
-type Body = Pick<Commit, 'steps' | 'evict' | 'proof' | 'hold' | 'release' | 'ignored'>;
+type Body = Pick<Commit, 'steps' | 'evict' | 'proof' | 'hold' | 'release' | 'ignored' | 'replaced'>;
 type Report = Pick<Commit['folder'], 'mode' | 'applied' | 'state' | 'versions'>;
 
 interface Claims {
@@ -66,8 +66,8 @@ export class Committer {
 
   /** Whether the trackers lack a report or a claim. */
   get hasUnreported(): boolean {
-    const { contents } = this.#space;
-    if (this.isReportDue) return true;
+    const { contents, db } = this.#space;
+    if (this.isReportDue || db.progress.replaced) return true;
     const [first] = contents.claims(1);
     if (first === undefined || !this.#mayClaim()) return false;
     if (this.#holds(first) || this.#mayRelease()) return true;
@@ -78,6 +78,12 @@ export class Committer {
   async send(batch: Batch): Promise<CommitResult> {
     const space = this.#space;
     const { db, contents, trees } = space;
+    // No step may overtake the report of a replaced entry.
+    while (batch.steps.length > 0 && (db.progress.replaced?.length ?? 0) > BATCH_ITEMS_MAX) {
+      const early = await this.send(NO_STEPS);
+      if (early.outcome !== 'applied') return early;
+    }
+    const replaced = db.progress.replaced?.slice(0, BATCH_ITEMS_MAX);
     // In the middle of a large deletion nearly all claims are releases, which have to wait for its end.
     const isDeleting = batch.steps.length > 0 && batch.steps.every(({ op }) => op === 'remove');
     const { held, released, isWithheld, isGone } = isDeleting ? NO_CLAIMS : this.#claims();
@@ -90,9 +96,11 @@ export class Committer {
     const report = this.#report();
     const [hold, release] = [held.map(hashBytesOf), released.map(hashBytesOf)];
     const { effects: _, ...body } = batch;
-    const result = await this.#commit(next, report, { ...body, hold, release, ...(isWithheld && { ignored: true }) });
+    const result = await this.#commit(next, report, { ...body, hold, release, ...(isWithheld && { ignored: true }), ...(replaced && { replaced }) });
     if (result.outcome === 'applied') {
       db.progress.reported = reportKey(report);
+      db.progress.replaced?.splice(0, replaced?.length ?? 0);
+      if (db.progress.replaced?.length === 0) delete db.progress.replaced;
       for (const [index, hash] of [...held, ...released].entries()) {
         contents.unclaim(hash);
         if ((isGone && index >= held.length) || (!this.#holdings.has(hash) && !trees.withholds(hash)))

@@ -7,6 +7,7 @@ import { lastName } from '../../core/paths.ts';
 import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
 import { isSameTarget, needsListing, resolveNames } from '../scan/names.ts';
 import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import { hasBirths } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export class Preconditions {
@@ -76,6 +77,8 @@ export class Preconditions {
     if (local!.kind === 'link') return stat.kind === 'link' && isSameTarget(disk.readLink(diskPath), local!.content);
     if (stat.kind !== 'directory') return false;
     if (local!.kind === 'bundle') return bundleStamp(disk, diskPath) === local!.mtime;
+    // A new directory often gets the inode of the one that was just removed.
+    if (stat.birth !== local!.ctime && hasBirths(disk)) return false;
     return stat.inode === local!.inode && disk.volumeOf(diskPath) === local!.note && this.#isListed(path, stat);
   }
 

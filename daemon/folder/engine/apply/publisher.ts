@@ -13,6 +13,7 @@ import type { PublishStep } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
 import { freeConflictName } from '../archive/archive.ts';
 import type { Effect } from '../store/folder-db.ts';
+import { noteReplacedAbove } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Committer } from './committer.ts';
 import type { Preconditions } from './preconditions.ts';
@@ -62,6 +63,7 @@ export class Publisher {
       this.#queue.push({ paths: queued.paths, effect: null, step: removal });
     }
     this.#queue.push(queued);
+    noteReplacedAbove(this.#space, row);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
     for (const path of queued.paths) {
       trees.setState(path, 'publishing');

@@ -14,6 +14,7 @@ import { hashBytesOf } from '../../ports/trackers.ts';
 import { attempt } from '../apply/attempt.ts';
 import { adoptMove } from '../apply/rebase.ts';
 import { Strays } from '../scan/strays.ts';
+import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Parts } from './parts.ts';
 
 /** A row needs at most a step for each missing ancestor, and a few of its own. */
@@ -128,6 +129,7 @@ class Batch {
         this.#ignore(row, step.rule);
         return false;
       case 'unbundle':
+        noteIfReplaced(space, row);
         this.#parts.bundles.unbundle(row);
         this.#parts.guard.invalidate();
         return true;
@@ -216,6 +218,7 @@ class Batch {
 
   #record(row: Row, base: Base | null): void {
     const { space } = this.#parts;
+    noteIfReplaced(space, row);
     // The user's file becomes the base, so it must survive a power cut as it is.
     const isKnown = base && row.base && isSame(row.base.local, base.local) && row.base.local.inode === base.local.inode;
     if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');

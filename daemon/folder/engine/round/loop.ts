@@ -18,6 +18,7 @@ import { type Committer, NO_STEPS } from '../apply/committer.ts';
 import { expand } from '../apply/deferred-move.ts';
 import { resolveLost } from '../apply/lost-versions.ts';
 import type { DeferredMove } from '../store/folder-db.ts';
+import { checkDiskIdentity } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { runBatch } from './batch.ts';
 import { collectArchive } from './collector.ts';
@@ -280,6 +281,7 @@ export class Loop {
     if (hasMarker) this.parts.fetcher.prepare();
     if (hasMarker) this.parts.names.restart();
     if (hasMarker) this.parts.archive.sweep();
+    checkDiskIdentity(this.space);
     trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
     this.parts.scanner.request('', true);
     this.#policyKey = '';
@@ -406,6 +408,7 @@ export class Loop {
         if (!this.parts.holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
       contents.abandoned.clear();
       space.stale.clear();
+      if (space.db.progress.isRenumbered && this.isSettled && !trees.has('unsettled')) delete space.db.progress.isRenumbered;
     }
     if (isDrained && this.#wokenAt === trees.changeCount && this.#committer.hasUnreported) await this.#report();
   }

@@ -128,6 +128,12 @@ export interface Progress {
   selection?: OwnSelection;
   /** While the remote tree is being updated: by entry id, the old and the latest path of each entry that the selection depends on. */
   anchors?: Record<number, { readonly from: string; to: string }>;
+  /** The ids of the replaced entries that the trackers have not been told of (replacements.ts). */
+  replaced?: number[];
+  /** The inodes and birth times of the root and the private directories, at the start of the last full scan. */
+  diskIdentity?: string;
+  /** That identity has changed, and the bases may still have the old inodes and birth times. */
+  isRenumbered?: true;
   protected?: ProtectedFile[];
   documents?: OfficeDocument[];
 }

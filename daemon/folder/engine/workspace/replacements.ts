@@ -1,0 +1,66 @@
+// Notices that another file or directory has taken an entry's name on the disk, as after `rm -r out; mv private out`. The group's entry
+// continues, so the trackers could not tell that from edits, and a link to `out` would show the files of `private`. The entry's id is stored
+// with the step that accepts the newcomer, and goes with the next commit, so it never arrives after any of the newcomer's content.
+
+import { ancestorsOf } from '../../core/ancestors.ts';
+import { isSameFile, type Local, type Row } from '../../core/entries.ts';
+import { lastName } from '../../core/paths.ts';
+import type { Disk } from '../../ports/disk.ts';
+import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import type { Workspace } from './workspace.ts';
+
+/** Call it before the row's local entry becomes its base. */
+export function noteIfReplaced(space: Workspace, row: Row): void {
+  const { db, policy } = space;
+  if (!row.remote?.id || policy.mode === 'receive' || policy.isReader || !isReplaced(space, row)) return;
+  db.progress.replaced ??= [];
+  if (!db.progress.replaced.includes(row.remote.id)) db.progress.replaced.push(row.remote.id);
+}
+
+/** Call it when a step for this row is queued for a commit. */
+export function noteReplacedAbove(space: Workspace, row: Row): void {
+  for (const level of [...ancestorsOf(row.path, space.trees), row]) noteIfReplaced(space, level);
+}
+
+/**
+ * Call it before a full scan. If the folder's own directories have other identities than at the last one, the folder was copied or its disk
+ * renumbers inodes. Until the bases have the new identities, a changed one then means nothing.
+ */
+export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Workspace): void {
+  const withBirths = hasBirths(disk);
+  const stats = (hasMarker ? ['', PRIVATE_DIRECTORY, archiveDirectory] : ['']).map((path) => disk.stat(path));
+  const identity = stats.map((stat) => `${stat?.inode} ${withBirths ? stat?.birth : ''}`).join();
+  if (identity !== (db.progress.diskIdentity ?? identity)) db.progress.isRenumbered = true;
+  db.progress.diskIdentity = identity;
+}
+
+/** Some systems report the change time in place of the birth time. */
+export function hasBirths(disk: Disk): boolean {
+  const root = disk.stat('');
+  return root !== null && root.birth !== root.ctime;
+}
+
+function isReplaced(space: Workspace, row: Row): boolean {
+  const { local, base } = row;
+  const before = base?.local;
+  if (local?.kind === 'file') {
+    // Programs save by renaming a new file onto the old one.
+    if (!before || isSameFile(before, local)) return false;
+    return formerRows(space, row).some(({ path }) => !isTemporaryName(lastName(path)));
+  }
+  if (local?.kind !== 'directory') return false;
+  const isKnown = (before?.kind === 'directory' || before?.kind === 'bundle') && before.inode !== '';
+  if (isKnown && isSameDirectory(space.disk, before, local)) return false;
+  return (isKnown && !space.db.progress.isRenumbered) || formerRows(space, row).length > 0;
+}
+
+function isSameDirectory(disk: Disk, before: Local, now: Local): boolean {
+  const birth = before.kind === 'bundle' ? before.birth : before.ctime;
+  return before.inode === now.inode && (birth === now.ctime || birth === '' || !hasBirths(disk));
+}
+
+/** The rows at which the row's local entry was another entry of the group. */
+function formerRows({ trees }: Workspace, { path, local, remote }: Row): Row[] {
+  const wasIt = ({ base }: Row): boolean => base !== null && base.remote.id !== remote!.id && isSameFile(base.local, local!);
+  return trees.withInode(local!.inode).filter((other) => other.path !== path && wasIt(other));
+}
