@@ -36,6 +36,8 @@ export const INVITATION_LIFE_MS_MAX = 366 * 24 * 60 * 60_000;
 export const LINK_LIFE_MS_MAX = 366 * 24 * 60 * 60_000;
 export const LINK_DAYS_DEFAULT = 7;
 /** Trackers keep links in memory, and check those of a group whenever a member's rights change. */
+/** What a folder copies to its archive for one link, so that making it takes seconds. */
+export const LINK_KEPT_BYTES_MAX = 2 ** 30;
 export const LINKS_PER_GROUP_MAX = 10_000;
 export const LINKS_PER_USER_MAX = 1_000;
 /** What an upload link takes unless its maker chooses otherwise, and the most files that one may choose. */

@@ -6,6 +6,7 @@ import { printable, requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { onlyCopiesLines } from '../common/only-copies.ts';
+import { retiredLinkLines } from '../common/suspended-links.ts';
 import { nameOf, presenceOf, untilReturn } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
@@ -63,7 +64,11 @@ Your own computer is also logged out. The owner and admins can retire another me
       ? `Retired ${shown}, and logged it out. The files on its disk stay there.`
       : `Retired ${shown} from ${group_id}. It cannot read the group until ${untilReturn(computer, `${user_id} logs in on it again`)}. The files on its disk stay there.`;
     const named = onlyCopiesLines(result.only_copies, computer);
-    const lines = [sentence, ...(named.join() === previewed.join() ? [] : named)];
+    const lines = [
+      sentence,
+      ...(named.join() === previewed.join() ? [] : named),
+      ...retiredLinkLines(result.suspended_links),
+    ];
     this.done({ computer_id, user_id, name, ...result }, lines.join('\n'));
   }
 }

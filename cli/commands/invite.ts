@@ -3,12 +3,11 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
+import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
-import { formatTime, parseNumber, plural } from '../render/units.ts';
-
-const DAY_MS = 24 * 60 * 60_000;
+import { formatTime, plural } from '../render/units.ts';
 
 export default class Invite extends BaseCommand {
   static override description = `Prints an invitation code for another person.
@@ -49,8 +48,8 @@ They type mt join <code> on their computer and need nothing else. If you name a 
     const { here_only, unanswered, ...invitation } = await this.ask('invite', {
       group_id,
       ...(isForReader && { role: 'reader' as const }),
-      uses: parseNumber('uses', flags.uses, INVITATION_USES_MAX, (uses) => (Number.isInteger(uses) ? uses : 0)),
-      life_ms: parseNumber('days', flags.days, INVITATION_LIFE_MS_MAX / DAY_MS, (days) => Math.round(days * DAY_MS)),
+      uses: parseCount('--uses', flags.uses, { max: INVITATION_USES_MAX }),
+      life_ms: parseDays('--days', flags.days, INVITATION_LIFE_MS_MAX),
     });
     const { code, uses, expires_at } = invitation;
     this.answerWhole(invitation, code);

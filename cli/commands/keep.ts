@@ -1,13 +1,15 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
-import { printable, requireId } from '../../codec/ids.ts';
-import { parseSize } from '../../codec/text/typed-size.ts';
+import { requireId } from '../../codec/ids.ts';
+import { parseCount, parseRoom } from '../../codec/text/typed-size.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatSize } from '../render/units.ts';
+
+const COUNT_MAX = 999_999;
 
 export default class Keep extends BaseCommand {
   static override description =
@@ -54,8 +56,8 @@ Run the command again to change a limit. With another directory it moves the fol
       group_id: requireId('group', args.group_id),
       path: this.absolutePath(args.directory),
       room: flags.room === undefined ? null : roomOf(flags.room),
-      copies: flags.copies === undefined ? null : countOf('copies', flags.copies, 1),
-      versions: flags.versions === undefined ? 0 : countOf('versions', flags.versions, 0),
+      copies: flags.copies === undefined ? null : parseCount('--copies', flags.copies, { max: COUNT_MAX }),
+      versions: flags.versions === undefined ? 0 : parseCount('--versions', flags.versions, { min: 0, max: COUNT_MAX }),
     });
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
     this.done(
@@ -66,17 +68,7 @@ Run the command again to change a limit. With another directory it moves the fol
 }
 
 function roomOf(text: string): number {
-  const room = parseSize('--room', text);
+  const room = parseRoom('--room', text);
   if (room > 0) return room;
   throw new MtError('INVALID_ARGUMENT', 'With no room, nothing can be kept', 'Leave --room out for no limit.');
-}
-
-function countOf(flag: string, text: string, least: number): number {
-  const count = /^\d{1,6}$/.test(text) ? Number(text) : -1;
-  if (count >= least) return count;
-  throw new MtError(
-    'INVALID_ARGUMENT',
-    `"${printable(text)}" is not a number for --${flag}`,
-    `Write ${least} or more.`,
-  );
 }

@@ -1,5 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
+import { linkIdInAddress } from '../../codec/auth/link-secret.ts';
+import type { MadeLink } from '../../codec/control/link-control.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
 import {
@@ -10,27 +12,46 @@ import {
   LINK_UPLOAD_FILES_MAX,
   RETIRED_MS,
 } from '../../codec/limits.ts';
-import { parseSize } from '../../codec/text/typed-size.ts';
-import { type LinkMakers, type LinkRow, linkIdSchema, linkMakersSchema } from '../../codec/tracker/link-api.ts';
+import { parseCount, parseDays, parseRoom } from '../../codec/text/typed-size.ts';
+import { LINE_BREAK } from '../../codec/text/typed-text.ts';
+import {
+  LIVE_LINKS_PROTOCOL,
+  type LinkMakers,
+  type LinkRow,
+  linkIdSchema,
+  linkMakersSchema,
+} from '../../codec/tracker/link-api.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, optionalPathArg } from '../input/arguments.ts';
 import { readPassword } from '../input/passwords.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { describeLink, MAKERS } from '../render/links.ts';
+import {
+  audienceOf,
+  describeLink,
+  describeLinkProblem,
+  describeSize,
+  disclosureWarnings,
+  MAKERS,
+  reachNotes,
+  withKindAndState,
+} from '../render/links.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
+import { quoted } from '../render/quoted.ts';
 import { table } from '../render/table.ts';
-import { formatSize, formatTime, parseNumber, plural } from '../render/units.ts';
+import { formatSize, formatTime, plural } from '../render/units.ts';
 
-const DAY_MS = 24 * 60 * 60_000;
 const COLUMNS = [
   { left: 'LINK', whole: true },
   'PATH',
   'BY',
   { left: 'UNTIL', whole: true },
   { left: 'KIND', spare: 1 },
+  { left: 'STATE', whole: true },
 ];
-const OF_NEW_LINK = ['days', 'newest', 'upload', 'password-stdin', 'max-files', 'max-size', 'qr'] as const;
+/** A smaller `--max-size` without a unit is a forgotten unit. */
+const UPLOAD_BARE_BYTES_MIN = 1_000;
+const OF_NEW_LINK = ['days', 'newest', 'live', 'upload', 'password-stdin', 'max-files', 'max-size', 'qr'] as const;
 
 export default class Link extends BaseCommand {
   static override description = `Makes a link for somebody without an account.
@@ -38,7 +59,7 @@ export default class Link extends BaseCommand {
 The link shows a file or a directory as it is now, to anybody who has its address. It needs a gateway (mt gateway), and a computer with the content must be online. The address is printed once. Without a path, the command lists the group's links.`;
   static override examples = [
     'mt link lab report.pdf',
-    { description: 'Always the newest files, for a month:', command: 'mt link lab Results/ --newest --days 30' },
+    { description: 'Always the newest files, for a month:', command: 'mt link lab Results/ --live --days 30' },
     { description: 'For sending files in:', command: 'mt link lab Inbox/ --upload' },
     { description: 'End one:', command: 'mt link lab --revoke 3f2a9c01b7de' },
   ];
@@ -49,6 +70,9 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       helpValue: 'N',
     }),
     newest: Flags.boolean({ description: 'Show it as it is when the link is opened', exclusive: ['upload'] }),
+    live: Flags.boolean({
+      description: 'As --newest or --upload, but it follows renames, and a deletion only suspends it',
+    }),
     'password-stdin': Flags.boolean({ description: 'Read a password for the link from stdin' }),
     upload: Flags.boolean({ description: 'Visitors add files to the directory, and see none' }),
     'max-files': Flags.string({
@@ -62,7 +86,17 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       dependsOn: ['upload'],
     }),
     qr: Flags.boolean({ description: 'Draw the address for a camera too' }),
-    revoke: Flags.string({ description: 'End this link', helpValue: 'LINK_ID', exclusive: ['allow'] }),
+    revoke: Flags.string({
+      description: 'End the link with this id or address',
+      helpValue: 'LINK_ID',
+      exclusive: ['allow', 'resume'],
+    }),
+    resume: Flags.string({
+      description: 'Let a suspended link show what is at its last path',
+      helpValue: 'LINK_ID',
+      exclusive: ['allow'],
+    }),
+    yes: Flags.boolean({ description: 'Do not ask before --resume' }),
     allow: Flags.string({
       description: "Who may make links in the group. The others' links end",
       options: linkMakersSchema.options,
@@ -71,53 +105,83 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   static override errors = [
     ...CHANGE_ERRORS,
     ...(['INVALID_NAME', 'INVALID_ARGUMENT', 'NO_SUCH_GROUP', 'NO_SUCH_FILE', 'NO_SUCH_LINK'] as const),
-    ...(['NOT_MEMBER', 'NOT_OWNER', 'FORBIDDEN'] as const),
+    ...(['NOT_MEMBER', 'NOT_OWNER', 'FORBIDDEN', 'VERSION_CONFLICT'] as const),
   ] as const;
   static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Link);
     const group_id = requireId('group', args.group_id);
-    const misplaced = (args.path === undefined ? OF_NEW_LINK : (['revoke', 'allow'] as const)).find(
+    const misplaced = (args.path === undefined ? OF_NEW_LINK : (['revoke', 'resume', 'allow'] as const)).find(
       (name) => flags[name],
     );
     if (misplaced) {
       const message = `--${misplaced} ${args.path === undefined ? 'needs a' : 'takes no'} path`;
       throw new MtError('USAGE', message, 'See: mt link --help');
     }
-    if (flags.revoke !== undefined) return await this.#revoke(group_id, flags.revoke);
+    if (flags.revoke !== undefined) return await this.#revoke(group_id, linkIdOf(group_id, flags.revoke));
+    if (flags.resume !== undefined) return await this.#resume(group_id, linkIdOf(group_id, flags.resume), flags.yes);
     if (flags.allow !== undefined) return await this.#allow(group_id, flags.allow as LinkMakers);
     if (args.path === undefined) return await this.#list(group_id);
 
-    const { days = `${LINK_DAYS_DEFAULT}`, 'max-files': files = `${LINK_UPLOAD_FILES_DEFAULT}` } = flags;
+    const {
+      days = `${LINK_DAYS_DEFAULT}`,
+      'max-files': files = `${LINK_UPLOAD_FILES_DEFAULT}`,
+      'max-size': size,
+    } = flags;
     const terms = {
-      mode: flags.upload ? 'upload' : flags.newest ? 'newest' : 'fixed',
-      life_ms: parseNumber('days', days, LINK_LIFE_MS_MAX / DAY_MS, (value) => Math.round(value * DAY_MS)),
-      files_max: parseNumber('max-files', files, LINK_UPLOAD_FILES_MAX, (n) => (Number.isInteger(n) ? n : 0)),
-      bytes_max: flags['max-size'] ? parseSize('--max-size', flags['max-size']) : LINK_UPLOAD_BYTES_DEFAULT,
+      mode: flags.upload ? 'upload' : flags.newest || flags.live ? 'newest' : 'fixed',
+      ...(flags.live && { live: true as const }),
+      life_ms: parseDays('--days', days, LINK_LIFE_MS_MAX),
+      files_max: parseCount('--max-files', files, { max: LINK_UPLOAD_FILES_MAX }),
+      bytes_max: size === undefined ? LINK_UPLOAD_BYTES_DEFAULT : parseRoom('--max-size', size, UPLOAD_BARE_BYTES_MIN),
     } as const;
+    if (terms.bytes_max === 0) throw new MtError('INVALID_ARGUMENT', 'With --max-size 0 the link would take nothing');
     const { path } = await this.readPath(group_id, args.path, { allowTop: true });
-    const source = { fromStdin: true, noInput: flags['no-input'], signal: this.signal };
-    const password = flags['password-stdin'] ? (await readPassword('Password', source)).text : null;
-    const link = await this.ask('create_link', { group_id, path, password, ...terms });
+    const password = flags['password-stdin'] ? await this.#readPassword() : null;
+    const request = { group_id, path, password, ...terms, timeout_ms: this.timeoutMs };
+    const link = await this.ask('create_link', request, { unbounded: true });
     this.answerWhole(link, link.url);
     if (flags.qr && !flags.json) process.stdout.write(await qrCodeOf(link.url));
-    const who = `Anybody with this address${password === null ? '' : ' and the password'}`;
     const what = path === '' ? `all of ${group_id}` : escapeForTerminal(path);
     const may = {
       upload: `add ${plural(terms.files_max, 'file')} (${formatSize(terms.bytes_max)}) to ${path === '' ? group_id : what}`,
-      newest: `download ${what}, with later changes,`,
+      newest: `download ${what}, with later changes${flags.live ? ' and wherever it moves' : ''},`,
       fixed: `download ${what}, as it is now,`,
     }[terms.mode];
-    this.note(`${who} can ${may} until ${formatTime(link.expires_at)}.`);
+    this.note(`${audienceOf(link, password !== null)} can ${may} until ${formatTime(link.expires_at)}.`);
+    for (const line of reachNotes(link)) this.note(line);
+    if (terms.mode !== 'upload') this.#disclose(link);
     this.note(`To end it sooner: mt link ${group_id} --revoke ${link.link_id}`);
     if (terms.mode === 'fixed' && terms.life_ms > RETIRED_MS) {
       this.warning('a file that is changed or deleted leaves this link 30 days later. --newest follows changes.');
     }
   }
 
+  /** @throws MtError INVALID_ARGUMENT for one that no visitor can type. */
+  async #readPassword(): Promise<string> {
+    const source = { fromStdin: true, noInput: this.globals['no-input'], signal: this.signal };
+    const { text } = await readPassword('Password', source);
+    if (!LINE_BREAK.test(text)) return text;
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      'The password has several lines, so no visitor could type it',
+      'Give one line.',
+    );
+  }
+
+  #disclose(link: MadeLink): void {
+    const { files, size } = link;
+    if (files === undefined || size === undefined) {
+      this.warning('its files were neither listed nor kept. That needs a daemon and trackers of 0.5.0 that answer.');
+    } else this.note(`It shows ${describeSize({ files, size })}.`);
+    for (const line of disclosureWarnings(link)) this.warning(escapeForTerminal(line));
+  }
+
   async #list(group_id: string): Promise<void> {
-    const { links, allow } = await this.ask('list_links', { group_id });
+    const mayCheck = (await this.client()).protocolVersion >= LIVE_LINKS_PROTOCOL;
+    const { allow, ...listed } = await this.ask('list_links', { group_id, ...(mayCheck && { check: true }) });
+    const links = listed.links.map(withKindAndState);
     if (links.length === 0) this.note(`${group_id} has no links.`);
     if (allow !== 'members') this.note(`${MAKERS[allow]} may make links.`);
     const rowOf = (link: LinkRow) => [
@@ -126,23 +190,56 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       link.user_id,
       formatTime(link.expires_at),
       describeLink(link),
+      describeLinkProblem(link) ?? 'active',
     ];
     this.answer({ links }, () => table(COLUMNS, links.map(rowOf)));
+    if (links.some(({ state }) => state === 'suspended'))
+      this.note(`To resume one: mt link ${group_id} --resume <link_id>`);
   }
 
-  async #revoke(group_id: string, typed: string): Promise<void> {
-    const link_id = typed.trim().toLowerCase();
-    if (!v.is(linkIdSchema, link_id)) {
-      // An address would show its secret in the message.
-      const named = typed.includes('/') ? 'with that address as its id' : printable(typed);
-      throw new MtError('NO_SUCH_LINK', `${group_id} has no link ${named}`, `List its links: mt link ${group_id}`);
-    }
+  async #revoke(group_id: string, link_id: string): Promise<void> {
     await this.ask('revoke_link', { group_id, link_id });
     this.done({ group_id, link_id }, `The link ${link_id} has ended.`);
+  }
+
+  async #resume(group_id: string, link_id: string, isConfirmed: boolean): Promise<void> {
+    const request = { group_id, link_id, timeout_ms: this.timeoutMs };
+    const { entry, is_directory, ...shown } = await this.ask('preview_link', request, { unbounded: true });
+    const link = (await this.ask('list_links', { group_id })).links.find((one) => one.link_id === link_id);
+    if (!link) throw noSuchLink(group_id, link_id);
+    const { path } = link;
+    const what =
+      path === '' ? `all of ${group_id}` : `the ${is_directory ? 'directory' : 'file'} ${escapeForTerminal(path)}`;
+    const json = { group_id, link_id, path, files: shown.files, size: shown.size, hidden: shown.hidden };
+    if (link.state !== 'suspended') return this.done(json, `The link ${link_id} is not suspended.`);
+    if (entry === null) {
+      const advice = `Bring it back first: mt restore_file ${group_id} ${quoted(path)}`;
+      throw new MtError('NO_SUCH_FILE', `${group_id} has nothing at "${printable(path)}", where the link led`, advice);
+    }
+    const effect = link.upload ? `add files to ${what}` : `download ${what}, which is ${describeSize(shown)} now`;
+    const warnings = disclosureWarnings(shown).map(escapeForTerminal);
+    if (this.canAsk && !isConfirmed) {
+      const about = `The link of ${link.user_id} is ${describeLinkProblem(link)}. Its visitors will be able to ${effect}.`;
+      await this.confirm([about, ...warnings], 'Resume it?');
+    } else for (const line of warnings) this.warning(line);
+    await this.ask('resume_link', { group_id, link_id, entry });
+    this.done(json, `The link ${link_id} works again. Its visitors can ${effect}.`);
   }
 
   async #allow(group_id: string, allow: LinkMakers): Promise<void> {
     await this.ask('allow_links', { group_id, allow });
     this.done({ group_id, allow }, `${MAKERS[allow]} may make links in ${group_id} now.`);
   }
+}
+
+/** @param typed an id, or an address of the link. @throws MtError NO_SUCH_LINK */
+function linkIdOf(groupId: string, typed: string): string {
+  const id = linkIdInAddress(typed) ?? typed.trim().toLowerCase();
+  if (v.is(linkIdSchema, id)) return id;
+  // A mistyped address would show most of its secret in the message.
+  throw noSuchLink(groupId, /\/|[0-9a-f]{16}/.test(id) ? 'with that address' : printable(typed));
+}
+
+function noSuchLink(groupId: string, named: string): MtError {
+  return new MtError('NO_SUCH_LINK', `${groupId} has no link ${named}`, `List its links: mt link ${groupId}`);
 }

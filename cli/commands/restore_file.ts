@@ -5,6 +5,7 @@ import { requireId } from '../../codec/ids.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { suspendedAround } from '../common/suspended-links.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { parseVersion, plural } from '../render/units.ts';
@@ -81,7 +82,7 @@ The publisher of the file, the owner and admins can do this, as long as somebody
     const text = isSame
       ? `Version ${version} of ${shown} is the newest`
       : `Restored ${shown}: it is version ${version}`;
-    this.done({ group_id, file_name, version }, `${text} in ${group_id} now.`);
+    await this.#report({ group_id, file_name, version }, path, `${text} in ${group_id} now.`);
   }
 
   /** @returns false if there was nothing to restore. */
@@ -105,8 +106,17 @@ The publisher of the file, the owner and admins can do this, as long as somebody
     const what = links.includes(path)
       ? `the link ${escapeForTerminal(path)} in ${group_id}`
       : `${new Intl.ListFormat('en-GB').format(counts)} of ${placeOf(group_id, path)}`;
-    this.done({ group_id, restored: files.map(fileNameOfPath), links, directories }, `Restored ${what}.`);
+    await this.#report(
+      { group_id, restored: files.map(fileNameOfPath), links, directories },
+      path,
+      `Restored ${what}.`,
+    );
     return true;
+  }
+
+  async #report<T extends { group_id: string }>(json: T, path: string, sentence: string): Promise<void> {
+    const suspended = await suspendedAround(this.ask.bind(this), json.group_id, path);
+    this.done({ ...json, ...suspended.json }, [sentence, ...suspended.lines].join('\n'));
   }
 }
 

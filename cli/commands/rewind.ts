@@ -5,6 +5,7 @@ import { requireId } from '../../codec/ids.ts';
 import type { Moment } from '../../codec/tracker/rewind-rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { suspendedAround } from '../common/suspended-links.ts';
 import { groupArg, optionalPathArg } from '../input/arguments.ts';
 import { readMoment } from '../input/moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -82,7 +83,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     }
     if (isEmpty(preview)) return this.#report(request, preview, false);
     await this.confirm([describe(request, preview, true)], 'Rewind for every member?');
-    this.#report(request, await ask(false, preview.undo), false);
+    await this.#report(request, await ask(false, preview.undo), false);
   }
 
   async #pathOf(groupId: string, typed: string | undefined): Promise<string | null> {
@@ -90,7 +91,8 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     return (await this.readPath(groupId, typed, { allowTop: true, includeRemoved: true })).path || null;
   }
 
-  #report(scope: Scope, result: Rewound, dry_run: boolean): void {
+  async #report(scope: Scope, result: Rewound, dry_run: boolean): Promise<void> {
+    const suspended = dry_run ? null : await suspendedAround(this.ask.bind(this), scope.group_id, scope.path ?? '');
     const { examples, undo, ...counts } = result;
     const json = {
       group_id: scope.group_id,
@@ -100,8 +102,9 @@ It shows what it will do and asks first. It adds new versions and erases no hist
       undo: `r${undo}`,
       dry_run,
       ...(dry_run && { examples }),
+      ...suspended?.json,
     };
-    const text = describe(scope, result, dry_run);
+    const text = [describe(scope, result, dry_run), ...(suspended?.lines ?? [])].join('\n');
     if (dry_run || result.unavailable.length + result.skipped.length > 0) this.answer(json, () => text);
     else this.done(json, text);
   }

@@ -5,12 +5,13 @@ import type { ControlApi, Copies } from '../../codec/control/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
+import { parseCount } from '../../codec/text/typed-size.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, requireOrder } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { formatSize, parseCount, shortHash, whoHasIt } from '../render/units.ts';
+import { formatSize, shortHash, whoHasIt } from '../render/units.ts';
 
 type Shared = Result<ControlApi, 'upload_file'>;
 
@@ -76,7 +77,7 @@ In the end it says how many others have all of it, so you know when you can clos
     const path = this.absolutePath(args.path);
     requireFileName(basename(path));
     const group_id = requireId('group', args.group_id);
-    const copies = flags.copies === undefined ? null : parseCount('copies', flags.copies);
+    const copies = flags.copies === undefined ? null : parseCount('--copies', flags.copies);
     const isNewer = flags.replace || flags.force;
     const shared = await this.askWithProgress(`Reading ${basename(path)}`, 'upload_file', {
       ...{ path, group_id, ...(isNewer && { replace: true, force: flags.force }) },

@@ -18,9 +18,8 @@ import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from '../client/control-client.ts';
 import { folderRoots } from '../client/folders.ts';
 import { socketPath } from '../client/socket-path.ts';
-import { GROUP_PATH_ARGUMENTS, groupArg, optionalPathArg, positionalsOf } from '../input/arguments.ts';
+import { GROUP_PATH_ARGUMENTS, groupArg, positionalsOf } from '../input/arguments.ts';
 import { type GroupPath, type PathOptions, readGroupPath } from '../input/group-paths.ts';
-import type { GrouplessLine } from '../input/implied-group.ts';
 import { withSlashes } from '../render/paths.ts';
 import type { TransferProgress } from '../render/progress.ts';
 import { print, showWhole } from '../render/screen.ts';
@@ -53,15 +52,6 @@ export interface MtCommandClass {
 }
 
 const DEFAULT_TIMEOUT_SECONDS = '10';
-/** How a command can fail if its first word is a path and was taken for the group. */
-const WRONG_GROUP_ERRORS = [
-  'NO_SUCH_GROUP',
-  'NO_SUCH_SHARE',
-  'INVALID_NAME',
-  'INVALID_ARGUMENT',
-  'DESTINATION_EXISTS',
-  'ALREADY_DOWNLOADED',
-] as const;
 
 export abstract class BaseCommand extends Command {
   static override baseFlags = {
@@ -100,26 +90,14 @@ export abstract class BaseCommand extends Command {
   /** One connection for all requests, concurrent ones included. */
   #client: Promise<ControlClient> | null = null;
   #folders: Promise<FolderRoot[]> | null = null;
-  /** Set if the first word was taken for the group, but may be a path. */
-  #doubtfulLine: (GrouplessLine & { first: string }) | null = null;
 
   /** Runs the command and closes its connection, whatever happens. Errors are the runner's to report. */
   async execute(): Promise<void> {
     try {
-      await this.run().catch((error: unknown) => this.#retryWithGroup(error));
+      await this.run();
     } finally {
       await this.#closeClient();
     }
-  }
-
-  /** `mt history plan.md` first runs with plan.md as the group, so a line that names its group needs no further request. */
-  async #retryWithGroup(error: unknown): Promise<void> {
-    if (this.#doubtfulLine === null || !isMtError(error, ...WRONG_GROUP_ERRORS)) throw error;
-    const { groupForPathLine } = await import('../input/implied-group.ts');
-    const groupId = await groupForPathLine(this.#doubtfulLine, this.ask.bind(this)).catch(() => null);
-    if (groupId === null) throw error;
-    this.argv = [groupId, ...this.argv];
-    await this.run();
   }
 
   /** The daemon's socket; null until the command line is parsed. */
@@ -138,9 +116,18 @@ export abstract class BaseCommand extends Command {
     return (await this.#parse(command, command.args)) as never;
   }
 
-  async #parse(command: MtCommandClass, definitions: Interfaces.ArgInput): Promise<{ args: object; flags: object }> {
+  /** @param definitions null: only the flags are wanted. */
+  async #parse(
+    command: MtCommandClass,
+    definitions: Interfaces.ArgInput | null,
+  ): Promise<{ args: object; flags: object }> {
     // Command.parse would run plugin hooks first, and there are no plugins.
-    const input = { context: this, args: definitions, flags: { ...command.flags, ...BaseCommand.baseFlags } };
+    const input = {
+      context: this,
+      args: definitions ?? {},
+      strict: definitions !== null,
+      flags: { ...command.flags, ...BaseCommand.baseFlags },
+    };
     const argv = joinUnits(this.argv, (name) => takesSize(command.flags[name]));
     const { args, flags } = await Parser.parse(argv, input as unknown as Parameters<typeof Parser.parse>[1]);
     for (const [name, flag] of Object.entries(input.flags)) {
@@ -163,13 +150,16 @@ export abstract class BaseCommand extends Command {
     if (words.length < needed || !fits) return;
     const [first] = words;
     const line = { name: this.id!, first, takesPath: GROUP_PATH_ARGUMENTS.has(Object.keys(others)[0] ?? '') };
-    if (words.length > needed && v.is(idSchema, first)) {
-      this.#doubtfulLine = line.takesPath ? { ...line, first } : null;
+    const mayBeGroup = words.length > needed && v.is(idSchema, first);
+    if (mayBeGroup && !line.takesPath) return;
+    // The flags say which daemon to ask.
+    await this.#parse(command, null);
+    const { groupForPathLine, groupForShortLine } = await import('../input/implied-group.ts');
+    if (mayBeGroup) {
+      const implied = await groupForPathLine({ ...line, first: first! }, () => this.folders(), this.ask.bind(this));
+      if (implied !== null) this.argv = [implied, ...this.argv];
       return;
     }
-    // The flags say which daemon to ask.
-    await this.#parse(command, Object.fromEntries(words.map((_, at) => [`word${at}`, optionalPathArg('')])));
-    const { groupForShortLine } = await import('../input/implied-group.ts');
     const groupId = await groupForShortLine(line, this.ask.bind(this)).catch((error: unknown) => {
       // With enough words, the first is more likely a mistyped group, which the command reports.
       if (words.length > needed && isMtError(error, 'USAGE') && !/[/\\]/.test(first!)) return null;

@@ -1,5 +1,6 @@
 // Finds the group of a command line that leaves it out: the group of the folder that the user is in, or the user's only
-// group. Loaded only for such lines.
+// group. Loaded only for lines that may be such.
+import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { type Ask, folderRoots } from '../client/folders.ts';
@@ -37,17 +38,37 @@ export async function groupForShortLine(line: GrouplessLine, ask: Ask): Promise<
 }
 
 /**
- * The group for a line that failed with its first word as the group.
+ * The group for a line whose first word may be a group or a path. A folder's group is known without the trackers.
  * @returns null unless no group has that name, and the word is an existing path of the implied group.
+ * @throws MtError if the trackers cannot tell, since the command would wait for them a second time.
  */
-export async function groupForPathLine(line: GrouplessLine & { first: string }, ask: Ask): Promise<string | null> {
-  const isUnknown = await ask('list_members', { group_id: line.first }).then(
-    () => false,
-    (error: unknown) => isMtError(error, 'NO_SUCH_GROUP'),
-  );
-  if (!isUnknown) return null;
-  const groups = await candidates(line, ask);
-  return groups.length === 1 && (await namesPath(line, groups[0]!, ask)) ? groups[0]! : null;
+export async function groupForPathLine(
+  line: GrouplessLine & { first: string },
+  folders: () => Promise<FolderRoot[]>,
+  ask: Ask,
+): Promise<string | null> {
+  try {
+    if ((await folders()).some(({ group_id }) => group_id === line.first)) return null;
+    if (await groupExists(line.first, ask)) return null;
+    const groups = await candidates(line, ask);
+    return groups.length === 1 && (await namesPath(line, groups[0]!, ask)) ? groups[0]! : null;
+  } catch (error) {
+    // The command reports any other error, after it has checked its options.
+    if (!isMtError(error) || isMtError(error, 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT', 'INTERRUPTED'))
+      throw error;
+    return null;
+  }
+}
+
+/** Of the reads about a group, this one's answer grows least with the group. */
+async function groupExists(group_id: string, ask: Ask): Promise<boolean> {
+  try {
+    await ask('list_locks', { group_id });
+    return true;
+  } catch (error) {
+    if (isMtError(error, 'NO_SUCH_GROUP')) return false;
+    throw error;
+  }
 }
 
 /** A path on disk decides before the working directory does. */

@@ -13,7 +13,7 @@ const PASS_IT = 'In a script, add --password-stdin and write the password to std
 
 export interface Password {
   readonly text: string;
-  /** How releases up to 0.2.0 read the same bytes, byte order mark included. An account from then has this password. */
+  /** How earlier releases read the same bytes, byte order mark and blank lines included. An account from then has this password. */
   readonly former: string;
 }
 
@@ -107,7 +107,7 @@ export function requireTerminal(what: string, noInput: boolean, instead: string)
   throw new MtError('USAGE', `${what} is needed, but ${why}`, instead);
 }
 
-/** All of stdin without one trailing newline, and the same as `Password.former`. Stops reading soon after `lengthMax` characters. */
+/** All of stdin without its trailing blank lines, and the same as `Password.former`. Stops reading soon after `lengthMax` characters. */
 export async function readStdin(lengthMax: number): Promise<{ text: string; former: string }> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;

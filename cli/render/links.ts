@@ -1,5 +1,6 @@
 // Words about links, for `mt link` and the page. It is pure.
-import type { LinkMakers, LinkRow } from '../../codec/tracker/link-api.ts';
+import type { Disclosure, MadeLink } from '../../codec/control/link-control.ts';
+import type { LinkMakers, LinkRow, Suspension } from '../../codec/tracker/link-api.ts';
 import { formatSize } from './numbers.ts';
 
 export const MAKERS: Readonly<Record<LinkMakers, string>> = {
@@ -8,11 +9,81 @@ export const MAKERS: Readonly<Record<LinkMakers, string>> = {
   nobody: 'Nobody',
 };
 
-export function describeLink({ received, newest, has_password }: LinkRow): string {
-  const kind = received
+const SUSPENSIONS: Readonly<Record<Suspension, string>> = {
+  deleted: 'it was deleted',
+  replaced: 'something else took its name',
+  retired: 'its computer was retired',
+  recovered: 'the trackers were restored',
+};
+/** More paths are only counted. */
+const NAMED_MAX = 10;
+
+/** A daemon or trackers of 0.4.0 tell neither. */
+export function withKindAndState(row: LinkRow): LinkRow {
+  return { ...row, kind: row.kind ?? (row.newest || row.upload ? 'newest' : 'fixed'), state: row.state ?? 'active' };
+}
+
+export function describeLink({ received, newest, has_password, kind }: LinkRow): string {
+  const what = received
     ? `upload: ${received.files} of ${received.files_max} files, ${formatSize(received.bytes)} of ${formatSize(received.bytes_max)}`
     : newest
       ? 'newest'
       : 'as it was';
-  return has_password ? `${kind}, password` : kind;
+  const shown = kind !== 'live' ? what : received ? `live ${what}` : 'live';
+  return has_password ? `${shown}, password` : shown;
+}
+
+/** @returns null for a link that works. */
+export function describeLinkProblem({ state, suspension, gone_files = 0 }: LinkRow): string | null {
+  if (state === 'suspended') return suspension ? `suspended: ${SUSPENSIONS[suspension]}` : 'suspended';
+  if (state === 'gone') return 'gone: no computer has its content';
+  return gone_files > 0 ? `${filesText(gone_files)} gone` : null;
+}
+
+export function describeSize({ files, size }: Pick<Disclosure, 'files' | 'size'>): string {
+  return `${filesText(files)} (${formatSize(size)})`;
+}
+
+/** What the maker of a link should know about its files. The paths are members' text. */
+export function disclosureWarnings(
+  shown: Pick<MadeLink, 'hidden' | 'hidden_count' | 'unkept' | 'unkept_count'>,
+): string[] {
+  const { hidden = [], hidden_count = 0, unkept = [], unkept_count = 0 } = shown;
+  return [
+    ...(hidden_count > 0 ? [`Visitors can also read hidden or ignored files: ${named(hidden, hidden_count)}.`] : []),
+    ...(unkept_count > 0
+      ? [
+          `No copy was kept of these files, so an edit or a deletion may take them out of the link: ${named(unkept, unkept_count)}.`,
+        ]
+      : []),
+  ];
+}
+
+/** Who can open the link, as the subject of a sentence. */
+export function audienceOf({ reach }: Pick<MadeLink, 'reach'>, hasPassword: boolean): string {
+  const where = reach === 'private' ? " on the gateway's own network" : '';
+  return `Anybody${where} with this address${hasPassword ? ' and the password' : ''}`;
+}
+
+/** The trackers do not know the gateway's certificate, but authorities rarely sign one for such a host. */
+export function reachNotes({ url, reach }: Pick<MadeLink, 'url' | 'reach'>): string[] {
+  const { protocol, hostname } = new URL(url);
+  const isLoopback = /^(localhost$|127\.|\[::1\])/.test(hostname);
+  const isNamed = reach !== 'private' && !/^[\d.]+$|^\[/.test(hostname);
+  const who = isLoopback ? "Only the gateway's own computer can" : 'The internet cannot';
+  return [
+    ...(reach === 'private' ? [`${who} reach ${hostname}, which is a private address.`] : []),
+    ...(protocol === 'https:' && !isNamed
+      ? ['A gateway without a public name usually has a self-signed certificate, of which browsers warn.']
+      : []),
+  ];
+}
+
+function named(paths: readonly string[], count: number): string {
+  const shown = paths.slice(0, NAMED_MAX);
+  return shown.join(', ') + (count > shown.length ? ` and ${count - shown.length} more` : '');
+}
+
+function filesText(count: number): string {
+  return `${count} ${count === 1 ? 'file' : 'files'}`;
 }

@@ -80,15 +80,6 @@ export function parseTimeout(text: string): number {
 }
 
 /**
- * A whole number from 1, as typed after a flag.
- * @throws MtError INVALID_ARGUMENT
- */
-export function parseCount(flag: string, text: string): number {
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new MtError('INVALID_ARGUMENT', `--${flag} takes a whole number from 1, not "${printable(text)}"`);
-}
-
-/**
  * The number of a file's version, as typed.
  * @throws MtError INVALID_ARGUMENT
  */
@@ -106,13 +97,6 @@ export function routerSays({ address, problem }: { address: string | null; probl
   if (address !== null)
     return `passes ${address} on to this computer${problem === null ? '' : ` until its time is over: ${problem}`}`;
   return problem === null ? 'is being asked to pass the port on' : `passes nothing on: ${problem}`;
-}
-
-/** @throws MtError INVALID_ARGUMENT unless `read` returns at least 1. */
-export function parseNumber(flag: string, text: string, max: number, read: (value: number) => number): number {
-  const value = /^\d*\.?\d+$/.test(text) ? Number(text) : 0;
-  if (value <= max && read(value) >= 1) return read(value);
-  throw new MtError('INVALID_ARGUMENT', `--${flag} takes a number up to ${max}, not "${printable(text)}"`);
 }
 
 /** @param sinceMs a `history_since` */

@@ -123,7 +123,8 @@ async function askDaemon(
   const params = await readJson(request);
   // A listing that is not paged has the ordinary deadline.
   const streams = 'event' in controlApi[method] && method !== 'list_files';
-  const options = streams ? { signal, onEvent: emitter(response) } : { signal };
+  const unbounded = method === 'create_link' || method === 'preview_link';
+  const options = streams ? { signal, onEvent: emitter(response) } : { signal, ...(unbounded && { unbounded }) };
   finish(response, (await daemon.ask(method, params as never, options)) as object);
 }
 

@@ -5,7 +5,7 @@ import { parseGatewayUrl } from '../../codec/auth/link-secret.ts';
 import { METADATA_PER_USER_MIN } from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import { parseSize } from '../../codec/text/typed-size.ts';
+import { parseCount, parseSize } from '../../codec/text/typed-size.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
@@ -27,12 +27,12 @@ export const limits: Subcommand = {
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
     if (positionals.length > 0) throw usage('limits takes options only');
-    const entries_total = parseCount('entries-total', values['entries-total']);
+    const entries_total = countOf('entries-total', values['entries-total']);
     const history_per_group = parseBytes('history-per-group', values['history-per-group']);
     const url = values['gateway-url'];
     const change = {
-      groups_per_user: parseCount('groups-per-user', values['groups-per-user']),
-      files_per_user: parseCount('files-per-user', values['files-per-user']),
+      groups_per_user: countOf('groups-per-user', values['groups-per-user']),
+      files_per_user: countOf('files-per-user', values['files-per-user']),
       metadata_per_user: parseBytes('metadata-per-user', values['metadata-per-user']),
       registration: parseRegistration(values.registration),
       ...(entries_total !== null && { entries_total }),
@@ -67,8 +67,6 @@ function parseRegistration(text: string | undefined): 'open' | 'invited' | null 
   throw new MtError('INVALID_ARGUMENT', `--registration is open or invited, not "${printable(text)}"`);
 }
 
-function parseCount(name: string, text: string | undefined): number | null {
-  if (text === undefined) return null;
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new MtError('INVALID_ARGUMENT', `--${name} takes a number from 1 to 999999999, not "${printable(text)}"`);
+function countOf(name: string, text: string | undefined): number | null {
+  return text === undefined ? null : parseCount(`--${name}`, text);
 }

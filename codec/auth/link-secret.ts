@@ -1,13 +1,21 @@
 // A link's secret, and what is derived from it: the hash that the trackers store, the key for which they sign the link's tickets, and the
 // link's addresses.
 import { createHash, createPrivateKey, type KeyObject, randomBytes } from 'node:crypto';
+import { BlockList, isIP } from 'node:net';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
+import { LINK_ID_LENGTH } from '../tracker/link-api.ts';
 import { isLoopback } from './tracker-info.ts';
 
 export const LINK_SECRET_SIZE = 16;
 /** The DER of an Ed25519 private key, up to its 32 bytes (RFC 8410 §7). */
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+/** RFC 1918, shared address space as VPNs use it (RFC 6598), loopback, link-local and unique local addresses. */
+const PRIVATE_NETS =
+  '10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 0.0.0.0/8 ::/127 fc00::/7 fe80::/10';
+/** A name without a dot, or in a domain that only local resolvers know. */
+const PRIVATE_NAME = /^[^.]*$|\.(local|localhost|localdomain|lan|home|corp|internal|intranet|home\.arpa|fritz\.box)$/;
 
 export function generateLinkSecret(): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(randomBytes(LINK_SECRET_SIZE));
@@ -21,6 +29,23 @@ export function parseLinkSecret(text: string): Uint8Array<ArrayBuffer> | null {
 export function linkUrlsOf(gatewayUrl: string, secret: Uint8Array): { url: string; download_url: string } {
   const text = Buffer.from(secret).toString('hex');
   return { url: `${gatewayUrl}/s/${text}`, download_url: `${gatewayUrl}/d/${text}` };
+}
+
+/** The id of the link that a text names by one of its addresses, whatever surrounds that. */
+export function linkIdInAddress(text: string): string | null {
+  const secret = parseLinkSecret(/\/[sdf]\/([0-9a-f]{32})(?![0-9a-f])/i.exec(text)?.[1]?.toLowerCase() ?? '');
+  return secret && Buffer.from(hashLinkSecret(secret)).toString('hex').slice(0, LINK_ID_LENGTH);
+}
+
+/** Whether the internet can reach an address, judged by its host alone. */
+export function reachOf(url: string): 'public' | 'private' {
+  const host = URL.parse(url)?.hostname.replace(/^\[|[\].]$/g, '') ?? '';
+  if (isIP(host) === 0) return PRIVATE_NAME.test(host) ? 'private' : 'public';
+  const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
+  const nets = new BlockList();
+  for (const [net = '', bits] of PRIVATE_NETS.split(' ').map((one) => one.split('/')))
+    nets.addSubnet(net, Number(bits), familyOf(net));
+  return nets.check(host, familyOf(host)) ? 'private' : 'public';
 }
 
 export function hashLinkSecret(secret: Uint8Array): Uint8Array<ArrayBuffer> {

@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { onlyCopySchema } from '../tracker/computer-rpc.ts';
+import { linkIdSchema } from '../tracker/link-api.ts';
 import { change, read } from './control-method.ts';
 
 export const COMPUTER_ID_LENGTH = 12;
@@ -24,12 +25,23 @@ export type ComputerRow = v.InferOutput<typeof computerRowSchema>;
 const ofComputer = { group_id: v.nullable(idSchema), computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)) };
 const onlyCopies = v.array(onlyCopySchema);
 
+/** `path`: absent if the links could not be listed afterwards. */
+const suspendedLinkSchema = v.strictObject({ group_id: idSchema, link_id: linkIdSchema, path: v.optional(v.string()) });
+export type SuspendedLink = v.InferOutput<typeof suspendedLinkSchema>;
+const suspendedLinks = v.optional(v.array(suspendedLinkSchema));
+
 export const computerApi = {
   list_computers: read({ group_id: v.nullable(idSchema) }, v.strictObject({ computers: v.array(computerRowSchema) })),
   /** What `forget_computer` would leave without a copy. */
   list_only_copies: read(ofComputer, v.strictObject({ only_copies: onlyCopies })),
   /** The user's own computer is retired from every group and logged out, and another member's from this group. */
-  forget_computer: change(ofComputer, v.strictObject({ logged_out: v.boolean(), only_copies: onlyCopies })),
+  forget_computer: change(
+    ofComputer,
+    v.strictObject({ logged_out: v.boolean(), only_copies: onlyCopies, suspended_links: suspendedLinks }),
+  ),
   /** Without `only_copies`, the trackers or this daemon are of a release that does not retire the computer. */
-  revoke_session: change({ session: tokenSchema }, v.strictObject({ only_copies: v.optional(onlyCopies) })),
+  revoke_session: change(
+    { session: tokenSchema },
+    v.strictObject({ only_copies: v.optional(onlyCopies), suspended_links: suspendedLinks }),
+  ),
 };

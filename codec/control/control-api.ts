@@ -7,7 +7,6 @@ import { invitationIdSchema } from '../auth/invitation.ts';
 import { errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
-import { linkIdSchema, linkListEntries, linkPasswordSchema, newLinkEntries } from '../tracker/link-api.ts';
 import { memberRoleSchema, roleSchema } from '../tracker/lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from '../tracker/logged-commands.ts';
 import { seederSchema } from '../tracker/reach.ts';
@@ -25,6 +24,7 @@ import { ofKind, versionMethods } from './control-versions.ts';
 import { folderApi } from './folder-api.ts';
 import { keepApi } from './keep-api.ts';
 import { leavingApi } from './leaving-api.ts';
+import { linkControl } from './link-control.ts';
 import { previewApi } from './preview-api.ts';
 import { purgeApi } from './purge-api.ts';
 import { readApi } from './read-api.ts';
@@ -350,12 +350,7 @@ export const controlApi = {
   ...rewindApi,
   ...readApi,
   ...spaceApi,
-  /** The daemon draws the secret, which appears in this answer only. */
-  create_link: change(
-    { ...newLinkEntries, password: linkPasswordSchema },
-    v.strictObject({ link_id: linkIdSchema, url: v.string(), download_url: v.string(), expires_at: countSchema }),
-  ),
-  list_links: read(ofGroup, v.strictObject(linkListEntries)),
+  ...linkControl,
   ...purgeApi,
   tracker_status: read({}, trackerStatusSchema),
 

@@ -1,5 +1,5 @@
-// Reads sizes and rates as people type them, in all programs: `64K`, `1.5GiB`, `1,5 GB`, `2M/s`, `100Mbit`. Units of bytes are powers of
-// 1024. Units of bits are powers of 1000, as in the speed of a line.
+// Reads quantities as people type them, in all programs: `64K`, `1.5GiB`, `1,5 GB`, `2M/s`, `100Mbit`, `10.000` files, `0,5` days. Units
+// of bytes are powers of 1024. Units of bits are powers of 1000, as in the speed of a line.
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
 import { type Warn, warnOnStderr } from './warning.ts';
@@ -12,6 +12,8 @@ const AMBIGUOUS_NUMBER = /^[1-9]\d{0,2},\d{3}$/;
 const NO_LIMIT = /^(none|off|unlimited|no limit)$/i;
 /** Nobody means fewer bytes than this, so a letter after a smaller number is its unit, not a group or a directory. */
 const BARE_BYTES_MIN = 10_000;
+const COUNT_MAX = 999_999_999;
+const DAY_MS = 24 * 60 * 60_000;
 
 /**
  * Bytes, rounded up: only 0 is 0, which means "no limit" at many places.
@@ -20,6 +22,34 @@ const BARE_BYTES_MIN = 10_000;
  */
 export function parseSize(name: string, typed: string, warn: Warn = warnOnStderr): number {
   return parse({ name, typed, isRate: false }, warn);
+}
+
+/**
+ * As `parseSize`, for the room that files get. A small number without a unit, other than 0, is a forgotten unit.
+ * @throws MtError INVALID_ARGUMENT
+ */
+export function parseRoom(name: string, typed: string, bareBytesMin = BARE_BYTES_MIN): number {
+  const bytes = parseSize(name, typed);
+  const text = typed.trim();
+  if (bytes === 0 || bytes >= bareBytesMin || !/\d$/.test(text)) return bytes;
+  const advice = `Add a unit: ${bytes}M or ${bytes}G, or ${bytes}B if bytes are meant.`;
+  throw new MtError('INVALID_ARGUMENT', `${name} ${printable(text)} would be only ${bytes} bytes`, advice);
+}
+
+/** A whole number. It has no decimals, so `10.000` and `10,000` are both ten thousand. @throws MtError INVALID_ARGUMENT */
+export function parseCount(name: string, typed: string, { min = 1, max = COUNT_MAX } = {}): number {
+  const text = plain(typed);
+  const count = numberOf(/^[1-9]\d{0,2}[.,]\d{3}$/.test(text) ? text.replace(/[.,]/, '') : text);
+  if (Number.isInteger(count) && count >= min && count <= max) return count;
+  throw new MtError('INVALID_ARGUMENT', `${name} takes a whole number from ${min} to ${max}, not "${printable(text)}"`);
+}
+
+/** Milliseconds, at least one, from days with any fraction. @throws MtError INVALID_ARGUMENT */
+export function parseDays(name: string, typed: string, msMax: number): number {
+  const text = plain(typed);
+  const ms = AMBIGUOUS_NUMBER.test(text) ? Number.NaN : Math.round(numberOf(text) * DAY_MS);
+  if (ms >= 1 && ms <= msMax) return ms;
+  throw new MtError('INVALID_ARGUMENT', `${name} takes a number up to ${msMax / DAY_MS}, not "${printable(text)}"`);
 }
 
 /** Bytes a second, as `parseSize`; 0 is no limit. */
@@ -47,7 +77,7 @@ export function joinUnits(argv: readonly string[], takesSize: (option: string) =
 }
 
 function parse({ name, typed, isRate }: { name: string; typed: string; isRate: boolean }, warn: Warn): number {
-  const text = typed.trim().replaceAll(/\s/g, ' ');
+  const text = plain(typed);
   const shown = printable(text);
   const [, digits = '', unitText = ''] = NUMBER_AND_UNIT.exec(text) ?? [];
   const unit = UNIT.exec(unitText);
@@ -76,6 +106,10 @@ function parse({ name, typed, isRate }: { name: string; typed: string; isRate: b
     warn(`${name} ${shown} means bytes, not bits. Write ${inBytes} for bytes, or ${inBits} for bits.`);
   }
   return bytes;
+}
+
+function plain(typed: string): string {
+  return typed.trim().replaceAll(/\s/g, ' ');
 }
 
 /** With a decimal point or comma, and separators between thousands; NaN when it is no number. */

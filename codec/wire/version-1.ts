@@ -7,7 +7,7 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   list_files: ['copies', 'version', 'publisher', 'changed_at', 'outdated'],
   list_groups: ['admin'],
   list_members: ['created_at', 'everyone_edits', 'reader', 'admin', 'role'],
-  revoke_session: ['only_copies'],
+  revoke_session: ['only_copies', 'suspended_links'],
   leave_group: ['only_copies'],
   remove_member: ['only_copies'],
   locate_file: ['version'],

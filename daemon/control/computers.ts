@@ -7,6 +7,7 @@ import type { OnlyCopy, TrackedComputer } from '../../codec/tracker/computer-rpc
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { waitOf } from './context.ts';
+import { withLinkPaths } from './links.ts';
 
 type Wait = ReturnType<typeof waitOf>;
 
@@ -43,8 +44,8 @@ export function computerHandlers({ client, session }: Parts): Pick<Handlers<Cont
       const wait = waitOf(params);
       const computer = await find(params, wait);
       const only_copies = await client.listAll('list_only_copies', computer, wait);
-      await client.command('retire_computer', computer, wait);
-      return { logged_out: computer.group_id === null, only_copies };
+      const retired = await client.command('retire_computer', computer, wait);
+      return { logged_out: computer.group_id === null, only_copies, ...(await withLinkPaths(client, retired, wait)) };
     },
     revoke_session: async ({ session: target, ...rest }) => {
       const wait = waitOf(rest);
@@ -54,8 +55,8 @@ export function computerHandlers({ client, session }: Parts): Pick<Handlers<Cont
       const only_copies: OnlyCopy[] | undefined = computer
         ? await client.listAll('list_only_copies', computer, wait).catch(unlessOlderTrackers)
         : undefined;
-      await client.command('revoke_session', { target }, wait);
-      return only_copies ? { only_copies } : {};
+      const retired = await client.command('revoke_session', { target }, wait);
+      return { ...(only_copies && { only_copies }), ...(await withLinkPaths(client, retired, wait)) };
     },
   };
 }

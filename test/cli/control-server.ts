@@ -16,6 +16,8 @@ export interface RecordedCall {
 }
 
 const NO_PARAMS = {};
+/** Not recorded: commands ask where the folders are, whether their first word is a group, and which links are suspended. */
+const BESIDES: ReadonlySet<string> = new Set(['list_folder_roots', 'list_locks', 'list_links']);
 
 const NO_FILES = { files: 0, size: 0 };
 const NO_COPIES_AT_RISK = { ...NO_FILES, copies: null, no_copy: NO_FILES, single_copy: NO_FILES, single_holders: [] };
@@ -37,6 +39,8 @@ export class ControlServer {
     this.#handlers = {
       list_folders: () => ({ folders: [] }),
       list_folder_roots: () => ({ folders: [] }),
+      list_locks: () => ({ locks: [] }),
+      list_links: () => ({ links: [], allow: 'members', may_link: true, gateway_url: null }),
       count_copies: () => NO_COPIES_AT_RISK,
       ...handlers,
     };
@@ -88,8 +92,7 @@ export class ControlServer {
     const entries = Object.keys(controlApi).map((method) => [
       method,
       async (params: Record<string, unknown>, context: { signal: AbortSignal }) => {
-        // Every command that reads a path asks where the folders are.
-        if (method !== 'list_folder_roots') this.calls.push({ method, params });
+        if (!BESIDES.has(method)) this.calls.push({ method, params });
         context.signal.addEventListener('abort', () => this.cancelled++);
         const handler = this.#handlers[method as keyof ControlApi] as
           | ((given: unknown, context: unknown) => unknown)

@@ -8,6 +8,7 @@ import {
   linkUrlsOf,
   parseGatewayUrl,
   parseLinkSecret,
+  reachOf,
 } from '../../codec/auth/link-secret.ts';
 
 const test = suite('codec link-secret');
@@ -31,6 +32,16 @@ test("a gateway's address is an origin, and has TLS off loopback", () => {
   for (const typed of ['http://files.example.org', 'https://a.example/files', 'https://u:p@a.example', 'ftp://a', '']) {
     assert.throws(() => parseGatewayUrl('--url', typed), /--url/, typed);
   }
+});
+
+test('an address is private if only a local network or a VPN reaches its host', () => {
+  const hosts = {
+    private:
+      '192.168.1.5:8443 10.0.0.1 100.101.1.1 127.0.0.1 [::1] [fd00::1] [::ffff:c0a8:105] nas nas.local nas.fritz.box.',
+    public: '203.0.113.5 172.32.0.1 [2001:db8::1] files.example.org local.example.org',
+  };
+  for (const [reach, all] of Object.entries(hosts))
+    for (const host of all.split(' ')) assert.is(reachOf(`https://${host}`), reach, host);
 });
 
 test.run();

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../codec/errors.ts';
-import { joinUnits, parseRate, parseSize } from '../../codec/text/typed-size.ts';
+import { joinUnits, parseCount, parseDays, parseRate, parseRoom, parseSize } from '../../codec/text/typed-size.ts';
 
 const test = suite('typed size');
 const [K, M, G] = [2 ** 10, 2 ** 20, 2 ** 30];
@@ -67,6 +67,23 @@ test('a unit joins the number of a size option, and no other word does', () => {
   for (const [line, expected] of Object.entries(cases)) {
     assert.is(joinUnits(line.split(' '), (option) => option === 'room').join('|'), expected);
   }
+});
+
+test('a count has no decimals, a day may have them, and room needs its unit', () => {
+  for (const text of ['10000', '10.000', '10,000', '10 000', "10'000", ' 10000\r'])
+    assert.is(parseCount('--x', text), 10_000, text);
+  for (const text of ['', '0', '1.5', '10,00.0', '-1', '1e3', '2M'])
+    assert.throws(() => parseCount('--x', text), isMtError, text);
+  assert.equal(
+    ['0.5', '0,5', '1.500'].map((text) => parseDays('--x', text, 1e9) / 3_600_000),
+    [12, 12, 36],
+  );
+  for (const text of ['', '0', '1,500', '12']) assert.throws(() => parseDays('--x', text, 1e9), isMtError, text);
+  assert.equal(
+    ['0', '50B', '50 G', '65536'].map((text) => parseRoom('--x', text)),
+    [0, 50, 50 * G, 64 * K],
+  );
+  for (const text of ['50', '10.000', '1,5']) assert.throws(() => parseRoom('--x', text), /would be only/, text);
 });
 
 test.run();

@@ -54,6 +54,8 @@ export class FileSystem {
     this.ignoresCase = ignoresCase;
     this.hasHardLinks = hasHardLinks;
     this.root = this.newNode('directory', '');
+    // By this the engine knows that birth times are real.
+    this.root.ctimeMs++;
   }
 
   newNode(kind: Node['kind'], text: string): Node {

@@ -29,6 +29,8 @@ export function filesOn({ fs, unplugged }: Computer): [string, Node][] {
 export const LITTER_TEXT = '\0\x05\x16\x07litter';
 
 export class Ledger {
+  /** The hashes of the contents that were copied to an archive for a link. */
+  readonly linkCopies = new Set<string>();
   /** Texts that a user has written and no user has overwritten or deleted. */
   readonly live = new Set<string>();
   /** Texts that a user deleted while they were in sync. They must not come back. */
@@ -128,6 +130,8 @@ export class Ledger {
     if (computer.fs.handle === node) return 'which a program has open';
     if (has(computer).some(([path]) => path.startsWith('.mt-kept/'))) return null;
     if (this.#sim.purges.mayBeDestroyed(hash)) return null;
+    const isLinkEnded = this.linkCopies.has(hash) && trackers.world.state.gateway.links.size === 0;
+    if (isLinkEnded && has(computer).length > 0) return null;
     // The uploader of a bundle keeps it.
     if (isInBundle(this.#sim, hash)) return null;
     const provenAtMs = this.#provenAtMs.get(`${computer.name} ${hash}`);

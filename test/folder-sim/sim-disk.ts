@@ -115,6 +115,10 @@ export class SimDisk implements Disk {
     this.#fs.flushNames();
   }
 
+  async clone(from: string, to: string) {
+    this.copy(from, to);
+  }
+
   keepsName(_directory: string, name: string) {
     return this.#fs.stored(name) === name;
   }

@@ -260,6 +260,7 @@ export class Trackers {
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
       revisionAt: (at) => call(() => this.#revisionAt(computer, at)),
       checkPurged: (items) => call(() => checkPurged(world.state, actor(), { ...G, items }).verdicts),
+      listLinkIds: () => call(() => new Set(world.state.gateway.links.keys())),
       checkContents: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes })),
     };
   }

@@ -13,7 +13,14 @@ export const VERSIONS_PER_FILE_MAX = 200;
 const LATEST_KEPT = 20;
 const MIB = 2 ** 20;
 
-export type DestroyReason = 'expired' | 'over the limit' | 'thinned' | 'held elsewhere' | 'duplicate' | 'purged';
+export type DestroyReason =
+  | 'expired'
+  | 'over the limit'
+  | 'thinned'
+  | 'held elsewhere'
+  | 'duplicate'
+  | 'purged'
+  | 'link ended';
 
 /** What the group says about an archived content, and what the archive's policy wants. Absent means false. */
 export interface Standing {
@@ -33,6 +40,8 @@ export interface Standing {
   readonly isProven?: boolean;
   /** The trackers have just said that the owner purged it. */
   readonly isPurged?: boolean;
+  /** It was copied for links that have all ended, and a file in the folder equals it now. */
+  readonly isLinkEnded?: boolean;
 }
 
 export interface ArchivedFacts extends Standing {
@@ -55,6 +64,7 @@ export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason
   if (!file.isVerified || file.handle === 'write') return null;
   if (file.isPurged) return 'purged';
   if (file.hasDuplicate && file.handle === null) return 'duplicate';
+  if (file.isLinkEnded && retiredAtMs === null && !file.isPinned) return 'link ended';
   const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > RETIRED_MS;
   if (retiredAtMs === null || file.isPinned) {
     const isUnwanted = isOverLimit || (retiredAtMs === null && (file.fate === 'evicted' || (isOld && !file.isPinned)));

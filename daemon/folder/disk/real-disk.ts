@@ -44,6 +44,8 @@ const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK } = fs.const
 const SAFELY = O_NOFOLLOW | O_NONBLOCK;
 const fsync = promisify(fs.fsync);
 const read = promisify(fs.read);
+const writeAll = promisify(fs.writeFile);
+const CLONE_CHUNK_BYTES = 2 ** 20;
 /** Beyond this many paths, one syncfs(2) is cheaper than an fsync for each. */
 const FSYNCS_MAX = 64;
 const FSYNCS_AT_ONCE = 16;
@@ -324,6 +326,26 @@ export class RealDisk implements Disk {
     this.#withFile(from, O_RDONLY, () => copyDurably(...this.#both(from, to)));
   }
 
+  async clone(from: string, to: string, signal: AbortSignal): Promise<void> {
+    const source = fs.openSync(this.#at(from), O_RDONLY | SAFELY);
+    let target: number | null = null;
+    try {
+      this.#requireOwn(from, source);
+      if (reflink(...this.#both(from, to))) return;
+      target = fs.openSync(this.#at(to), O_WRONLY | O_CREAT | O_EXCL | SAFELY, 0o600);
+      const chunk = Buffer.allocUnsafe(Math.min(CLONE_CHUNK_BYTES, fs.fstatSync(source).size + 1));
+      for (;;) {
+        signal.throwIfAborted();
+        const { bytesRead } = await read(source, chunk, 0, chunk.length, null);
+        if (bytesRead === 0) return;
+        await writeAll(target, chunk.subarray(0, bytesRead));
+      }
+    } finally {
+      fs.closeSync(source);
+      if (target !== null) fs.closeSync(target);
+    }
+  }
+
   hardLink(from: string, to: string): boolean {
     try {
       fs.linkSync(...this.#both(from, to));
@@ -472,6 +494,16 @@ const KINDS: Readonly<Record<number, Stat['kind']>> = {
   [fs.constants.S_IFDIR]: 'directory',
   [fs.constants.S_IFLNK]: 'link',
 };
+
+/** @returns false if the disk cannot share blocks between these files. */
+function reflink(source: string, target: string): boolean {
+  try {
+    fs.copyFileSync(source, target, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE_FORCE);
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 function statOf(stats: fs.BigIntStats): Stat {
   const mode = Number(stats.mode);

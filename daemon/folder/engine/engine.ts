@@ -14,6 +14,7 @@ import { RootChanged } from '../ports/disk.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
 import { withoutRules } from '../rules/kept-rules.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { LinkKeeping } from './archive/link-copies.ts';
 import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
 import { letLeave, markCorrupt, share, stopSharing } from './commands/marks.ts';
@@ -231,6 +232,17 @@ export class Engine {
   /** Fresh proof for another daemon. The answer is empty if the folder confirms nothing at present. */
   confirm(copies: readonly Claim[]): boolean[] {
     return this.signal.aborted ? [] : this.#parts.holdings.confirm(copies);
+  }
+
+  /** Begins to copy a fixed link's files to the archive. */
+  keepForLink(id: string, bytesMax: number): LinkKeeping {
+    return new LinkKeeping(this.#parts, { id, bytesMax }, (work) => this.#turns.change(work));
+  }
+
+  /** Its copies may be needless now. Every collection of the archive finds that out, and this brings the next one forward. */
+  onLinkEnded(): void {
+    this.#maintenance.onLinkEnded();
+    this.wake();
   }
 
   /** Tells the trackers anew whether this daemon has these contents. */

@@ -92,6 +92,8 @@ export interface Disk {
   rename(from: string, to: string): void;
   /** Creates a durable copy of a file, with its mode and mtime. */
   copy(from: string, to: string): void;
+  /** Creates a private copy of a file's bytes in the background, as a reflink where the disk can. It is not durable. */
+  clone(from: string, to: string, signal: AbortSignal): Promise<void>;
   /** Gives a file a second name; EEXIST if that is taken. @returns false if this disk cannot. */
   hardLink(from: string, to: string): boolean;
   unlink(path: string): void;

@@ -40,6 +40,8 @@ export interface FolderTrackers {
   revisionAt(atMs: number): Promise<number>;
   /** Only for a group that has had a purge. */
   checkPurged(items: readonly PurgeItem[]): Promise<readonly PurgeVerdict[]>;
+  /** Of the group's links that have not ended. */
+  listLinkIds(): Promise<ReadonlySet<string>>;
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
 }
 

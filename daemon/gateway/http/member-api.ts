@@ -26,11 +26,11 @@ const HISTORY_ROWS_MAX = 10_000;
 export type MemberMethod =
   | `list_${'groups' | 'members' | 'entries' | 'locks' | 'versions' | 'seeders' | 'trash' | 'links'}`
   | `${'make_directory' | 'move_entry' | 'delete_entry' | 'restore_file' | 'restore_deleted' | 'history'}`
-  | `${'create_link' | 'revoke_link' | 'allow_links'}`;
+  | `${`${'create' | 'revoke' | 'preview' | 'resume'}_link` | 'allow_links'}`;
 
 export function memberHandlers(client: TrackerClient): Pick<Handlers<ControlApi>, MemberMethod> {
   const { list_groups, list_members } = groupHandlers({ client });
-  const { restore_file, revoke_link, allow_links } = commandHandlers({ client });
+  const { restore_file, resume_link, allow_links } = commandHandlers({ client });
   const edit = async (group_id: string, path: string, to: string | null, wait: CallSettings) => {
     const problem = pathProblem(path) ?? pathProblem(to ?? path);
     if (problem !== null) throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
@@ -40,7 +40,7 @@ export function memberHandlers(client: TrackerClient): Pick<Handlers<ControlApi>
     return await client.command('edit_tree', { group_id, path, to }, wait);
   };
   return {
-    ...{ list_groups, list_members, restore_file, revoke_link, allow_links, ...linkHandlers({ client }) },
+    ...{ list_groups, list_members, restore_file, resume_link, allow_links, ...linkHandlers({ client }) },
     list_entries: async ({ group_id, timeout_ms, ...query }, { signal }) => {
       const selector = new PageSelector<ListedEntry>(query);
       let [total, isCut] = [0, false];

@@ -1,9 +1,20 @@
 // Links for people without an account: making one, with its QR code, and the group's list.
 import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../../../codec/control/control-api.ts';
+import type { MadeLink } from '../../../../codec/control/link-control.ts';
 import { LINK_DAYS_DEFAULT, LINK_UPLOAD_BYTES_DEFAULT, LINK_UPLOAD_FILES_DEFAULT } from '../../../../codec/limits.ts';
-import type { LinkMakers, LinkMode } from '../../../../codec/tracker/link-api.ts';
-import { describeLink, MAKERS } from '../../../render/links.ts';
+import type { LinkMakers, LinkMode, LinkRow } from '../../../../codec/tracker/link-api.ts';
+import type { Result } from '../../../../codec/wire/rpc-types.ts';
+import {
+  audienceOf,
+  describeLink,
+  describeLinkProblem,
+  describeSize,
+  disclosureWarnings,
+  MAKERS,
+  reachNotes,
+} from '../../../render/links.ts';
 import { lastNameOf } from '../../../render/paths.ts';
 import { ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
@@ -15,6 +26,8 @@ import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
 const REFRESH_MS = 5_000;
+/** The trackers read the files of each fixed link for this. */
+const CHECK_MS = 15_000;
 const DAY_MS = 24 * 60 * 60_000;
 const MODES: Readonly<Record<LinkMode, string>> = {
   fixed: 'Download it as it is now',
@@ -36,7 +49,14 @@ export function LinkButton({ groupId, entry }: { groupId: string; entry: Pick<En
       <button type="button" class="quiet-button" onClick={() => setIsOpen(true)}>
         Make a link
       </button>
-      {isOpen && <LinkDialog groupId={groupId} entry={entry} onClose={() => setIsOpen(false)} />}
+      {isOpen && (
+        <LinkDialog
+          groupId={groupId}
+          entry={entry}
+          mayLive={answer.may_live === true}
+          onClose={() => setIsOpen(false)}
+        />
+      )}
     </>
   );
 }
@@ -44,21 +64,25 @@ export function LinkButton({ groupId, entry }: { groupId: string; entry: Pick<En
 function LinkDialog({
   groupId,
   entry,
+  mayLive,
   onClose,
 }: {
   groupId: string;
   entry: Pick<EntryRow, 'path' | 'kind'>;
+  mayLive: boolean;
   onClose: () => void;
 }) {
-  const [mode, setMode] = useState<LinkMode>('fixed');
+  const isLive = mayLive && entry.kind === 'directory';
+  const [mode, setMode] = useState<LinkMode>(isLive ? 'newest' : 'fixed');
   const [days, setDays] = useState(String(LINK_DAYS_DEFAULT));
   const [password, setPassword] = useState('');
-  const [made, setMade] = useState<{ url: string; expires_at: number } | null>(null);
+  const [made, setMade] = useState<MadeLink | null>(null);
   const { isBusy, submit } = useSubmit(async () => {
     const terms = { mode, life_ms: Number(days) * DAY_MS, password: password || null };
+    const live = isLive && mode !== 'fixed' && { live: true as const };
     const limits = { files_max: LINK_UPLOAD_FILES_DEFAULT, bytes_max: LINK_UPLOAD_BYTES_DEFAULT };
     await attempt(async () =>
-      setMade(await ask('create_link', { group_id: groupId, path: entry.path, ...terms, ...limits })),
+      setMade(await ask('create_link', { group_id: groupId, path: entry.path, ...terms, ...live, ...limits })),
     );
   });
   const modes = Object.entries(MODES).filter(([one]) => one !== 'upload' || entry.kind === 'directory');
@@ -67,9 +91,17 @@ function LinkDialog({
       {made ? (
         <>
           <p>
-            It works for anybody with this address{password && ' and the password'}, until {dayOf(made.expires_at)}.
-            Copy it now: it is not shown again.
+            {audienceOf(made, password !== '')} can use it until {dayOf(made.expires_at)}. Copy it now: it is not shown
+            again.
           </p>
+          {mode !== 'upload' && made.files !== undefined && (
+            <p>It shows {describeSize({ files: made.files, size: made.size ?? 0 })}.</p>
+          )}
+          {[...disclosureWarnings(made), ...reachNotes(made)].map((line) => (
+            <p key={line} class="quiet">
+              {line}
+            </p>
+          ))}
           <ShownSecret what="link" label="Address of the link" text={made.url} />
         </>
       ) : (
@@ -121,7 +153,7 @@ function LinkDialog({
 }
 
 export function LinksView({ groupId: group_id }: { groupId: string }) {
-  const { answer, problem, refresh } = useLinks(group_id);
+  const { answer, problem, refresh } = useAnswer('list_links', { group_id, check: true }, CHECK_MS);
   if (answer === null) return <Loading problem={problem} />;
   const revoke = (link_id: string) =>
     attempt(() => ask('revoke_link', { group_id, link_id }), 'The link has ended.').then(refresh);
@@ -150,7 +182,11 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
               <span class="quiet">
                 {link.user_id}, until {dayOf(link.expires_at)} · {describeLink(link)}
               </span>
+              {describeLinkProblem(link) && <strong>{describeLinkProblem(link)}</strong>}
             </span>
+            {link.state === 'suspended' && (manages(group_id) || link.user_id === userId.value) && (
+              <ResumeButton groupId={group_id} link={link} onResumed={refresh} />
+            )}
             {(manages(group_id) || link.user_id === userId.value) && (
               <ConfirmButton
                 action="Revoke"
@@ -175,6 +211,48 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
         </label>
       )}
     </div>
+  );
+}
+
+/** Shows what is at the link's last path before it binds the link to that. */
+function ResumeButton({ groupId, link, onResumed }: { groupId: string; link: LinkRow; onResumed: () => void }) {
+  const [found, setFound] = useState<Result<ControlApi, 'preview_link'> | null>(null);
+  const named = { group_id: groupId, link_id: link.link_id };
+  const what = link.path || 'all files';
+  const preview = () => attempt(async () => setFound(await ask('preview_link', named)));
+  const { isBusy, submit } = useSubmit(async () => {
+    await attempt(() => ask('resume_link', { ...named, entry: found!.entry! }), 'The link works again.');
+    setFound(null);
+    onResumed();
+  });
+  return (
+    <>
+      <button type="button" class="quiet-button" aria-label={`Resume the link to ${what}`} onClick={preview}>
+        Resume
+      </button>
+      {found && (
+        <Dialog title={`Resume the link to ${what}`} onClose={() => setFound(null)}>
+          {found.entry === null ? (
+            <p>Nothing is at {what} now. Restore it from the Trash first.</p>
+          ) : (
+            <form onSubmit={submit}>
+              <p>
+                Its visitors will be able to{' '}
+                {link.upload ? `add files to ${what}` : `download ${what}, which is ${describeSize(found)} now`}.
+              </p>
+              {disclosureWarnings(found).map((line) => (
+                <p key={line}>{line}</p>
+              ))}
+              <footer>
+                <button type="submit" disabled={isBusy}>
+                  Resume link
+                </button>
+              </footer>
+            </form>
+          )}
+        </Dialog>
+      )}
+    </>
   );
 }
 

@@ -109,6 +109,17 @@ export class Archive {
     this.#space.contents.claim(local.content);
   }
 
+  /** As `adopt`, for a file that was hashed just now and that no other program knows. @returns its name in the archive. */
+  adoptHashed(staged: string, path: string, hash: string): string {
+    const { disk, archived } = this.#space;
+    const name = newName({ ...NO_LOCAL, content: hash });
+    disk.rename(staged, this.diskPathOf({ name }));
+    const local = fileEntry(disk.stat(this.diskPathOf({ name }))!, hash);
+    this.#add(name, { path, local, marks: {} });
+    archived.setVerified(archived.get(name)!, local);
+    return name;
+  }
+
   /** Hashes the files that are new or have changed. @returns whether more are left. */
   async verify(): Promise<boolean> {
     const { archived, clock } = this.#space;

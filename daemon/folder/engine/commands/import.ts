@@ -138,7 +138,9 @@ function addArchived(space: Workspace, name: string, single: Single, local: Loca
   });
 }
 
-function addBase(space: Workspace, scanner: Scanner, diskPath: string, local: Local): void {
+function addBase(space: Workspace, scanner: Scanner, diskPath: string, imported: Local): void {
+  const mayStat = imported.kind === 'bundle' && space.db.progress.revision > 0;
+  const local = mayStat ? { ...imported, birth: space.disk.stat(diskPath)?.birth ?? '' } : imported;
   const path = diskPath.normalize();
   scanner.request(path);
   const { base, marks } = space.trees.get(path);

@@ -6,6 +6,7 @@ import { mtimeMsOf } from '../../core/entries.ts';
 import type { Standing } from '../../core/retention.ts';
 import { ARCHIVE_SHARE_DEFAULT, chooseEvicted, chooseThinned, isUnreceived } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
+import { dropEndedLinkCopies } from '../archive/link-copies.ts';
 import type { Archived } from '../store/archive-store.ts';
 import type { Parts } from './parts.ts';
 
@@ -18,6 +19,7 @@ interface Candidate extends Lifetime, Standing {
 export async function collectArchive(parts: Parts): Promise<void> {
   const { space, evictor, destroyer, budget, hasher, archive } = parts;
   const { record, clock, quota } = space;
+  await dropEndedLinkCopies(parts);
   const nowMs = clock.surelyMs();
   const all = await withoutDuplicates(parts, await readCandidates(parts));
   const isOptional = (one: Candidate): boolean => one.retiredAtMs !== null && !one.isPinned;

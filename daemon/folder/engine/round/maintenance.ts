@@ -95,6 +95,10 @@ export class Maintenance {
     if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
   }
 
+  onLinkEnded(): void {
+    this.#collectSoon(0);
+  }
+
   /** One round of the engine, with the work that is due. @returns whether more work is left. */
   async round(isOnline: boolean): Promise<boolean> {
     const loop = this.#loop;

@@ -131,7 +131,7 @@ export interface Progress {
   /** The ids of the replaced entries that the trackers have not been told of (replacements.ts). */
   replaced?: number[];
   /** The inodes and birth times of the root and the private directories, at the start of the last full scan. */
-  diskIdentity?: string;
+  diskIdentity?: { readonly inodes: string; readonly births: string };
   /** That identity has changed, and the bases may still have the old inodes and birth times. */
   isRenumbered?: true;
   protected?: ProtectedFile[];

@@ -27,11 +27,11 @@ export function noteReplacedAbove(space: Workspace, row: Row): void {
  * renumbers inodes. Until the bases have the new identities, a changed one then means nothing.
  */
 export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Workspace): void {
-  const withBirths = hasBirths(disk);
   const stats = (hasMarker ? ['', PRIVATE_DIRECTORY, archiveDirectory] : ['']).map((path) => disk.stat(path));
-  const identity = stats.map((stat) => `${stat?.inode} ${withBirths ? stat?.birth : ''}`).join();
-  if (identity !== (db.progress.diskIdentity ?? identity)) db.progress.isRenumbered = true;
-  db.progress.diskIdentity = identity;
+  const now = { inodes: stats.map((stat) => stat?.inode).join(), births: stats.map((stat) => stat?.birth).join() };
+  const { inodes, births } = db.progress.diskIdentity ?? now;
+  if (inodes !== now.inodes || (births !== now.births && hasBirths(disk))) db.progress.isRenumbered = true;
+  db.progress.diskIdentity = now;
 }
 
 /** Some systems report the change time in place of the birth time. */
@@ -61,6 +61,7 @@ function isSameDirectory(disk: Disk, before: Local, now: Local): boolean {
 
 /** The rows at which the row's local entry was another entry of the group. */
 function formerRows({ trees }: Workspace, { path, local, remote }: Row): Row[] {
-  const wasIt = ({ base }: Row): boolean => base !== null && base.remote.id !== remote!.id && isSameFile(base.local, local!);
+  const wasIt = ({ base }: Row): boolean =>
+    base !== null && base.remote.id !== remote!.id && isSameFile(base.local, local!);
   return trees.withInode(local!.inode).filter((other) => other.path !== path && wasIt(other));
 }

@@ -1,0 +1,33 @@
+// The part of an answer that names suspended links, each with the command that resumes it.
+import type { SuspendedLink } from '../../codec/control/computer-api.ts';
+import { isMtError } from '../../codec/errors.ts';
+import { isBelow } from '../../codec/group-path.ts';
+import type { Ask } from '../client/folders.ts';
+import { escapeForTerminal } from '../render/escape.ts';
+
+/** After a retirement. */
+export function retiredLinkLines(links: readonly SuspendedLink[] = []): string[] {
+  return linesOf('These links may have been made on it, and are suspended. Resume those that you know:', links);
+}
+
+/**
+ * After a restore or a rewind: the suspended links at, below or above a path whose entries were deleted or replaced. That change stands, so a
+ * failure here is no error.
+ */
+export async function suspendedAround(ask: Ask, group_id: string, around: string) {
+  const listed = await ask('list_links', { group_id }).catch((error: unknown) => {
+    if (!isMtError(error)) throw error;
+  });
+  const links = (listed?.links ?? [])
+    .filter(({ suspension }) => suspension === 'deleted' || suspension === 'replaced')
+    .filter(({ path }) => path === around || isBelow(path, around) || isBelow(around, path))
+    .map(({ link_id, path }) => ({ group_id, link_id, path }));
+  const lines = linesOf('These links stay suspended until they are resumed:', links);
+  return { json: links.length > 0 ? { suspended_links: links } : {}, lines };
+}
+
+function linesOf(heading: string, links: readonly SuspendedLink[]): string[] {
+  const lineOf = ({ group_id, link_id, path }: SuspendedLink): string =>
+    `  mt link ${group_id} --resume ${link_id}${path === undefined ? '' : `  # ${escapeForTerminal(path || '/')}`}`;
+  return links.length === 0 ? [] : [heading, ...links.map(lineOf)];
+}

@@ -1,0 +1,46 @@
+// The control methods about links, besides the commands that go to the trackers unchanged. Part of control-api.ts.
+import * as v from 'valibot';
+import { pathTextSchema } from '../entry-order.ts';
+import { countSchema, idSchema } from '../ids.ts';
+import { linkIdSchema, linkListEntries, linkPasswordSchema, newLinkEntries } from '../tracker/link-api.ts';
+import { change, read } from './control-method.ts';
+
+/** What a link discloses. The lists may be cut; their counts are not. */
+const disclosureEntries = {
+  files: countSchema,
+  size: countSchema,
+  /** Files with a hidden or ignored name, or below one. */
+  hidden: v.array(pathTextSchema),
+  hidden_count: countSchema,
+  /** Files of a fixed link that neither a keeper nor this computer's archive has, so that an edit may take them out of the link. */
+  unkept: v.array(pathTextSchema),
+  unkept_count: countSchema,
+};
+const disclosureSchema = v.strictObject(disclosureEntries);
+export type Disclosure = v.InferOutput<typeof disclosureSchema>;
+
+const madeLinkSchema = v.strictObject({
+  link_id: linkIdSchema,
+  url: v.string(),
+  download_url: v.string(),
+  expires_at: countSchema,
+  /** `private`: only a local network or a VPN reaches the address. */
+  reach: v.optional(v.picklist(['public', 'private'])),
+  // The following need a daemon and trackers of protocol 6, and are also absent if the trackers failed after the link was made.
+  /** The address of the present version; null for an upload link. */
+  file_url: v.optional(v.nullable(v.string())),
+  ...v.partial(disclosureSchema).entries,
+});
+export type MadeLink = v.InferOutput<typeof madeLinkSchema>;
+
+export const linkControl = {
+  /** The daemon draws the secret, which appears in this answer only. It may copy files first, so the call has no deadline. */
+  create_link: change({ ...newLinkEntries, password: linkPasswordSchema }, madeLinkSchema),
+  /** `check`: also look for the files of fixed links that no computer has. */
+  list_links: read({ group_id: idSchema, check: v.optional(v.literal(true)) }, v.strictObject(linkListEntries)),
+  /** What a suspended link would show. `entry`: for `resume_link`; null if nothing is at its path. */
+  preview_link: read(
+    { group_id: idSchema, link_id: linkIdSchema },
+    v.strictObject({ entry: v.nullable(countSchema), is_directory: v.boolean(), ...disclosureEntries }),
+  ),
+};

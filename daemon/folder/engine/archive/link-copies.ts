@@ -1,0 +1,154 @@
+// Copies of the files that a fixed link shows. A user edits a file in place, so without a copy the linked version would be gone with the
+// first edit. A copy is an ordinary archived version, and this file only remembers for which links it was made: once those have ended and
+// the folder's file still equals it, it is needless.
+
+import { isMtError } from '../../../../codec/errors.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import { hashBytes, hashedFrom } from '../../../disk/hash-bytes.ts';
+import { isErrno } from '../../../system/disk-error.ts';
+import { type Local, mtimeMsOf } from '../../core/entries.ts';
+import { join } from '../../core/paths.ts';
+import { ARCHIVE_SHARE_DEFAULT, reserveOf } from '../../core/retention.ts';
+import { hashBytesOf } from '../../ports/trackers.ts';
+import type { Hasher } from '../scan/hasher.ts';
+import type { Archived } from '../store/archive-store.ts';
+import { PathRecords } from '../store/path-records.ts';
+import type { Holding, Holdings } from '../workspace/holdings.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+import { type Archive, newName } from './archive.ts';
+import type { Destroyer } from './destroyer.ts';
+
+export interface LinkCopyParts {
+  readonly space: Workspace;
+  readonly archive: Archive;
+  readonly holdings: Holdings;
+  readonly hasher: Hasher;
+  readonly destroyer: Destroyer;
+}
+
+/** Copies the files of one link, a batch at a time. */
+export class LinkKeeping {
+  readonly #parts: LinkCopyParts;
+  readonly #linkId: string;
+  readonly #inTurn: <T>(work: () => Promise<T>) => Promise<T>;
+  #leftBytes: number;
+  /** What the archive's limit leaves; null until the first batch. */
+  #roomBytes: number | null = null;
+
+  /** @param inTurn runs work between two rounds of the engine, and makes it durable. */
+  constructor(
+    parts: LinkCopyParts,
+    link: { id: string; bytesMax: number },
+    inTurn: <T>(work: () => Promise<T>) => Promise<T>,
+  ) {
+    this.#parts = parts;
+    this.#linkId = link.id;
+    this.#leftBytes = link.bytesMax;
+    this.#inTurn = inTurn;
+  }
+
+  /** @returns those of the contents that the archive has now. A folder that has failed keeps none. */
+  keep(hashes: readonly string[]): Promise<ReadonlySet<string>> {
+    return this.#inTurn(() => this.#keep([...new Set(hashes)])).catch(() => new Set());
+  }
+
+  async #keep(hashes: readonly string[]): Promise<ReadonlySet<string>> {
+    const { space, archive, holdings } = this.#parts;
+    const { db, disk, archived, marker, clock } = space;
+    if (hashes.length === 0 || space.failure || space.record.movingFrom || db.progress.generation === 0)
+      return new Set();
+    marker.require(db.progress.generation);
+    const found: Archived[] = [];
+    const staged: { diskPath: string; source: Holding }[] = [];
+    for (const hash of hashes) {
+      if (clock.isSliceOver()) await space.pause();
+      // An evicted file is about to be deleted.
+      const twin = archived.withContent(hash).find((file) => file.fate !== 'evicted' && archive.check([file]));
+      if (twin) found.push(twin);
+      const source = twin ? undefined : [...holdings.find(hash)].find(({ path }) => path !== null);
+      const diskPath = source && this.#fits(source.local) ? await this.#stage(source) : null;
+      if (diskPath !== null) staged.push({ diskPath, source: source! });
+    }
+    // A torn file in the archive would return to the folder as a conflict copy.
+    await disk.flush(
+      staged.map(({ diskPath }) => diskPath),
+      [],
+    );
+    const made = staged.map(({ diskPath, source }) =>
+      archive.adoptHashed(diskPath, source.path!, source.local.content),
+    );
+    const records = recordsOf(space);
+    const copies = new Set([...records.all.values()].flat());
+    const names = [...made, ...found.flatMap(({ name }) => (copies.has(name) ? name : []))];
+    if (names.length > 0) records.set(this.#linkId, [...(records.all.get(this.#linkId) ?? []), ...names]);
+    return new Set([...found, ...staged.map(({ source }) => source)].map(({ local }) => local.content));
+  }
+
+  /** A copy displaces nothing: it stays within the archive's limit and above the disk's reserve. */
+  #fits({ kind, size }: Local): boolean {
+    const { disk, db, archived } = this.#parts.space;
+    const { capacityBytes, freeBytes } = disk.space();
+    if (this.#roomBytes === null) {
+      this.#roomBytes = db.progress.archiveLimitBytes ?? (capacityBytes ?? Infinity) * ARCHIVE_SHARE_DEFAULT;
+      for (const page of archived.pages(BATCH_ITEMS_MAX)) for (const { local } of page) this.#roomBytes -= local.size;
+    }
+    const spareBytes = capacityBytes === null ? Infinity : freeBytes - reserveOf(capacityBytes);
+    if (kind !== 'file' || size > Math.min(this.#leftBytes, this.#roomBytes, spareBytes)) return false;
+    this.#leftBytes -= size;
+    this.#roomBytes -= size;
+    return true;
+  }
+
+  /** @returns the verified copy in the staging area; null if the file has changed or cannot be copied. */
+  async #stage({ diskPath, local }: Holding): Promise<string | null> {
+    const { space, hasher } = this.#parts;
+    const { disk, signal } = space;
+    const copy = join(space.stagingDirectory, newName(local));
+    try {
+      await disk.clone(diskPath, copy, signal);
+      const hashed =
+        local.size <= SMALL_FILE_BYTES_MAX
+          ? hashBytes(disk.read(copy))
+          : hashedFrom(await disk.hash(copy, local.size, signal));
+      disk.setAttributes(copy, { mtimeMs: mtimeMsOf(local), executable: local.executable });
+      const isSame =
+        disk.stat(copy)?.size === local.size && hasher.identify(hashed, [local.content]).hash === local.content;
+      if (isSame) return copy;
+    } catch (error) {
+      if (!isErrno(error) && !isMtError(error)) throw error;
+    }
+    if (disk.stat(copy)) disk.unlink(copy);
+    return null;
+  }
+}
+
+/** Deletes the copies of ended links that the folder's files still equal. The others stay, as earlier versions. @throws MtError */
+export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCopyParts): Promise<void> {
+  const { trackers, archived, inUse, clock } = space;
+  const records = recordsOf(space);
+  if (records.all.size === 0) return;
+  space.disk.release();
+  const alive = await trackers.listLinkIds();
+  const needed = new Set([...records.all].flatMap(([id, names]) => (alive.has(id) ? names : [])));
+  const ended = [...new Set([...records.all.values()].flat())].filter((name) => !needed.has(name));
+  const isInFolder = ({ path, diskPath, local }: Holding): boolean =>
+    path !== null && holdings.isUnchanged(diskPath, local);
+  for (let start = 0; start < ended.length; start += BATCH_ITEMS_MAX) {
+    const files = ended.slice(start, start + BATCH_ITEMS_MAX).flatMap((name) => archived.get(name) ?? []);
+    const { retired_at, pinned } = await trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
+    inUse.reset();
+    for (const [index, file] of files.entries()) {
+      const isLinkEnded = [...holdings.find(file.local.content)].some(isInFolder);
+      if (isLinkEnded && retired_at[index] === null)
+        destroyer.destroy(file, { retiredAtMs: null, isPinned: pinned[index]!, isLinkEnded });
+      if (clock.isSliceOver()) await space.pause();
+    }
+  }
+  records.deleteIf((_names, id) => !alive.has(id));
+}
+
+/** By link id, the names of its copies in the archive. Read anew for each use, since they are rarely needed and may be many. */
+function recordsOf({ db }: Workspace): PathRecords<string[]> {
+  return new PathRecords(db, 'link');
+}

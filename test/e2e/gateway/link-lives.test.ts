@@ -1,0 +1,197 @@
+// The life of a link through the real programs: what it keeps, what it follows, and when it ends or is suspended. It follows docs/links.md.
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as assert from 'uvu/assert';
+import type { MadeLink } from '../../../codec/control/link-control.ts';
+import type { LinkRow } from '../../../codec/tracker/link-api.ts';
+import { sha1Of } from '../../harness/files.ts';
+import { type Content, Folder, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
+import { basic, Gateway, linkTo, MIB, type Visitor } from '../../harness/gateway.ts';
+import { BINS } from '../../harness/program.ts';
+import { until } from '../../harness/until.ts';
+import type { Daemon } from '../../harness/world.ts';
+
+async function visitorOf({ world }: Scene): Promise<Visitor> {
+  return (await Gateway.of(world)).visitor();
+}
+
+/** A group with one computer. */
+async function alone(scene: Scene, content: Content, member: Daemon = scene.ann): Promise<Folder> {
+  const folder = new Folder(member, scene.group);
+  await member.ok('create_group', scene.group, '--team');
+  folder.write(content);
+  await (await folder.sync()).ok('wait');
+  return folder;
+}
+
+/** `path kind state` of each of these links, or `ended`. */
+async function listed(folder: Folder, ...wanted: { id: string }[]): Promise<string[]> {
+  const { links } = await folder.ok<{ links: LinkRow[] }>('link');
+  const rows = wanted.map(({ id }) => links.find(({ link_id }) => link_id === id));
+  return rows.map((row) => (row ? `${row.path} ${row.kind} ${row.state}` : 'ended'));
+}
+
+runSideBySide('the life of a link', [
+  {
+    name: "a link ends when another directory or file takes its entry's name, whether the daemon runs or not",
+    async run(scene) {
+      const files = ['out/a', 'private/pay', 'out2/a', 'private2/pay', 'out3/a', 'report', 'secret', 'saved'];
+      const [visitor, carol] = await Promise.all([visitorOf(scene), scene.member('carol')]);
+      const c = await alone(scene, Object.fromEntries(files.map((path) => [path, path])), carol);
+      const paths = ['out', 'report', 'out2', 'out3', 'saved'];
+      const links = await Promise.all(paths.map((path) => linkTo(c, path, '--newest')));
+      c.remove('out');
+      c.rename('private', 'out');
+      c.rename('secret', 'report');
+      c.write({ 'saved.new': 'second' });
+      c.rename('saved.new', 'saved');
+      await c.ok('wait');
+      await carol.program.stop();
+      c.remove('out2');
+      c.rename('private2', 'out2');
+      c.remove('out3');
+      c.write({ 'out3/pay': 'new' });
+      await carol.start();
+      await c.ok('wait');
+      assert.equal(await listed(c, ...links), ['ended', 'ended', 'ended', 'ended', 'saved newest active']);
+      assert.equal(await c.listed(), ['out/pay', 'out2/pay', 'out3/pay', 'report', 'saved']);
+      assert.is(await visitor.status(`${links[0]!.bytes}/pay`), 404);
+      assert.is((await visitor.send(links[4]!.bytes)).text, 'second');
+    },
+  },
+  {
+    name: 'on one computer, a plain link keeps its version through an edit, and its copies go with it',
+    async run(scene) {
+      const [visitor, a] = await Promise.all([
+        visitorOf(scene),
+        alone(scene, { 'd/a.txt': 'first', 'd/b.txt': 'same' }),
+      ]);
+      const large = a.file('d/large.bin', 3 * MIB);
+      await a.ok('wait');
+      const made = await a.ok<MadeLink>('link', 'd');
+      assert.equal([made.files, made.size, made.unkept], [3, 3 * MIB + 9, []]);
+      a.write({ 'd/a.txt': 'second' });
+      a.file('d/large.bin', 3 * MIB, 'edited');
+      await a.ok('wait');
+      const bytes = new URL(made.download_url).pathname;
+      assert.is((await visitor.send(`${bytes}/a.txt`)).text, 'first');
+      const saved = scene.bob.path(`${a.group}.bin`);
+      writeFileSync(saved, (await visitor.send(`${bytes}/large.bin`)).body);
+      assert.is(sha1Of(saved), large.sha1);
+      assert.equal(await listed(a, { id: made.link_id }), ['d fixed active']);
+
+      await a.ok('link', '--revoke', `<${made.url}>.`);
+      assert.is(await visitor.status(bytes), 404);
+      await until('the needless copy is deleted', () => !a.archived().includes('same'), { everyMs: 200 });
+      assert.ok(a.archived().includes('first'));
+    },
+  },
+  {
+    name: 'a file without a copy is named, and its link is listed as gone after an edit',
+    async run(scene) {
+      const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, { 'a.txt': 'first' })]);
+      await a.ok('sync', '--archive-limit', '0');
+      const { stdout, stderr } = await a.member.mt('link', a.group, 'a.txt', '--timeout', '60');
+      assert.match(stderr, /No copy was kept .*: a\.txt\./s);
+      a.write({ 'a.txt': 'second' });
+      await a.ok('wait');
+      await until('it is gone', async () => (await a.ok<{ links: LinkRow[] }>('link')).links[0]!.state === 'gone');
+      assert.is.not(await visitor.status(new URL(stdout).pathname.replace('/s/', '/d/')), 200);
+    },
+  },
+  {
+    name: 'a live link follows a rename above it, and is resumed after a deletion and a restore',
+    async run(scene) {
+      const [visitor, [a, b]] = await Promise.all([visitorOf(scene), scene.pair({ 'top/pub/a': 'a', 'top/in': null })]);
+      const [live, upload, newest] = await Promise.all([
+        linkTo(a, 'top/pub', '--live'),
+        linkTo(a, 'top/in', '--upload', '--live'),
+        linkTo(a, 'top/pub', '--newest'),
+      ]);
+      b.rename('top', 'new');
+      await settle(b, a);
+      assert.equal(await listed(a, live, upload, newest), ['new/pub live active', 'new/in live active', 'ended']);
+      assert.is((await visitor.send(`${live.bytes}/a`)).text, 'a');
+      assert.is((await visitor.put(`${upload.bytes}/sent`, 'sent')).status, 201);
+      await b.untilHas('new/in/sent', 'sent');
+
+      b.remove('new/pub');
+      await settle(b, a);
+      assert.equal([await listed(a, live), await visitor.status(live.page)], [['new/pub live suspended'], 404]);
+      await a.member.fails('NO_SUCH_FILE', 'link', a.group, '--resume', live.id);
+      const restored = await b.member.mt('restore_file', b.group, 'new/pub/', '--timeout', '60');
+      assert.match(restored.stdout, `mt link ${a.group} --resume ${live.id}`);
+      const rewound = await a.ok<{ suspended_links: unknown }>('rewind', 'new', '--to', '0s', '--yes');
+      assert.equal(rewound.suspended_links, [{ group_id: a.group, link_id: live.id, path: 'new/pub' }]);
+      assert.is(await visitor.status(live.page), 404);
+      await b.member.fails('FORBIDDEN', 'link', b.group, '--resume', live.id);
+      await a.ok('link', '--resume', live.id);
+      assert.is((await visitor.send(`${live.bytes}/a`)).text, 'a');
+    },
+  },
+  {
+    name: "a retired computer's links are suspended, and named in the answer",
+    async run(scene) {
+      const [visitor, laptop] = await Promise.all([visitorOf(scene), scene.member('laptop')]);
+      const [a, l] = await scene.pair({ a: 'a' }, { members: [scene.ann, laptop] });
+      const [open, fixed] = [await linkTo(l, '/', '--newest'), await linkTo(l, 'a')];
+      const { computers } = await a.ok<{ computers: { computer_id: string; user_id: string }[] }>('computers');
+      const { computer_id } = computers.find(({ user_id }) => user_id === laptop.name)!;
+      const { stdout } = await a.member.mt('computers', a.group, '--forget', computer_id, '--timeout', '60');
+      assert.match(stdout, `mt link ${a.group} --resume ${open.id}  # /`);
+      assert.equal([await visitor.status(`${open.bytes}/a`), await visitor.status(fixed.bytes)], [404, 200]);
+      await a.ok('link', '--resume', open.id);
+      assert.is((await visitor.send(`${open.bytes}/a`)).text, 'a');
+    },
+  },
+  {
+    name: 'a restore suspends a link that had ended after the backup',
+    hasOwnCluster: true,
+    async run(scene) {
+      const { world } = scene;
+      const trackerd = async (...args: string[]) => {
+        const program = world.spawn(`mt-trackerd ${args[0]}`, BINS.trackerd, args);
+        assert.is((await program.exit()).code, 0, program.stderr);
+        return program.stdout;
+      };
+      const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, { 'out/a': 'a' })]);
+      const [newest, fixed] = [await linkTo(a, 'out', '--newest'), await linkTo(a, 'out/a')];
+      const backup = join(world.dir, 'lab.backup');
+      await trackerd('backup', backup, '--with-key');
+      await a.ok('link', '--revoke', newest.id);
+      a.write({ 'out/later': 'later' });
+      await world.trackers.get(1)!.kill();
+      rmSync(join(world.dir, 'state', 'mini-torrent'), { recursive: true });
+      assert.match(await trackerd('restore', backup, world.trackerInfo, '1'), 'are suspended (1)');
+      await world.startTracker(1);
+      await settle(a);
+      await until('the plain link works', async () => (await visitor.send(fixed.bytes)).text === 'a', { everyMs: 300 });
+      assert.equal([await listed(a, newest), await visitor.status(newest.page)], [['out newest suspended'], 404]);
+    },
+  },
+  {
+    name: 'the answer names hidden files and who can reach the link, however its options were typed',
+    async run(scene) {
+      const content = { 'site/index.html': 'hi', 'site/.env': 'KEY', 'site/keys.pem': 'pem', 'report.pdf': 'pdf' };
+      const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, content)]);
+      await a.ok('ignore', '*.pem');
+      await a.ok('wait');
+      const made = await a.ok<MadeLink>('link', 'site/');
+      assert.equal([made.files, made.hidden, made.reach], [3, ['site/.env', 'site/keys.pem'], 'private']);
+
+      const words = ['link', 'report.pdf', '--days', '3', '--password-stdin', '--timeout', '60'];
+      const typed = await scene.world.mt(a.member.socket, words, a.root, {}, 'sesame\r\n\r\n');
+      assert.match(typed.stderr, /own computer can reach 127\..*self-signed.*It shows 1 file/s);
+      const bytes = new URL(typed.stdout).pathname.replace('/s/', '/d/');
+      assert.is((await visitor.send(bytes, { headers: basic('any', 'sesame') })).text, 'pdf');
+      assert.is((await a.member.typing('one\ntwo\n', 'link', a.group, 'site', '--password-stdin')).code, 2);
+
+      const upload = await linkTo(a, 'site', '--upload', '--max-files', '10.000');
+      const { links } = await a.ok<{ links: LinkRow[] }>('link');
+      assert.is(links.find(({ link_id }) => link_id === upload.id)!.received!.files_max, 10_000);
+      await a.member.fails('INVALID_ARGUMENT', 'link', a.group, 'site', '--upload', '--max-size', '50');
+      const gateway = await a.member.mt('gateway', '--spool', '50', '--listen', '127.0.0.1:0');
+      assert.equal([gateway.code, /would be only 50 bytes/.test(gateway.stderr)], [2, true]);
+    },
+  },
+]);

@@ -1,0 +1,217 @@
+// Scripted cases of the real engine: a link shows only its own file or directory, and a fixed link keeps its content.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { toHex } from '../../cluster/state/base/bytes.ts';
+import { isBelow } from '../../codec/group-path.ts';
+import type { LinkMode } from '../../codec/tracker/link-api.ts';
+import { Prng } from '../sim/prng.ts';
+import { fingerprintOf, ok, secretHashOf } from '../state/world.ts';
+import { hashOf } from './ledger.ts';
+import { type Desk, type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
+import type { Sim } from './sim.ts';
+
+const test = suite('links');
+/** Each case runs under this many schedules: `SCHEDULES=20` tries more, and `CASE=text` only some cases. */
+const SCHEDULES = Number(process.env.SCHEDULES ?? 1);
+const START = 'put out/a; put out/sub/b; put private/a; put private/sub/b; put private/pay; put secret';
+
+function play(name: string, body: (script: Script) => Promise<void>): void {
+  if (!name.includes(process.env.CASE ?? '')) return;
+  test(name, async () => {
+    for (let seed = 0; seed < SCHEDULES; seed++) {
+      await scripted({}, async (script) => {
+        sh(script.ann, START);
+        await script.sim.rest();
+        script.sim.prng = new Prng(seed);
+        await body(script);
+      })();
+    }
+  });
+}
+
+/** @returns the link's id. */
+function makeLink({ trackers: { world } }: Sim, path: string, mode: LinkMode, live = false): string {
+  const secret = `${path} ${mode} ${live} ${world.index}`;
+  ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
+  ok(
+    world.run('owner', 'create_link', {
+      ...{ group_id: 'g', path, mode, life_ms: 86_400_000, files_max: 1, bytes_max: 1, password: null },
+      ...{ secret_hash: secretHashOf(secret), fingerprint: fingerprintOf(secret), ...(live && { live }) },
+    }),
+  );
+  return toHex(secretHashOf(secret)).slice(0, 12);
+}
+
+/** Its path while it works. */
+function standing({ trackers }: Sim, id: string): string {
+  const link = trackers.world.state.gateway.links.get(id);
+  return !link ? 'ended' : link.suspension ? 'suspended' : link.terms.path;
+}
+
+/** The oracle, before every step: no working link shows a content that was written outside `out`, or after the links were made. */
+function watchLinks(sim: Sim, ids: readonly string[]): void {
+  const own = new Set(['ann out/a', 'ann out/sub/b'].map(hashOf));
+  sim.onStep.add(() => {
+    for (const root of ids.map((id) => standing(sim, id))) {
+      const shown = sim.trackers.tree().filter(({ path }) => path === root || isBelow(path, root));
+      const foreign = shown.find(({ hash }) => hash && !own.has(toHex(hash)));
+      if (foreign) sim.fail(`the link to ${root} shows ${foreign.path}, which is not its own`);
+    }
+  });
+}
+
+const WAYS: Record<string, (sim: Sim, desk: Desk, act: () => void) => Promise<void>> = {
+  running: async (_sim, _desk, act) => act(),
+  stopped: async (_sim, { computer }, act) => {
+    computer.kill();
+    act();
+  },
+  offline: async (sim, { computer }, act) => {
+    computer.isOnline = false;
+    act();
+    await sim.rest();
+  },
+  'killed, with lost messages': async (sim, { computer }, act) => {
+    sim.trackers.failureRate = 0.3;
+    act();
+    for (let count = 0; count < 3; count++) {
+      await sim.run(sim.prng.int(5, 40));
+      computer.kill();
+      computer.start();
+    }
+  },
+};
+
+// The linked path, what Ann does, and what becomes of a live link. A --newest link ends.
+const REPLACEMENTS = [
+  ['out', 'rm out; mv private out', 'suspended'],
+  ['out', 'rm out; put out/new', 'suspended'],
+  ['out', 'rm out; mkdir out; mv private/pay out/pay', 'suspended'],
+  ['out', 'mv out old; mv private out', 'old'],
+  ['out', 'mv out x; mv private out; mv x private', 'private|suspended'],
+  ['out/sub', 'rm out; mv private out', 'suspended'],
+  ['out/a', 'rm out; mv private out', 'suspended'],
+  ['out/a', 'mv secret out/a', 'suspended'],
+  ['out/a', 'mv out/a old; mv secret out/a', 'suspended'],
+] as const;
+
+for (const [path, commands, live] of REPLACEMENTS) {
+  for (const [way, perform] of Object.entries(WAYS)) {
+    play(`a link to ${path} shows nothing else after ${commands} (${way})`, async ({ sim, ann, bob }) => {
+      const ids = [makeLink(sim, path, 'newest'), makeLink(sim, path, 'newest', true)] as const;
+      watchLinks(sim, ids);
+      await perform(sim, ann, () => sh(ann, commands));
+      await sim.settle();
+      assert.is(standing(sim, ids[0]), 'ended');
+      assert.match(standing(sim, ids[1]), new RegExp(`^(${live})$`));
+      assert.is(listing(bob), listing(ann));
+    });
+  }
+}
+
+play(
+  "a directory that gets the removed one's inode is another directory, even if only its file is reported",
+  async ({ sim, ann }) => {
+    const { fs } = ann.computer;
+    const id = makeLink(sim, 'out', 'newest');
+    watchLinks(sim, [id]);
+    const { inode } = fs.find('out')!;
+    sh(ann, 'rm out; put out/new');
+    fs.find('out')!.inode = inode;
+    ann.computer.running!.events.splice(0);
+    ann.computer.engine!.onDiskEvent('out/new', false);
+    await sim.rest();
+    assert.is(standing(sim, id), 'ended');
+  },
+);
+
+play('an empty directory that replaces an empty one ends its upload link', async ({ sim, ann }) => {
+  sh(ann, 'mkdir in');
+  await sim.rest();
+  const id = makeLink(sim, 'in', 'upload');
+  sh(ann, 'rm in; mkdir in');
+  await sim.rest();
+  assert.is(standing(sim, id), 'ended');
+});
+
+const HARMLESS: Record<string, (script: Script) => unknown> = {
+  'a save through a new file': ({ ann }) => sh(ann, 'put out/a.new; mv out/a.new out/a'),
+  'a save that keeps the old file': ({ ann }) => sh(ann, 'mv out/a out/a.bak; put out/a'),
+  'a save through a temporary file that was published': async ({ sim, ann }) => {
+    sim.trackers.setRules(['!*.tmp'], []);
+    sh(ann, 'put out/a.tmp');
+    await sim.rest();
+    assert.ok(sim.trackers.entryAt('out/a.tmp'));
+    sh(ann, 'mv out/a.tmp out/a');
+  },
+  'a replaced subdirectory': ({ ann }) => sh(ann, 'rm out/sub; mv private/sub out/sub'),
+  'renumbered inodes': ({ sim, ann }) => {
+    ann.computer.kill();
+    ann.computer.fs.renumber(sim.prng);
+    sh(ann, 'put out/a');
+  },
+  'a replacement at a keeper': async ({ bob }) => {
+    await bob.configure({ mode: 'receive' });
+    sh(bob, 'rm out; mkdir out');
+  },
+};
+
+for (const [name, change] of Object.entries(HARMLESS)) {
+  play(`links outlive ${name}, and a later replacement still ends them`, async (script) => {
+    const { sim, ann } = script;
+    const ids = ['out', 'out/a'].map((path) => makeLink(sim, path, 'newest'));
+    await change(script);
+    await sim.settle();
+    assert.equal(
+      ids.map((id) => standing(sim, id)),
+      ['out', 'out/a'],
+    );
+    sh(ann, 'rm out; put out/a');
+    await sim.rest();
+    assert.equal(
+      ids.map((id) => standing(sim, id)),
+      ['ended', 'ended'],
+    );
+  });
+}
+
+/** As `mt link` does. @returns the link's id, and the texts that were kept. */
+async function keepFor(sim: Sim, desk: Desk, texts: readonly string[], bytesMax = 1_000) {
+  const id = makeLink(sim, 'out', 'fixed');
+  const keeping = desk.computer.engine!.keepForLink(id, bytesMax).keep(texts.map(hashOf));
+  await sim.rest();
+  const hashes = await keeping;
+  for (const hash of hashes) sim.ledger.linkCopies.add(hash);
+  return { id, kept: texts.filter((text) => hashes.has(hashOf(text))) };
+}
+
+play("a fixed link's copies go with their last link, unless the file has changed", async ({ sim, ann, daysPass }) => {
+  const texts = ['ann out/a', 'ann out/sub/b'];
+  const [first, second] = [await keepFor(sim, ann, texts), await keepFor(sim, ann, texts)];
+  assert.equal([first.kept, second.kept, ann.archived()], [texts, texts, texts]);
+  const revoke = (link_id: string) => {
+    ok(sim.trackers.world.run('owner', 'revoke_link', { group_id: 'g', link_id }));
+    return daysPass(0.1);
+  };
+  await revoke(first.id);
+  assert.equal(ann.archived(), texts);
+  ann.write({ 'out/a': 'edited' });
+  await sim.rest();
+  assert.ok(sim.trackers.holdersOf('out∕a', hashOf('ann out/a')).includes(ann.computer));
+  await revoke(second.id);
+  assert.equal(ann.archived(), ['ann out/a']);
+});
+
+play('a copy stays within its limits, and is never made of other bytes', async ({ sim, ann }) => {
+  assert.equal((await keepFor(sim, ann, ['ann out/sub/b', 'ann out/a'], 'ann out/a'.length)).kept, ['ann out/a']);
+  // A write that no scan has seen.
+  ann.computer.fs.find('secret')!.text = 'ann sekret';
+  assert.equal((await keepFor(sim, ann, ['ann secret'])).kept, []);
+  ann.computer.fs.find('secret')!.text = 'ann secret';
+  assert.equal(ann.archived(), ['ann out/a']);
+  await ann.limitArchive();
+  assert.equal((await keepFor(sim, ann, ['ann out/sub/b'])).kept, []);
+});
+
+test.run();
