@@ -13,8 +13,8 @@ const PASS_IT = 'In a script, add --password-stdin and write the password to std
 
 export interface Password {
   readonly text: string;
-  /** How earlier releases read the same bytes, byte order mark and blank lines included. An account from then has this password. */
-  readonly former: string;
+  /** How earlier releases read the same bytes: with trailing blank lines, or a byte order mark. An account from then has such a password. */
+  readonly former: readonly string[];
 }
 
 export interface PasswordSource {
@@ -37,7 +37,7 @@ export async function readPassword(prompt: string, source: PasswordSource): Prom
   const { argument, fromStdin } = source;
   if (argument !== undefined && fromStdin) throw passwordGivenTwice();
   // `"$(cat file)"` keeps the byte order mark and the carriage return of a file from Windows.
-  if (argument !== undefined) return passwordOf(withoutMark(argument).replace(/\r$/, ''), argument);
+  if (argument !== undefined) return passwordOf(withoutMark(argument).replace(/\r$/, ''), [argument]);
   if (fromStdin) {
     const { text, former } = await readStdin(PASSWORD_BYTES_MAX);
     return passwordOf(text, former);
@@ -63,7 +63,13 @@ export async function readPasswordChange(
     const { text, former } = await readStdin(2 * PASSWORD_BYTES_MAX);
     const lines = text.split(/\r?\n/).map(withoutMark);
     if (lines.length !== 2) throw twoLinesNeeded('the present password, then the new one');
-    return { oldPassword: passwordOf(lines[0]!, former.split(/\r?\n/)[0]), newPassword: passwordOf(lines[1]!) };
+    return {
+      oldPassword: passwordOf(
+        lines[0]!,
+        former.map((one) => one.split(/\r?\n/)[0]!),
+      ),
+      newPassword: passwordOf(lines[1]!),
+    };
   }
   const oldPassword = await readPassword('Present password: ', source);
   const newPassword = await readPassword('New password: ', { ...source, twice: true });
@@ -75,11 +81,14 @@ export async function readCodeAndPassword(): Promise<{ code: string; password: P
   const { text, former } = await readStdin(INVITATION_TEXT_LENGTH_MAX);
   const end = text.lastIndexOf('\n');
   if (end === -1) throw twoLinesNeeded('the code, then the password');
-  const password = passwordOf(withoutMark(text.slice(end + 1)), former.slice(former.lastIndexOf('\n') + 1));
+  const password = passwordOf(
+    withoutMark(text.slice(end + 1)),
+    former.map((one) => one.slice(one.lastIndexOf('\n') + 1)),
+  );
   return { code: text.slice(0, end), password };
 }
 
-/** Runs a request that checks a password, and once more with its former reading if the trackers refuse the right one. */
+/** Runs a request that checks a password, and once more with each former reading if the trackers refuse the right one. */
 export async function tryPassword<T>(
   { text, former }: Password,
   request: (password: string) => Promise<T>,
@@ -87,13 +96,14 @@ export async function tryPassword<T>(
   try {
     return await request(text);
   } catch (error) {
-    if (former === text || !isMtError(error, 'BAD_CREDENTIALS')) throw error;
-    return request(former);
+    if (former.length === 0 || !isMtError(error, 'BAD_CREDENTIALS')) throw error;
+    return tryPassword({ text: former[0]!, former: former.slice(1) }, request);
   }
 }
 
-function passwordOf(text: string, former = text): Password {
-  return { text: requirePassword(text), former: v.is(passwordSchema, former) ? former : text };
+function passwordOf(text: string, former: readonly string[] = []): Password {
+  const others = [...new Set(former)].filter((one) => one !== text && v.is(passwordSchema, one));
+  return { text: requirePassword(text), former: others };
 }
 
 function twoLinesNeeded(what: string): MtError {
@@ -108,7 +118,7 @@ export function requireTerminal(what: string, noInput: boolean, instead: string)
 }
 
 /** All of stdin without its trailing blank lines, and the same as `Password.former`. Stops reading soon after `lengthMax` characters. */
-export async function readStdin(lengthMax: number): Promise<{ text: string; former: string }> {
+export async function readStdin(lengthMax: number): Promise<Password> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
   for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
@@ -118,7 +128,8 @@ export async function readStdin(lengthMax: number): Promise<{ text: string; form
     if (sizeBytes > 4 * (lengthMax + 8)) break;
   }
   const bytes = Buffer.concat(chunks);
-  return { text: decodePassword(bytes), former: bytes.toString('utf8').replace(/\r?\n$/, '') };
+  const decoded = decodePassword(bytes);
+  return { text: decoded.replace(/\r?\n\s*$/, ''), former: [decoded, bytes.toString('utf8').replace(/\r?\n$/, '')] };
 }
 
 /**

@@ -25,12 +25,12 @@ export function decodeText(bytes: Buffer): string {
   return withoutMark(decodeUnits(bytes, encodingOf(bytes)));
 }
 
-/** A password from stdin, without its line end and the blank lines after it. Nobody sees the result, so a guess of the code page is reported. */
+/** A password from stdin, without one trailing newline. Nobody sees the result, so a guess of the code page is reported. */
 export function decodePassword(bytes: Buffer): string {
   if (encodingOf(bytes).width === 1 && !isUtf8(bytes)) {
     warnOnStderr('The text on stdin is neither UTF-8 nor UTF-16, and was read as Windows-1252.');
   }
-  return decodeText(bytes).replace(/\r?\n\s*$/, '');
+  return decodeText(bytes).replace(/\r?\n$/, '');
 }
 
 /** The lines of a stream, each as soon as it is complete. Each may begin with a byte order mark, as after `cat a b`. */

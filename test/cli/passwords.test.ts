@@ -31,12 +31,13 @@ test('one given as an argument is overwritten in the process title', async () =>
   assert.not.match(stdout + stderr, 'horse');
 });
 
-test('--password-stdin drops one newline and no more', async () => {
+test('--password-stdin drops the line end and blank lines after it, and no more', async () => {
   for (const [input, password] of [
     ['pw', 'pw'],
     ['pw\n', 'pw'],
     ['pw\r\n', 'pw'],
-    ['pw\n\n', 'pw\n'],
+    ['pw\n\n', 'pw'],
+    ['pw \r\n \r\n', 'pw '],
     [' pw ', ' pw '],
     ['pä\u0308sswörd\n', 'pä\u0308sswörd'],
   ]) {
@@ -106,6 +107,20 @@ test('Ctrl-C at the question', async () => {
   running.type('abc\x03');
   assert.is((await running.done).exit, 130);
   assert.is(server.calls.length, 0);
+});
+
+test('an account that an earlier release made from a file with a blank line still logs in with that file', async () => {
+  const refuse = refuses('BAD_CREDENTIALS');
+  const old = await ControlServer.start({ login: ({ password }) => (password === 'pw\n' ? {} : refuse()) });
+  try {
+    const { exit } = await mt(['login', 'alice', '--password-stdin'], {
+      socket: old.socketPath,
+      input: '\ufeffpw\n\n',
+    });
+    assert.equal([exit, old.calls.map(({ params }) => params.password)], [0, ['pw', 'pw\n']]);
+  } finally {
+    await old.stop();
+  }
 });
 
 test.run();
