@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { until } from '../harness/until.ts';
-import { ControlServer, hangs } from './control-server.ts';
+import { ControlServer, hangs, refuses } from './control-server.ts';
 import { mt, RunningMt } from './run-mt.ts';
 
 const SECRET = 'correct horse battery';
