@@ -10,7 +10,7 @@ import { hasStamp } from '../../ports/disk.ts';
 import { bundleStamp } from './bundle-stamp.ts';
 import type { Workspace } from './workspace.ts';
 
-interface Holding {
+export interface Holding {
   readonly diskPath: string;
   /** Its path in the trees; null if it is archived. */
   readonly path: string | null;
