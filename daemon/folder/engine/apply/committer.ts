@@ -96,7 +96,13 @@ export class Committer {
     const report = this.#report();
     const [hold, release] = [held.map(hashBytesOf), released.map(hashBytesOf)];
     const { effects: _, ...body } = batch;
-    const result = await this.#commit(next, report, { ...body, hold, release, ...(isWithheld && { ignored: true }), ...(replaced && { replaced }) });
+    const result = await this.#commit(next, report, {
+      ...body,
+      hold,
+      release,
+      ...(isWithheld && { ignored: true }),
+      ...(replaced && { replaced }),
+    });
     if (result.outcome === 'applied') {
       db.progress.reported = reportKey(report);
       db.progress.replaced?.splice(0, replaced?.length ?? 0);

@@ -164,7 +164,15 @@ export class Executor {
     if (remote!.kind === 'directory') return directoryEntry(stat, '');
     if (remote!.kind === 'link') return linkEntry(stat, remote!.content);
     const { content, size } = remote!;
-    return { ...NO_LOCAL, kind: 'bundle', content, size, inode: stat.inode, birth: stat.birth, mtime: bundleStamp(disk, diskPath) };
+    return {
+      ...NO_LOCAL,
+      kind: 'bundle',
+      content,
+      size,
+      inode: stat.inode,
+      birth: stat.birth,
+      mtime: bundleStamp(disk, diskPath),
+    };
   }
 
   /** Our own rename changes a file's ctime. If the user has written meanwhile, the old stamp stays, so that the next scan hashes the file. */
