@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
-import { linkIdInAddress } from '../../codec/auth/link-secret.ts';
+import { hashLinkSecret, secretInAddress } from '../../codec/auth/link-secret.ts';
 import type { MadeLink } from '../../codec/control/link-control.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
@@ -15,6 +15,7 @@ import {
 import { parseCount, parseDays, parseRoom } from '../../codec/text/typed-size.ts';
 import { LINE_BREAK } from '../../codec/text/typed-text.ts';
 import {
+  LINK_ID_LENGTH,
   LIVE_LINKS_PROTOCOL,
   type LinkMakers,
   type LinkRow,
@@ -234,7 +235,9 @@ The link shows a file or a directory as it is now, to anybody who has its addres
 
 /** @param typed an id, or an address of the link. @throws MtError NO_SUCH_LINK */
 function linkIdOf(groupId: string, typed: string): string {
-  const id = linkIdInAddress(typed) ?? typed.trim().toLowerCase();
+  const secret = secretInAddress(typed);
+  if (secret) return Buffer.from(hashLinkSecret(secret)).toString('hex').slice(0, LINK_ID_LENGTH);
+  const id = typed.trim().toLowerCase();
   if (v.is(linkIdSchema, id)) return id;
   // A mistyped address would show most of its secret in the message.
   throw noSuchLink(groupId, /\/|[0-9a-f]{16}/.test(id) ? 'with that address' : printable(typed));

@@ -4,7 +4,6 @@ import { createHash, createPrivateKey, type KeyObject, randomBytes } from 'node:
 import { BlockList, isIP } from 'node:net';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
-import { LINK_ID_LENGTH } from '../tracker/link-api.ts';
 import { isLoopback } from './tracker-info.ts';
 
 export const LINK_SECRET_SIZE = 16;
@@ -31,10 +30,9 @@ export function linkUrlsOf(gatewayUrl: string, secret: Uint8Array): { url: strin
   return { url: `${gatewayUrl}/s/${text}`, download_url: `${gatewayUrl}/d/${text}` };
 }
 
-/** The id of the link that a text names by one of its addresses, whatever surrounds that. */
-export function linkIdInAddress(text: string): string | null {
-  const secret = parseLinkSecret(/\/[sdf]\/([0-9a-f]{32})(?![0-9a-f])/i.exec(text)?.[1]?.toLowerCase() ?? '');
-  return secret && Buffer.from(hashLinkSecret(secret)).toString('hex').slice(0, LINK_ID_LENGTH);
+/** The secret in a text that has one of a link's addresses, whatever surrounds that. */
+export function secretInAddress(text: string): Uint8Array | null {
+  return parseLinkSecret(/\/[sdf]\/([0-9a-f]{32})(?![0-9a-f])/i.exec(text)?.[1]?.toLowerCase() ?? '');
 }
 
 /** Whether the internet can reach an address, judged by its host alone. */
