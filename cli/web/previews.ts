@@ -1,7 +1,9 @@
 // Previews of a group's files. Other members choose their content, so it is served with a fixed media type and a sandbox, under a random
 // address that opens one version of one file and nothing else: an <img> or a <video> cannot send the page's key.
+
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { LRUCache } from 'lru-cache';
 import { MtError, toMtError } from '../../codec/errors.ts';
 import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../codec/http/file-types.ts';
 import { mayHaveScripts } from '../../codec/http/pdf-scripts.ts';
@@ -11,7 +13,7 @@ import { RemoteTree } from '../read/remote-tree.ts';
 import { findEntry, servableOnDisk } from './content.ts';
 
 const CONTENT_PREFIX = '/content/';
-/** Beyond this many addresses, the oldest stops working. */
+/** Beyond this many addresses, the least recently used stops working. */
 const GRANTS_MAX = 16;
 /** A PDF is checked and served from memory, so that what was checked is what is shown. */
 const PDF_BYTES_MAX = 64 * 2 ** 20;
@@ -22,7 +24,7 @@ interface Grant {
 }
 
 export class Previews {
-  readonly #grants = new Map<string, Grant>();
+  readonly #grants = new LRUCache<string, Grant>({ max: GRANTS_MAX });
 
   /** @returns the address. @throws MtError PATH_NOT_FOUND, NO_SEEDERS, TOO_LARGE, FORBIDDEN */
   async grant(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<string> {
@@ -32,8 +34,7 @@ export class Previews {
     const token = randomBytes(24).toString('base64url');
     // A conflict shows two files at once. Older PDFs would only take memory.
     const pdfs = [...this.#grants].filter(([, other]) => isPdf(other.path));
-    if (isPdf(path) && pdfs.length > 1) this.#grants.delete(pdfs[0]![0]);
-    if (this.#grants.size === GRANTS_MAX) this.#grants.delete(this.#grants.keys().next().value!);
+    if (isPdf(path) && pdfs.length > 1) this.#grants.delete(pdfs.at(-1)![0]);
     this.#grants.set(token, grant);
     return CONTENT_PREFIX + token;
   }

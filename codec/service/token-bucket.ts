@@ -1,5 +1,7 @@
 // The token bucket of every rate limit. It has no clock: callers pass the time, in ms of any monotonic clock.
 
+import { LRUCache } from 'lru-cache';
+
 export interface BucketSize {
   readonly perSecond: number;
   /** The most tokens that it holds. */
@@ -44,19 +46,17 @@ export class TokenBucket {
 /** A bucket for each key, for counting requests. The least recently used one is evicted, and starts full again. */
 export class TokenBuckets {
   readonly #size: BucketSize;
-  readonly #keysMax: number;
-  readonly #buckets = new Map<string, TokenBucket>();
+  readonly #buckets: LRUCache<string, TokenBucket>;
 
   constructor(size: BucketSize, keysMax: number) {
     this.#size = size;
-    this.#keysMax = keysMax;
+    // With `max`, the cache would allocate all its slots at once.
+    this.#buckets = new LRUCache({ maxSize: keysMax, sizeCalculation: () => 1 });
   }
 
   /** Takes one token if there is one. @returns 0 if so, otherwise the ms until there is one. */
   tryTake(key: string, nowMs: number): number {
     const bucket = this.#buckets.get(key) ?? new TokenBucket(this.#size, nowMs);
-    this.#buckets.delete(key);
-    if (this.#buckets.size >= this.#keysMax) this.#buckets.delete(this.#buckets.keys().next().value!);
     this.#buckets.set(key, bucket);
     const waitMs = bucket.waitMs(1, nowMs);
     if (waitMs === 0) bucket.take(1);

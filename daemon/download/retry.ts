@@ -1,5 +1,7 @@
 // A retry timer with growing delays and no attempt limit. No event announces that a disk was remounted or space was
 // freed.
+import { backoffMs } from '../../codec/backoff.ts';
+
 const PAUSE_MS_MIN = 1_000;
 /** About as long as a person waits after fixing the cause. */
 const PAUSE_MS_MAX = 10_000;
@@ -9,7 +11,7 @@ export const LONG_PAUSE_MS_MAX = 60_000;
 export class Retry {
   readonly #attempt: () => void;
   #timer: NodeJS.Timeout | null = null;
-  #pauseMs = PAUSE_MS_MIN;
+  #failures = 0;
 
   constructor(attempt: () => void) {
     this.#attempt = attempt;
@@ -18,12 +20,12 @@ export class Retry {
   /** Schedules another attempt, unless one is pending. */
   later(pauseMsMax = PAUSE_MS_MAX): void {
     if (this.#timer) return;
+    const pauseMs = backoffMs({ minMs: PAUSE_MS_MIN, maxMs: pauseMsMax }, this.#failures++);
     this.#timer = setTimeout(() => {
       this.#timer = null;
       this.#attempt();
-    }, this.#pauseMs);
+    }, pauseMs);
     this.#timer.unref();
-    this.#pauseMs = Math.min(this.#pauseMs * 2, pauseMsMax);
   }
 
   /** Cancels the scheduled attempt. */
@@ -35,6 +37,6 @@ export class Retry {
   /** Resets the delay after a success. */
   reset(): void {
     this.cancel();
-    this.#pauseMs = PAUSE_MS_MIN;
+    this.#failures = 0;
   }
 }

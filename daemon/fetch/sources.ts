@@ -1,7 +1,9 @@
 // The peer connections of one download. It dials every peer that the trackers list, except itself and banned ones, and
 // retries failures. It also renews the ticket and records why connections failed.
+
 import { isDeepStrictEqual } from 'node:util';
 import { lifeOfTicket } from '../../codec/auth/ticket.ts';
+import { backoffMs } from '../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { addressesOf, type PeerInfo } from '../../codec/tracker/reach.ts';
@@ -104,7 +106,7 @@ export class Sources {
   #renewAtMs = 0;
   #renewedAtMs = -Infinity;
   #locateError: MtError | null = null;
-  #askAgainMs = ASK_AGAIN_MS;
+  #askedAgainCount = 0;
   readonly #timer: NodeJS.Timeout;
 
   /** @param located the trackers' answer, if there is one already. */
@@ -258,11 +260,12 @@ export class Sources {
 
   #mustAskAgain(): boolean {
     if (this.#sources.size > 0) {
-      this.#askAgainMs = ASK_AGAIN_MS;
+      this.#askedAgainCount = 0;
       return false;
     }
-    if (performance.now() - this.#renewedAtMs < this.#askAgainMs) return false;
-    this.#askAgainMs = Math.min(ASK_AGAIN_MS_MAX, 2 * this.#askAgainMs);
+    const pauseMs = backoffMs({ minMs: ASK_AGAIN_MS, maxMs: ASK_AGAIN_MS_MAX }, this.#askedAgainCount);
+    if (performance.now() - this.#renewedAtMs < pauseMs) return false;
+    this.#askedAgainCount++;
     return true;
   }
 
@@ -314,7 +317,7 @@ export class Sources {
   #failed(source: Source, error: MtError): void {
     source.error = error;
     const most = source.attempts < SOON_ATTEMPTS ? RETRY_MS_SOON : RETRY_MS_MAX;
-    const pauseMs = Math.min(most, RETRY_MS_MIN * 2 ** Math.min(source.attempts, 10));
+    const pauseMs = backoffMs({ minMs: RETRY_MS_MIN, maxMs: most }, source.attempts);
     source.retryAtMs = performance.now() + pauseMs * (0.5 + Math.random() / 2);
     // We may have missed a new epoch, or a newer version that this source has instead. Ask the trackers once.
     const mayBeStale = isMtError(error, 'NO_SUCH_SHARE') && source.attempts <= 1;

@@ -1,5 +1,6 @@
 // Loads verified slices of one content: from a copy on this computer, else from the cache, else from a holder. Whatever its source, a slice
 // is hashed in the buffer that is passed on, so a file that changes underneath cannot alter it.
+import { LRUCache } from 'lru-cache';
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { inOwnTurn } from '../../codec/turns.ts';
@@ -33,8 +34,8 @@ export class SliceLoader {
   readonly #content: OpenContent;
   readonly #cache: SliceCache;
   readonly #memory: ReadAhead;
-  /** Of pieces with several slices, least recently used first. */
-  readonly #proofs = new Map<number, PieceProof>();
+  /** Of pieces with several slices. */
+  readonly #proofs: LRUCache<number, PieceProof>;
   /** Slices that are cached only from the proof of their piece until they are read. */
   readonly #staged = new Set<number>();
   /** Pieces that are being proved, and slices that are being fetched for the cache. Other reads wait instead of fetching them too. */
@@ -44,6 +45,9 @@ export class SliceLoader {
     this.#content = content;
     this.#cache = cache;
     this.#memory = memory;
+    const { manifest } = content;
+    const proofsMax = (PROOF_STATES_MAX * sliceSizeOf(manifest)) / manifest.pieceSize;
+    this.#proofs = new LRUCache({ max: Math.max(2, Math.min(manifest.pieceCount, proofsMax)) });
   }
 
   /** @returns a buffer from `ReadAhead.take`. */
@@ -92,10 +96,7 @@ export class SliceLoader {
     if (first === last) return PieceProof.ofOneSlice(manifest, piece);
     return await this.#exclusively(`piece ${piece}`, async () => {
       const proof = this.#proofs.get(piece) ?? (await this.#prove(piece, plan));
-      this.#proofs.delete(piece);
       this.#proofs.set(piece, proof);
-      const proofsMax = Math.max(2, (PROOF_STATES_MAX * sliceSizeOf(manifest)) / manifest.pieceSize);
-      if (this.#proofs.size > proofsMax) this.#proofs.delete(this.#proofs.keys().next().value!);
       return proof;
     });
   }

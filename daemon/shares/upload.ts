@@ -1,6 +1,8 @@
 // `mt upload_file`: validates the path, hashes the file or directory, and registers the share. The content stays on
 // this computer.
+
 import { basename } from 'node:path';
+import { LRUCache } from 'lru-cache';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
 import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../codec/ids.ts';
@@ -56,7 +58,7 @@ export class Uploads {
   /**
    * The last manifest hashed here, by name. Downloaded ones are not used, since their piece SHA-1s were never verified.
    */
-  readonly #hashed = new Map<string, Manifest>();
+  readonly #hashed = new LRUCache<string, Manifest>({ max: HASHED_MAX });
 
   constructor(parts: { shares: Shares; hasher: FileHasher; client: TrackerClient }) {
     this.#shares = parts.shares;
@@ -212,14 +214,8 @@ export class Uploads {
       onProgress,
     });
     // Small files are not cached: they hash quickly, and there are many of them.
-    if (sizeBytes > PIECE_SIZE_MIN) this.#remember(key, manifest);
+    if (sizeBytes > PIECE_SIZE_MIN) this.#hashed.set(key, manifest);
     return treeSize === undefined ? manifest : { ...manifest, treeSize };
-  }
-
-  #remember(key: string, manifest: Manifest): void {
-    this.#hashed.delete(key);
-    this.#hashed.set(key, manifest);
-    if (this.#hashed.size > HASHED_MAX) this.#hashed.delete(this.#hashed.keys().next().value!);
   }
 }
 

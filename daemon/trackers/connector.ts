@@ -2,6 +2,7 @@
 // connection breaks, and backs off while none answers. In a large cluster it waits for a random time first, unless a call needs the link.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
+import { backoffMs } from '../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LARGE_LOST } from '../../codec/service/large-packets.ts';
@@ -249,10 +250,9 @@ export class TrackerConnector {
    */
   async #pause(failedRounds: number, isUseless: boolean): Promise<void> {
     const max = isUseless || this.#waiters.size > 0 ? BACKOFF_WANTED_MS_MAX : BACKOFF_IDLE_MS_MAX;
-    const backoffMs = Math.min(max, BACKOFF_MS_MIN * 2 ** Math.min(failedRounds, 16));
     this.#wake = isUseless ? null : new AbortController();
     const wanted = isUseless ? this.#closing.signal : AbortSignal.any([this.#wake!.signal, this.#closing.signal]);
-    const pauseMs = backoffMs * (0.5 + Math.random());
+    const pauseMs = backoffMs({ minMs: BACKOFF_MS_MIN, maxMs: max }, failedRounds) * (0.5 + Math.random());
     await sleep(pauseMs, null, { signal: wanted }).catch(() => {});
     // Woken by a command right after a round: the round is not repeated at once.
     if (wanted.aborted) await sleep(BACKOFF_MS_MIN, null, { signal: this.#closing.signal }).catch(() => {});

@@ -2,8 +2,10 @@
 // the trackers accept it. Delivery is oldest first, so share, stop and share again arrive in order; new shares and
 // finished downloads of different files are sent concurrently. A command's owner receives the answer inside the
 // transaction that deletes it.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { backoffMs } from '../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import type { NewOutboxRow, OutboxRow, OutboxStore } from '../store/outbox-store.ts';
 import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
@@ -179,7 +181,7 @@ export class Outbox {
         const waiter = this.#waiters.get(seq);
         if (waiter && performance.now() >= waiter.deadlineMs) this.#expire(seq);
       }
-      const pauseMs = Math.min(RETRY_MS_MAX, 50 * 2 ** Math.min(failures++, 8)) * (0.5 + Math.random());
+      const pauseMs = backoffMs({ minMs: 50, maxMs: RETRY_MS_MAX }, failures++) * (0.5 + Math.random());
       await sleep(pauseMs, null, { signal: this.#closing.signal }).catch(() => {});
     }
   }

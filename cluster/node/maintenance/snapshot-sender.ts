@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import type { InstallSnapshot } from '../../raft/messages.ts';
 import type { NodeId, SnapshotMeta } from '../../raft/types.ts';
@@ -61,7 +62,7 @@ export class SnapshotSender {
     const isCurrent = () => this.#streams.get(to) === own;
     const tries = this.#triesOf(to);
     if (tries.count > 0) {
-      await sleep(Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** (tries.count - 1)), undefined, { ref: false });
+      await sleep(backoffMs({ minMs: PAUSE_MS_MIN, maxMs: PAUSE_MS_MAX }, tries.count - 1), undefined, { ref: false });
       if (!isCurrent()) return;
     }
     tries.count++;

@@ -3,6 +3,7 @@
 // even the leader, cannot trust its state: it quarantines its data and refills from the others. This finds bad memory,
 // and an `apply` that is not deterministic, before a second tracker is affected.
 
+import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import { toMtError } from '../../../codec/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -30,7 +31,7 @@ export interface StateCheckOptions {
 export class StateCheck {
   readonly #options: StateCheckOptions;
   /** Copied, because slices of Node's buffer pool would keep their whole blocks alive, about 80 MiB in all. */
-  readonly #hashes = new Map<number, Uint8Array>();
+  readonly #hashes = new LRUCache<number, Uint8Array>({ max: KEPT });
   #newest = 0;
   /** The newest index of the previous round, which the others have reached by now. */
   #due = 0;
@@ -75,7 +76,6 @@ export class StateCheck {
     if (hasOldRules(this.#options.engine.state)) return;
     this.#newest = index;
     this.#hashes.set(index, Uint8Array.from(stateHash(this.#options.engine.state, sha256)));
-    if (this.#hashes.size > KEPT) this.#hashes.delete(this.#hashes.keys().next().value!);
   }
 
   /** @returns false: a voter that is connected did not answer in time, and is asked again. */

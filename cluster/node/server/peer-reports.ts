@@ -1,5 +1,6 @@
 // Handles reports of daemons about peers that they banned for wrong data. Each report counts once, and a daemon that reports too much is
 // ignored. A report goes into the log for people to read and has no other effect, so a false one harms nobody.
+import { LRUCache } from 'lru-cache';
 import { REPORTS_PER_USER } from '../base/settings.ts';
 import { Budget } from './address-budgets.ts';
 
@@ -8,7 +9,7 @@ const REMEMBERED_MAX = 10_000;
 
 export class PeerReports {
   readonly #budget = new Budget('reports', REPORTS_PER_USER);
-  readonly #seen = new Set<string>();
+  readonly #seen = new LRUCache<string, true>({ max: REMEMBERED_MAX });
   #count = 0;
 
   /** Reports written since this tracker started. */
@@ -21,8 +22,7 @@ export class PeerReports {
     const key = `${reporter} ${about}`;
     if (this.#seen.has(key)) return false;
     this.#budget.take(reporter, nowMs);
-    if (this.#seen.size >= REMEMBERED_MAX) this.#seen.delete(this.#seen.values().next().value!);
-    this.#seen.add(key);
+    this.#seen.set(key, true);
     this.#count++;
     return true;
   }

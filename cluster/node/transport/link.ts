@@ -1,7 +1,9 @@
 // The connection that this tracker opened to one other tracker. When it breaks, it is opened again after growing pauses. All calls of
 // this tracker go out here; the other tracker's calls come in on its own connection.
+
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../../../codec/auth/identity.ts';
+import { backoffMs } from '../../../codec/backoff.ts';
 import { type LinkApi, linkApi, linkPayloadMax } from '../../../codec/cluster/tracker-link.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
@@ -123,8 +125,8 @@ export class Link {
       this.#note(error);
     }
     if (this.#closed) return;
-    const backoffMs = Math.min(DIAL_BACKOFF_MS_MAX, DIAL_BACKOFF_MS_MIN * 2 ** Math.min(this.#failures++, 10));
-    this.#timer = setTimeout(() => void this.#dial(), backoffMs * (0.5 + Math.random()));
+    const pauseMs = backoffMs({ minMs: DIAL_BACKOFF_MS_MIN, maxMs: DIAL_BACKOFF_MS_MAX }, this.#failures++);
+    this.#timer = setTimeout(() => void this.#dial(), pauseMs * (0.5 + Math.random()));
   }
 
   #check(theirs: TrackerHello, ours: TrackerHello): void {

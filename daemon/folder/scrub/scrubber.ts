@@ -2,6 +2,7 @@
 // shares. A folder stores only the cursor of its pass, so nothing here grows with the number of files.
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -48,7 +49,7 @@ export class FolderScrubber {
   readonly #asked = new WeakSet<Folder>();
   /** By `keyOf`: damaged files until they are repaired, and the Unix ms of checks on request. */
   readonly #damaged = new Map<string, FolderFile & { pieces: number }>();
-  readonly #requested = new Map<string, number>();
+  readonly #requested = new LRUCache<string, number>({ max: REQUESTED_MAX });
   readonly #counters = { bytes_checked: 0, pieces_damaged: 0, pieces_repaired: 0 };
   #running: ScrubStatus['running'] = null;
 
@@ -132,7 +133,6 @@ export class FolderScrubber {
       if (!found) continue;
       if (found.damaged >= (worst?.damaged ?? 0)) worst = found;
       this.#requested.set(keyOf(file), Date.now());
-      if (this.#requested.size > REQUESTED_MAX) this.#requested.delete(this.#requested.keys().next().value!);
     }
     return worst;
   }

@@ -1,5 +1,6 @@
 // The serving side of delta transfer: sends a piece's chunk signatures, and then the byte ranges that the peer lacks.
 
+import { LRUCache } from 'lru-cache';
 import { DELTA_PIECE_SIZE_MAX, encodeSignatures } from '../../../codec/content/chunk-signatures.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
@@ -14,7 +15,7 @@ const CACHED_SIGNATURES_MAX = 256;
 export class DeltaServer {
   readonly #file: PieceFile;
   readonly #waiting = new Map<PeerLink, number[]>();
-  readonly #signatures = new Map<number, Uint8Array>();
+  readonly #signatures = new LRUCache<number, Uint8Array>({ max: CACHED_SIGNATURES_MAX });
   #isWorking = false;
 
   constructor(file: PieceFile) {
@@ -78,7 +79,6 @@ export class DeltaServer {
     );
     if (!isRead) return null;
     const signatures = encodeSignatures(into, this.#file.content.manifest.pieceSize);
-    if (this.#signatures.size >= CACHED_SIGNATURES_MAX) this.#signatures.delete(this.#signatures.keys().next().value!);
     this.#signatures.set(piece, signatures);
     return signatures;
   }

@@ -1,5 +1,6 @@
 // The I/O shell around the transfer policy (daemon/pieces/) for one file. It numbers the neighbours, feeds link, disk
 // and timer events to the policy, and performs its actions. One swarm both serves and downloads.
+import { LRUCache } from 'lru-cache';
 import type { MtError } from '../../../codec/errors.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import type { WholeHash } from '../../disk/whole-hash.ts';
@@ -60,7 +61,7 @@ export class Swarm implements LinkOwner {
   readonly #byKey = new Map<string, SwarmNeighbour>();
   readonly #banned = new Set<string>();
   /** Recently departed neighbours by number, in case one of their pieces fails its hash. */
-  readonly #departed = new Map<NeighbourId, { fingerprint: string; userId: string }>();
+  readonly #departed = new LRUCache<NeighbourId, { fingerprint: string; userId: string }>({ max: DEPARTED_MAX });
   readonly #events: TransferEvent[] = [];
   readonly #uploaded = new RateMeter();
   readonly #budget: DownloadBudget;
@@ -259,7 +260,6 @@ export class Swarm implements LinkOwner {
       this.#neighbours.delete(neighbour.id);
       this.#byKey.delete(link.neighbourKey);
       this.#departed.set(neighbour.id, neighbour);
-      if (this.#departed.size > DEPARTED_MAX) this.#departed.delete(this.#departed.keys().next().value!);
     }
     if (link.role === 'download' && !this.#isClosed) this.#options.events.onSourceLost(link, error);
   }

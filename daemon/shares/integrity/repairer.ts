@@ -6,6 +6,7 @@
 import { mkdir, realpath, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { backoffMs } from '../../../codec/backoff.ts';
 import { decodeManifest, type Manifest } from '../../../codec/content/manifest.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
@@ -105,7 +106,7 @@ export class Repairer {
       if (this.#closing.signal.aborted) return;
       const error = toMtError(caught);
       const failed = (this.#attempts.get(key)?.failed ?? 0) + 1;
-      const pauseMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(failed - 1, 10));
+      const pauseMs = backoffMs({ minMs: RETRY_MS_MIN, maxMs: RETRY_MS_MAX }, failed - 1);
       // An attempt that writes may leave another copy, so only the user repeats it.
       const hasCopies = copies.length > 0;
       this.#attempts.set(key, { failed, nextAtMs: hasCopies ? Number.POSITIVE_INFINITY : performance.now() + pauseMs });

@@ -1,4 +1,5 @@
 // The schedule and candidate order of searches for missing files. Pure: names, times and sizes are inputs.
+import { backoffMs } from '../../../codec/backoff.ts';
 import type { FileIdentity } from '../../system/file-identity.ts';
 
 /** Searches repeat with a growing interval: a move across file systems takes time, and a disk may return. */
@@ -23,7 +24,7 @@ export interface SearchState {
 
 export function isSearchDue(state: SearchState | undefined, nowMs: number): boolean {
   if (!state) return true;
-  const pauseMs = Math.min(SEARCH_MS_MAX, SEARCH_MS_MIN * 2 ** Math.min(state.attempts - 1, 16));
+  const pauseMs = backoffMs({ minMs: SEARCH_MS_MIN, maxMs: SEARCH_MS_MAX }, state.attempts - 1);
   return nowMs - state.lastAtMs >= pauseMs;
 }
 

@@ -6,6 +6,7 @@
 //                         ├─▶ inventory ──▶ planKeep() ─┤
 //   trees, archive ───────┘                             └─▶ archive: fetch or evict a version
 
+import { backoffMs } from '../../../../codec/backoff.ts';
 import { type MtError, toMtError } from '../../../../codec/errors.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
@@ -219,7 +220,7 @@ export class Keeper {
   /** @returns the time until the plan that has to follow. */
   #followUp(): number {
     this.#requested++;
-    return Math.min(RETRY_MS, PAUSE_MS_MIN * 2 ** this.#followUpCount++);
+    return backoffMs({ minMs: PAUSE_MS_MIN, maxMs: RETRY_MS }, this.#followUpCount++);
   }
 
   /** @returns false if downloads wait for evictions, so that another plan must follow. */
