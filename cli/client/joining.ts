@@ -91,7 +91,7 @@ function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.Proces
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     replaceFileSync(path, `${lines.join('\n')}\n`);
   } catch (cause) {
-    throw fileError(`The tracker file ${path} cannot be written`, cause);
+    throw fileError(cause, `The tracker file ${path} cannot be written`);
   }
   return path;
 }

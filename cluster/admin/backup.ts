@@ -52,7 +52,7 @@ export const backup: Subcommand = {
     } catch (error) {
       const explained = explainDamage(dataDir, error);
       const isOfSystem = !isMtError(explained) && (explained as NodeJS.ErrnoException).code;
-      throw isOfSystem ? fileError(`${file} cannot be written`, explained) : explained;
+      throw isOfSystem ? fileError(explained, `${file} cannot be written`) : explained;
     }
     const lines = [
       `Entries through ${lastIndex} copied to ${file} and verified.`,

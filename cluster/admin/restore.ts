@@ -65,7 +65,7 @@ export const restore: Subcommand = {
       recordStart(args.dataDir, { key_path: args.clusterKey, key_fingerprints: fingerprints });
       installData(file, args.dataDir, planned);
     } catch (error) {
-      throw isMtError(error) ? error : fileError(`The backup cannot be restored into ${args.dataDir}`, error);
+      throw isMtError(error) ? error : fileError(error, `The backup cannot be restored into ${args.dataDir}`);
     } finally {
       unlock();
     }

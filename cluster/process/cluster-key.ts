@@ -136,7 +136,7 @@ export function writeClusterKey(path: string, pem: string): boolean {
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === 'EEXIST') return false;
-    throw fileError(`The cluster key ${path} cannot be made`, cause);
+    throw fileError(cause, `The cluster key ${path} cannot be made`);
   }
 }
 
@@ -153,6 +153,6 @@ export function readKeyFile(path: string): string | null {
     return decodeText(readFileSync(path));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw fileError(`The cluster key ${path} cannot be read`, cause);
+    throw fileError(cause, `The cluster key ${path} cannot be read`);
   }
 }

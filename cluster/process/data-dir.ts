@@ -24,7 +24,7 @@ export function lockDataDir(args: Place, trackerCount: number): () => void {
   try {
     release = holdPrivateDir(dataDir, { store: join(dataDir, DATABASE_FILE), lock: join(dataDir, LOCK_FILE) });
   } catch (cause) {
-    throw isMtError(cause) ? cause : fileError(`The data directory ${dataDir} cannot be used`, cause);
+    throw isMtError(cause) ? cause : fileError(cause, `The data directory ${dataDir} cannot be used`);
   }
   if (!release) throw locked(args, trackerCount);
   return release;

@@ -52,7 +52,7 @@ function writeInfo(path: string, addresses: readonly Address[], fingerprint: str
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     replaceFileSync(path, [...addresses.map(formatAddress), `key ${fingerprint}`, ''].join('\n'));
   } catch (cause) {
-    throw fileError(`The tracker file ${path} cannot be written`, cause);
+    throw fileError(cause, `The tracker file ${path} cannot be written`);
   }
 }
 

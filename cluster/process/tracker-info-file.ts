@@ -10,7 +10,7 @@ export function readTrackerInfo(path: string, shown: string): TrackerInfo {
   try {
     text = decodeText(readFileSync(path));
   } catch (cause) {
-    throw fileError(`The tracker info file ${shown} cannot be read`, cause);
+    throw fileError(cause, `The tracker info file ${shown} cannot be read`);
   }
   return parseTrackerInfo(text, shown);
 }

@@ -2,7 +2,7 @@
 import { MtError } from '../errors.ts';
 
 /** @param what failed, as the start of a sentence. */
-export function fileError(what: string, cause: unknown): unknown {
+export function fileError(cause: unknown, what: string): unknown {
   if (cause instanceof MtError) return cause;
   const code = (cause as NodeJS.ErrnoException).code ?? 'unknown error';
   if (code === 'ENOENT') return new MtError('PATH_NOT_FOUND', `${what}: there is no such file or directory`);

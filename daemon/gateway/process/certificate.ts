@@ -37,7 +37,7 @@ export function readCertificate({ certFile, keyFile }: { certFile: string; keyFi
     try {
       return decodeText(readFileSync(path));
     } catch (cause) {
-      throw fileError(`${path} cannot be read`, cause);
+      throw fileError(cause, `${path} cannot be read`);
     }
   }) as [string, string];
   try {
