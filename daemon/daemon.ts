@@ -14,7 +14,7 @@ import { Copies } from './copies/copies.ts';
 import { startDataPlane } from './data-plane.ts';
 import { FileHasher } from './disk/hash.ts';
 import { HashPool } from './disk/hash-pool.ts';
-import { FolderScrubber } from './folder/scrub/scrubber.ts';
+import { FolderScrub } from './folder/scrub/folder-scrub.ts';
 import { Folders } from './folder/service/folders.ts';
 import { Modes } from './folder/service/modes.ts';
 import type { DaemonArguments } from './process/arguments.ts';
@@ -26,6 +26,7 @@ import { trackReachability } from './session/reachability.ts';
 import { Session } from './session/session.ts';
 import { shareHolder } from './shares/holder.ts';
 import { PieceChecker } from './shares/integrity/check-pieces.ts';
+import { Scrubber } from './shares/integrity/scrubber.ts';
 import { ShareMaintenance } from './shares/integrity/share-maintenance.ts';
 import { LostVersions } from './shares/lost-versions.ts';
 import { Shares } from './shares/registry.ts';
@@ -205,16 +206,12 @@ function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
   const uploads = new Uploads({ shares, hasher: new FileHasher(pool), client });
   const directory = join(args.dataDir, 'repairs');
   const nowMs = () => client.clock.surelyMs();
-  const maintenance = new ShareMaintenance({ shares, pool, dataPlane, directory, settings: args.scrub, nowMs, log });
+  const maintenance = new ShareMaintenance({ shares, pool, dataPlane, directory, nowMs, log });
   closers.push(() => maintenance.close());
-  const { scrubbing } = maintenance;
-  const folderScrubber = new FolderScrubber({
-    ...{ folders, log, checker: new PieceChecker(pool) },
-    settings: () => scrubbing.settings,
-    pace: (bytes) => scrubbing.pace(bytes),
-  });
-  closers.push(() => folderScrubber.close());
-  return { shares, uploads, maintenance, folderScrubber };
+  const sources = [maintenance.scrub, new FolderScrub({ folders, checker: new PieceChecker(pool), log })];
+  const scrubber = new Scrubber({ sources, rates: () => dataPlane.rates(), log }, args.scrub);
+  closers.push(() => scrubber.close());
+  return { shares, uploads, maintenance, scrubber };
 }
 
 /** True if the daemon is unused, and neither a configuration file nor a service names its trackers. */

@@ -90,7 +90,7 @@ function reload({ context }: RunningDaemon, log: Logger): void {
     log.level = logLevel;
     const limits = limitsAtStart(context.settings, { up: uploadLimit, down: downloadLimit });
     context.dataPlane.limits(limits);
-    context.maintenance.configure(scrub);
+    context.scrubber.settings = scrub;
     log.info({ logLevel, ...limits }, 'limits and log level were read again');
   } catch (error) {
     const { code, message } = toMtError(error);

@@ -2,12 +2,12 @@
 
 import type { FileRef } from '../../codec/ids.ts';
 import type { Copies } from '../copies/copies.ts';
-import type { FolderScrubber } from '../folder/scrub/scrubber.ts';
 import type { Folders } from '../folder/service/folders.ts';
 import type { Modes } from '../folder/service/modes.ts';
 import type { OwnReads } from '../reader/own-reads.ts';
 import type { Reachability } from '../session/reachability.ts';
 import type { Session } from '../session/session.ts';
+import type { Scrubber } from '../shares/integrity/scrubber.ts';
 import type { ShareMaintenance } from '../shares/integrity/share-maintenance.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { Uploads } from '../shares/upload.ts';
@@ -27,7 +27,7 @@ export interface ControlContext {
   readonly uploads: Uploads;
   readonly folders: Folders;
   readonly modes: Modes;
-  readonly folderScrubber: FolderScrubber;
+  readonly scrubber: Scrubber;
   readonly outbox: Outbox;
   readonly dataPlane: DataPlane;
   readonly reads: OwnReads;

@@ -17,7 +17,7 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
 }
 
 function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
-  const { client, session, shares, outbox, uploads, maintenance, folders, folderScrubber, dataPlane } = context;
+  const { client, session, shares, outbox, uploads, folders, scrubber, dataPlane } = context;
   gauge({
     name: 'mt_peer_tracker_connected',
     help: '1 while the daemon has a link to a tracker',
@@ -81,7 +81,7 @@ function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
       ];
     },
   });
-  describeShares(gauge, maintenance, folderScrubber, shares);
+  describeShares(gauge, scrubber, shares);
   describeKeeps(gauge, folders);
   gauge({
     name: 'mt_peer_queue_depth',
@@ -124,8 +124,7 @@ function describeKeeps(gauge: Metrics['gauge'], folders: ControlContext['folders
 
 function describeShares(
   gauge: Metrics['gauge'],
-  maintenance: ControlContext['maintenance'],
-  folderScrubber: ControlContext['folderScrubber'],
+  scrubber: ControlContext['scrubber'],
   shares: ControlContext['shares'],
 ): void {
   gauge({
@@ -137,7 +136,7 @@ function describeShares(
     name: 'mt_peer_scrub_bytes_total',
     help: 'Content read again and compared',
     isCounter: true,
-    rows: single(() => maintenance.status().bytes_checked + folderScrubber.counters().bytes_checked),
+    rows: single(() => scrubber.counters().bytes_checked),
   });
   gauge({
     name: 'mt_peer_scrub_pieces_total',
@@ -145,11 +144,10 @@ function describeShares(
     labels: ['what'],
     isCounter: true,
     rows: () => {
-      const { pieces_damaged, pieces_repaired } = maintenance.status();
-      const inFolders = folderScrubber.counters();
+      const { pieces_damaged, pieces_repaired } = scrubber.counters();
       return [
-        [{ what: 'damaged' }, pieces_damaged + inFolders.pieces_damaged],
-        [{ what: 'repaired' }, pieces_repaired + inFolders.pieces_repaired],
+        [{ what: 'damaged' }, pieces_damaged],
+        [{ what: 'repaired' }, pieces_repaired],
       ];
     },
   });

@@ -16,7 +16,7 @@ const COUNT_MS_MIN = 1_000;
 type Methods = 'show_shares' | 'wait_for_copies' | 'relocate' | 'scrub' | 'scrub_status';
 
 export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
-  const { client, shares, maintenance, folders, folderScrubber } = context;
+  const { client, shares, maintenance, folders, scrubber } = context;
   return {
     show_shares: async ({ only_here, singles: isSinglesOnly, ...params }, { signal }) => {
       const singles = await listShares(shares);
@@ -50,20 +50,12 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
     },
     scrub: async (params, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
-      const file = fileOf(params);
-      const inFolder = await folderScrubber.scrubNow(file, signal, onProgress).catch((error: unknown) => {
-        if (!shares.record(file)) throw error;
-        return null;
-      });
-      const single = !inFolder || shares.record(file) ? await maintenance.scrub(file, { signal, onProgress }) : null;
-      const { pieces } = single ?? inFolder!;
-      const corrupt = Math.max(single?.corrupt ?? 0, inFolder?.damaged ?? 0);
-      return { group_id: params.group_id, file_name: params.file_name, pieces, damaged_pieces: corrupt };
+      const { pieces, damaged } = await scrubber.scrubNow(fileOf(params), { signal, onProgress });
+      return { group_id: params.group_id, file_name: params.file_name, pieces, damaged_pieces: damaged };
     },
     scrub_status: ({ start }) => {
-      if (start) maintenance.scrubAll();
-      if (start) folderScrubber.askForAll();
-      return folderScrubber.addTo(maintenance.status());
+      if (start) scrubber.askForAll();
+      return scrubber.status();
     },
   };
 }

@@ -1,21 +1,12 @@
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
-import { type Pace, type PieceChecker, sourceOf } from '../../shares/integrity/check-pieces.ts';
+import { type PieceChecker, sourceOf } from '../../shares/integrity/check-pieces.ts';
+import type { Scrubbed, ScrubCall } from '../../shares/integrity/scrubber.ts';
 import type { Row } from '../core/entries.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { type FolderFile, versionOf, withManifest } from '../service/files.ts';
 import type { Folder } from '../service/folder.ts';
-
-export interface ScrubCall {
-  readonly pace: Pace;
-  readonly onProgress: (bytesDone: number, size: number) => void;
-}
-
-export interface Scrubbed {
-  readonly pieces: number;
-  readonly damaged: number;
-}
 
 /** @param file its local entry equals its base. @returns null if it was changed in the ordinary way. @throws NodeJS.ErrnoException, MtError */
 export async function scrubFile(checker: PieceChecker, file: FolderFile, call: ScrubCall): Promise<Scrubbed | null> {

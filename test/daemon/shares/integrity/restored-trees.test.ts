@@ -55,14 +55,12 @@ test.before.each(async (context) => {
   shares.session = { userId: 'alice', token: 'a'.repeat(32) };
   const pool = new HashPool(1);
   await shareTree(shares, pool, context.root);
-  const rates = () => ({ upload: 0, download: 0, bytesUploaded: 0, bytesDownloaded: 0 });
   const fetchPieces = () => Promise.reject(new Error('nothing is to be repaired'));
   const keeper = new ShareMaintenance({
     shares,
     pool,
-    dataPlane: { fetchPieces, rates },
+    dataPlane: { fetchPieces },
     directory: join(directory, 'repairs'),
-    settings: { bytesPerS: 0, intervalMs: 0 },
     nowMs: () => Date.now(),
     log,
   });

@@ -25,7 +25,6 @@ import { encodeManifest, manifestHash } from '../../../../codec/content/manifest
 import { MtError } from '../../../../codec/errors.ts';
 import { HashPool } from '../../../../daemon/disk/hash-pool.ts';
 import { PieceFile } from '../../../../daemon/disk/piece-file.ts';
-import { PieceChecker } from '../../../../daemon/shares/integrity/check-pieces.ts';
 import { nearbyFiles } from '../../../../daemon/shares/integrity/nearby-files.ts';
 import { Scrubber } from '../../../../daemon/shares/integrity/scrubber.ts';
 import { ShareMaintenance } from '../../../../daemon/shares/integrity/share-maintenance.ts';
@@ -88,20 +87,20 @@ function daemon(directory: string, fetchPieces: Fetch = nobody) {
   const shares = new Shares({ db, store: new ShareStore(db), outbox, log, onStopped: () => {} });
   shares.session = { userId: 'alice', token: 'a'.repeat(32) };
   const pool = new HashPool(1);
-  const rates = () => ({ upload: 0, download: 0, bytesUploaded: 0, bytesDownloaded: 0 });
   const keeper = new ShareMaintenance({
     shares,
     pool,
-    dataPlane: { fetchPieces, rates },
+    dataPlane: { fetchPieces },
     directory: join(directory, 'repairs'),
-    settings: { bytesPerS: 0, intervalMs: 0 },
     nowMs: () => Date.now(),
     log,
   });
+  const scrubber = scrubberOf(keeper);
   let isOpen = true;
   const close = async () => {
     if (!isOpen) return;
     isOpen = false;
+    await scrubber.close();
     await keeper.close();
     await pool.close();
     await outbox.close();
@@ -109,13 +108,18 @@ function daemon(directory: string, fetchPieces: Fetch = nobody) {
     db.close();
   };
   cleanups.push(close);
-  const scrub = () => keeper.scrub(FILE, { signal: new AbortController().signal, onProgress: () => {} });
+  const scrub = () => scrubber.scrubNow(FILE, { signal: new AbortController().signal, onProgress: () => {} });
   const state = async () => (await listShares(shares))[0]!;
   const isShared = async (path: string) => {
     const row = await state();
     return row.state === 'pending' && row.path === path;
   };
-  return { db, shares, pool, keeper, scrub, state, isShared, close };
+  return { db, shares, pool, keeper, scrubber, scrub, state, isShared, close };
+}
+
+function scrubberOf({ scrub }: ShareMaintenance): Scrubber {
+  const rates = () => ({ upload: 0, download: 0 });
+  return new Scrubber({ sources: [scrub], rates, log }, { bytesPerS: 0, intervalMs: 0 });
 }
 
 function shareFile(shares: Shares, path: string, fileName = FILE.fileName, content = CONTENT): void {
@@ -140,11 +144,11 @@ test('rot is remembered over a restart, and only what is right is served', async
   const path = join(directory, 'home', 'files', 'f');
   const first = daemon(directory);
   shareFile(first.shares, path);
-  assert.equal(await first.scrub(), { pieces: 5, corrupt: 0 });
+  assert.equal(await first.scrub(), { pieces: 5, damaged: 0 });
   assert.equal(first.shares.shortfalls(), []);
   rot(first.shares, path, 1);
   rot(first.shares, path, 4);
-  assert.equal(await first.scrub(), { pieces: 5, corrupt: 2 });
+  assert.equal(await first.scrub(), { pieces: 5, damaged: 2 });
   await first.close();
   const { shares, state, scrub } = daemon(directory);
   assert.equal(Buffer.from(shares.find(FILE)!.corrupt!), Buffer.of(0b0100_1000));
@@ -158,7 +162,7 @@ test('rot is remembered over a restart, and only what is right is served', async
 test('many shares are chosen, looked at and noted together, not each by itself', async () => {
   const directory = temporary();
   const path = (i: number) => join(directory, 'home', 'files', String(i));
-  const { db, shares, pool, keeper } = daemon(directory);
+  const { db, shares, keeper, scrubber } = daemon(directory);
   await keeper.close(); // it looks at them as well
   const count = 60;
   for (let i = 0; i < count; i++) shareFile(shares, path(i), String(i), Buffer.of(i));
@@ -183,8 +187,6 @@ test('many shares are chosen, looked at and noted together, not each by itself',
   const changed = (await listShares(shares)).filter(({ state }) => state === 'changed');
   assert.equal([changed.map(({ file_name }) => file_name), counts.looks], [['7'], 1]);
 
-  const parts = { shares, checker: new PieceChecker(pool), movingBytesPerS: () => 0, onCorrupt: () => {}, log };
-  const scrubber = new Scrubber(parts, { bytesPerS: 0, intervalMs: 0 });
   const beganAtMs = Date.now();
   Object.assign(counts, { lists: 0, writes: 0 });
   scrubber.askForAll();
@@ -204,17 +206,17 @@ test('corrupt pieces are repaired in place, and the file is whole after a restar
   rot(first.shares, path, 0);
   rot(first.shares, path, 4);
   const found = readFileSync(path);
-  assert.is((await first.scrub()).corrupt, 2);
+  assert.is((await first.scrub()).damaged, 2);
   await until('repaired', async () => (await first.state()).state === 'pending');
   assert.equal(readFileSync(path), CONTENT);
-  assert.is(first.keeper.status().pieces_repaired, 2);
-  await until('the repair is over', () => first.keeper.status().repairing === 0);
+  assert.is(first.keeper.scrub.damage().pieces_repaired, 2);
+  await until('the repair is over', () => first.keeper.scrub.damage().repairing === 0);
   const kept = /kept as "(.*)"$/.exec((await first.state()).note!)![1]!;
   assert.ok(readFileSync(kept).equals(found), 'it may have been an edit through mmap');
   await first.close();
   const again = daemon(directory);
   assert.ok(await again.isShared(path));
-  assert.equal(await again.scrub(), { pieces: 5, corrupt: 0 });
+  assert.equal(await again.scrub(), { pieces: 5, damaged: 0 });
 });
 
 test('a file that its user writes to during the repair is left as it is', async () => {
@@ -231,12 +233,12 @@ test('a file that its user writes to during the repair is left as it is', async 
   rot(shares, path, 2);
   await scrub();
   await until('it is changed', async () => (await state()).state === 'changed');
-  await until('the repair is over', () => keeper.status().repairing === 0);
+  await until('the repair is over', () => keeper.scrub.damage().repairing === 0);
   const bytes = readFileSync(path);
   assert.is(bytes.subarray(2 * PIECE + 7, 2 * PIECE + 13).toString(), 'rotten');
   assert.ok(bytes.toString().endsWith(' and an edit'));
-  keeper.scrubAll();
-  assert.is(keeper.status().repairing, 0, 'and never tried again');
+  keeper.scrub.askForAll();
+  assert.is(keeper.scrub.damage().repairing, 0, 'and never tried again');
   assert.is(asked, 1);
 });
 
@@ -256,8 +258,11 @@ test('an edit between a look at the file and the write is seen, and ends the rep
   shareFile(shares, path);
   rot(shares, path, 1);
   rot(shares, path, 2);
-  assert.is((await scrub()).corrupt, 2);
-  await until('the repair is over', async () => keeper.status().repairing === 0 && (await state()).state === 'changed');
+  assert.is((await scrub()).damaged, 2);
+  await until(
+    'the repair is over',
+    async () => keeper.scrub.damage().repairing === 0 && (await state()).state === 'changed',
+  );
   const bytes = readFileSync(path);
   assert.equal(bytes.subarray(PIECE, 2 * PIECE), CONTENT.subarray(PIECE, 2 * PIECE), 'the first was written');
   assert.is(bytes.subarray(2 * PIECE + 7, 2 * PIECE + 13).toString(), 'rotten');
