@@ -10,10 +10,9 @@ import type { Manifest } from '../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
-import type { DownloadContext } from '../fetch/context.ts';
 import { findSame } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';
-import { askAgain, type Reason, reasonOf } from '../fetch/reasons.ts';
+import type { Reason } from '../fetch/reasons.ts';
 import { downloadRow } from '../fetch/row.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
@@ -21,11 +20,13 @@ import { roomToFinish } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
+import type { DownloadContext } from './context.ts';
 import { flushLate, flushNow } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, referencedContentOf } from './finish-tree.ts';
 import { beginNewer, newerVersion } from './newer-version.ts';
 import { Waiters } from './outcome.ts';
+import { askAgain, reasonOf, requestOf } from './record.ts';
 import { putBack } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, Retry } from './retry.ts';
 import { DownloadState } from './state.ts';
@@ -211,7 +212,7 @@ export class Download {
   }
 
   async #openFile(takesAnything: boolean): Promise<OpenDownload> {
-    const { ports } = this.#context;
+    const { ports, mapPath } = this.#context;
     this.#opening = new AbortController();
     const events = {
       takesAnything,
@@ -225,11 +226,17 @@ export class Download {
       onReplaced: (located: LocatedFile) => this.#then(() => this.#follow(located)),
       onRefused: (error: MtError) => this.withdraw(error),
     };
-    const open = await OpenDownload.open(this.#context, this.record, this.manifest, events, {
-      signal: this.#opening.signal,
-      located: this.#located,
-      basis: (await findSame(ports, this.record, this.#located)) ?? ports.shares.copyOf(this.record),
-    });
+    const open = await OpenDownload.open(
+      this.#context,
+      requestOf(this.record, mapPath(this.record)),
+      this.manifest,
+      events,
+      {
+        signal: this.#opening.signal,
+        located: this.#located,
+        basis: (await findSame(ports, this.record, this.#located)) ?? ports.shares.copyOf(this.record),
+      },
+    );
     this.#mustReopen = false;
     return open;
   }

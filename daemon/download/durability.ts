@@ -9,12 +9,12 @@ import { bootId } from '../../codec/system/boot.ts';
 import { FOR_SYNC } from '../../codec/system/durable.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import { readTreeIndex } from '../disk/tree/tree-index.ts';
-import type { DownloadContext } from '../fetch/context.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { exists } from '../system/exists.ts';
 import type { SharePort } from '../transfer/ports.ts';
+import type { DownloadContext } from './context.ts';
 import { flushFile, isInPlace, recheck } from './finish.ts';
 import { flushTree } from './finish-tree.ts';
 

@@ -12,7 +12,6 @@ import type { PieceDisk } from '../disk/piece-disk.ts';
 import type { PieceFile, PieceFileContent } from '../disk/piece-file.ts';
 import { BasisChanged } from '../disk/referenced-content.ts';
 import { requireFree, type Unpacked } from '../disk/unpack.ts';
-import type { DownloadContext } from '../fetch/context.ts';
 import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
 import { checkPieces, openPartFile } from '../fetch/part-file.ts';
 import type { OpenDownload } from '../fetch/swarm/open-download.ts';
@@ -22,6 +21,7 @@ import type { ServableShare } from '../store/share-store.ts';
 import { fileError } from '../system/disk-error.ts';
 import { exists } from '../system/exists.ts';
 import type { SharePort } from '../transfer/ports.ts';
+import type { DownloadContext } from './context.ts';
 import {
   flushTree,
   giveTreeFinalName,

@@ -5,11 +5,11 @@
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { RETIRED_MS } from '../../codec/limits.ts';
-import type { DownloadContext } from '../fetch/context.ts';
 import { removePart } from '../fetch/directory.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import { exists } from '../system/exists.ts';
+import type { DownloadContext } from './context.ts';
 import { isInPlace } from './finish.ts';
 import { discardStaging } from './finish-tree.ts';
 import { putBack, tidyUp } from './replace.ts';

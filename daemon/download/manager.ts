@@ -9,7 +9,6 @@ import type { FileRef } from '../../codec/ids.ts';
 import { verifiedBytes } from '../disk/resume.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { requireFree } from '../disk/unpack.ts';
-import type { DownloadContext } from '../fetch/context.ts';
 import { locate } from '../fetch/locating.ts';
 import { noSourceError } from '../fetch/reasons.ts';
 import { requireNames } from '../fetch/swarm/names.ts';
@@ -25,6 +24,7 @@ import type {
 } from '../transfer/ports.ts';
 import { answerOf, beingDownloaded, storedError } from './answers.ts';
 import { chooseVersion } from './choose-version.ts';
+import type { DownloadContext } from './context.ts';
 import { type Destination, type EarlierCopy, leadsTo, makePart, resolveDestination } from './destination.ts';
 import { Download } from './download.ts';
 import { isEnding, isReplaced } from './newer-version.ts';

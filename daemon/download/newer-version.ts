@@ -1,16 +1,17 @@
 // Version handling in downloads: switching to a version that is published meanwhile, and deciding whether the
 // destination holds an unedited earlier one.
+
 import { constants } from 'node:fs';
 import { lstat, rm } from 'node:fs/promises';
 import { decodeManifest, manifestHash as hashOf } from '../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { findAdded } from '../disk/tree/added.ts';
 import { compareShare, readTreeIndex } from '../disk/tree/tree-index.ts';
-import type { DownloadContext } from '../fetch/context.ts';
 import type { DownloadRecord, NewContent } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { openInPlace } from '../system/directory-handle.ts';
 import type { DataPlanePorts, LocatedFile, SharePort } from '../transfer/ports.ts';
+import type { DownloadContext } from './context.ts';
 import type { Download } from './download.ts';
 import type { Earlier } from './replace.ts';
 

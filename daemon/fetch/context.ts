@@ -1,10 +1,11 @@
-// The dependencies that the download modules share.
+// What the modules that fetch content share.
+
 import type { Logger } from 'pino';
+import type { FileRef } from '../../codec/ids.ts';
 import type { Dialler } from '../peer/dial.ts';
 import type { Serving } from '../peer/serve/serving.ts';
 import type { SwarmResources } from '../peer/swarm/resources.ts';
-import type { DownloadRecord, DownloadStore } from '../store/download-store.ts';
-import type { DataPlanePorts, PeerPorts, VersionRef } from '../transfer/ports.ts';
+import type { PeerPorts, VersionRef } from '../transfer/ports.ts';
 
 /** The dependencies of everything that fetches content. */
 export interface FetchContext {
@@ -16,17 +17,30 @@ export interface FetchContext {
 
 export interface OpenContext extends FetchContext {
   readonly serving: Serving;
-  readonly mapPath: (record: DownloadRecord) => string;
 }
 
-export interface DownloadContext extends OpenContext {
-  readonly ports: DataPlanePorts;
-  readonly store: DownloadStore;
+/** A content, and where it is written. */
+export interface Target extends FileRef {
+  /** Encoded. */
+  readonly manifest: Uint8Array;
+  readonly manifestHash: Uint8Array;
+  readonly sizeBytes: number;
+  readonly publisher: string;
+  /** Absolute, and in one directory. */
+  readonly destination: string;
+  readonly partPath: string;
 }
 
-/** The newest version is left unnamed, so that its download follows a newer one. */
-export function versionRef(record: DownloadRecord): VersionRef {
-  const { groupId, fileName, version, isEarlier, isRemoved, isKept, manifestHash } = record;
-  const which = isKept || isRemoved ? { manifestHash } : { version };
-  return { groupId, fileName, ...(isEarlier && which) };
+/** A request to fetch a whole content from the swarm. */
+export interface SwarmRequest extends Target {
+  /** How the trackers are asked for it. */
+  readonly versionRef: VersionRef;
+  /**
+   * `newest`: a user's download, which follows a newer version. `earlier`: one that does not. `staged`: a folder's, which yields to users'
+   * downloads and needs no whole-file SHA-1.
+   */
+  readonly kind: 'newest' | 'earlier' | 'staged';
+  readonly mapPath: string;
+  /** Only from this user's daemons; null: from all. */
+  readonly peer: string | null;
 }

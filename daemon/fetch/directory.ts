@@ -1,16 +1,14 @@
 // Runs file operations through a handle on the download's directory, so that a swapped path cannot redirect them.
+
 import { unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { DownloadRecord } from '../store/download-store.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
+import type { Target } from './context.ts';
 
 /** @throws MtError PATH_NOT_FOUND if the directory is gone or was replaced; whatever `work` throws. */
-export async function inPlaceOf<T>(
-  { partPath }: DownloadRecord,
-  work: (place: DirectoryHandle) => Promise<T>,
-): Promise<T> {
+export async function inPlaceOf<T>({ partPath }: Target, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
   const place = await DirectoryHandle.again({ path: dirname(partPath), inode: null }).catch((error: unknown) => {
     throw fileError(error, partPath);
   });
@@ -18,9 +16,9 @@ export async function inPlaceOf<T>(
 }
 
 /** Removes the part file, if it is still at its recorded path. */
-export async function removePart(record: DownloadRecord): Promise<void> {
+export async function removePart(target: Target): Promise<void> {
   try {
-    await inPlaceOf(record, (place) => unlink(place.at(basename(record.partPath))));
+    await inPlaceOf(target, (place) => unlink(place.at(basename(target.partPath))));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND', 'PERMISSION')) {
       throw error;

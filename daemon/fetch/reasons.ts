@@ -1,11 +1,9 @@
 // Explains why a download is stalled, with a message for people and a code for programs.
-import { type ErrorCode, MtError } from '../../codec/errors.ts';
+import { MtError } from '../../codec/errors.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../codec/service/large-packets.ts';
 import { NO_RELAY } from '../peer/nat/reversal-requester.ts';
 import type { Swarm } from '../peer/swarm/swarm.ts';
-import type { DownloadRecord } from '../store/download-store.ts';
-import type { LocatedFile, TrackerPort } from '../transfer/ports.ts';
-import { type FetchContext, versionRef } from './context.ts';
+import type { FetchContext } from './context.ts';
 import type { Sources } from './sources.ts';
 
 export interface Reason {
@@ -129,29 +127,4 @@ export function noSourceError(fileName: string, reason: Reason | null): MtError 
 /** For a folder, which retries by itself. */
 export function noSeeders(fileName: string, why = 'Nobody who has this file is online'): MtError {
   return new MtError('NO_SEEDERS', `"${fileName}" cannot be fetched right now. ${why}`);
-}
-
-/**
- * The reason for a stall according to the record alone. null: not stalled; undefined: it is running, so its sources
- * must be asked.
- */
-export function reasonOf(
-  { phase, reason, reasonCode, userId }: DownloadRecord,
-  isStopped: boolean,
-): Reason | null | undefined {
-  if (reason !== null) return { code: reasonCode ?? 'INTERNAL', text: reason };
-  if (phase !== 'downloading') return null;
-  return isStopped ? { code: 'NOT_LOGGED_IN', text: `${userId} is not logged in here` } : undefined;
-}
-
-/**
- * Checks whether a file is available again after its removal, or after this user left the group.
- * @returns its sources.
- * @throws MtError the download's stored reason, while that still holds.
- */
-export async function askAgain(trackers: TrackerPort, record: DownloadRecord): Promise<LocatedFile> {
-  const { manifestHash, reasonCode, reason } = record;
-  const located = await trackers.locateFile(versionRef(record)).catch(() => null);
-  if (located && Buffer.compare(located.file.manifest_hash, manifestHash) === 0) return located;
-  throw new MtError(reasonCode as ErrorCode, reason ?? '');
 }

@@ -14,7 +14,9 @@ export interface Seen {
   readonly newerVersion: number | null;
 }
 
-export function downloadRow(record: DownloadRecord, seen: Seen): DownloadRow {
+type Listed = Pick<DownloadRecord, 'groupId' | 'fileName' | 'destination' | 'phase' | 'sizeBytes'>;
+
+export function downloadRow(record: Listed, seen: Seen): DownloadRow {
   const { groupId, fileName, destination, phase, sizeBytes } = record;
   const isRunning = phase === 'downloading' || phase === 'finishing';
   return {

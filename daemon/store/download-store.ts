@@ -40,7 +40,7 @@ export interface DownloadRecord extends FileRef {
   readonly isRemoved: boolean;
   /** Content that came from peers, in bytes. */
   readonly bytesFetched: number;
-  /** A folder wants it: people's downloads come first. Only keepers of release 0.2.0 stored such records. */
+  /** A keeper of release 0.2.0 stored it (download/keeper-leftovers.ts). */
   readonly isKept: boolean;
   readonly createdAt: number;
 }

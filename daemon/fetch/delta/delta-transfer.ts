@@ -4,10 +4,9 @@
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
-import type { DownloadRecord } from '../../store/download-store.ts';
 import { fileError } from '../../system/disk-error.ts';
 import type { LocatedFile, PeerPorts } from '../../transfer/ports.ts';
-import { type OpenContext, versionRef } from '../context.ts';
+import type { OpenContext, SwarmRequest, Target } from '../context.ts';
 import { hasPeers } from '../locating.ts';
 import { fetchInto } from '../piece-fetch.ts';
 import { Basis, type BasisFile } from './basis.ts';
@@ -36,7 +35,7 @@ interface ReuseCall {
  */
 export async function reuseEarlier(
   context: OpenContext,
-  record: DownloadRecord,
+  request: SwarmRequest,
   { file, verified }: { file: PieceFile; verified: readonly number[] },
   { basis, onGained, signal, located }: ReuseCall,
 ): Promise<{ bytesFetched: number; references: BasisReferences | null }> {
@@ -46,8 +45,8 @@ export async function reuseEarlier(
   const old = share && (await Basis.open(share));
   if (!share || !old) return { bytesFetched: 0, references: null };
   const { disk, pool } = context.resources;
-  const willBeRemoved = share.path === record.destination;
-  const wanted = { file: versionRef(record), manifest, manifestHash, peer: record.peer };
+  const willBeRemoved = share.path === request.destination;
+  const wanted = { file: request.versionRef, manifest, manifestHash, peer: request.peer };
   // Peers are dialled while the basis is searched.
   const links = new DeltaLinks(context, wanted, located);
   const giveUp = () => links.giveUp();
@@ -55,9 +54,9 @@ export async function reuseEarlier(
   const patcher = new Patcher({ links, old, file, disk, pool, signal });
   let bytesFetched = 0;
   const fetch = async (pieces: readonly number[]): Promise<boolean> => {
-    const request = { ...wanted, pieces, partPath: record.partPath, signal, onStall: () => {} };
+    const probe = { ...wanted, pieces, partPath: request.partPath, signal, onStall: () => {} };
     try {
-      bytesFetched += await fetchInto(file, context, request, STALL_MS_MAX);
+      bytesFetched += await fetchInto(file, context, probe, STALL_MS_MAX);
       return true;
     } catch (error) {
       if (isMtError(error, 'DISK_FULL', 'PERMISSION') || !isMtError(error)) throw error;
@@ -73,7 +72,7 @@ export async function reuseEarlier(
     await reuseBasis({ old, references, oldManifest, file, disk, verified, fetch, patcher, onGained, pool, signal });
     return { bytesFetched: bytesFetched + links.bytesFetched, references };
   } catch (error) {
-    throw isMtError(error) ? error : fileError(error, record.partPath);
+    throw isMtError(error) ? error : fileError(error, request.partPath);
   } finally {
     signal.removeEventListener('abort', giveUp);
     links.close();
@@ -87,12 +86,12 @@ export async function reuseEarlier(
  */
 export async function findSame(
   { copies, identity }: PeerPorts,
-  record: DownloadRecord,
+  target: Target,
   located: LocatedFile | null,
 ): Promise<BasisFile | null> {
-  const { groupId, fileName, manifest } = record;
+  const { groupId, fileName, manifest } = target;
   const isLastResort = !located || !hasPeers(located, identity);
   const copy =
-    (await copies.best(record)) ?? (isLastResort ? await copies.searchBundles(groupId).find(fileName, manifest) : null);
+    (await copies.best(target)) ?? (isLastResort ? await copies.searchBundles(groupId).find(fileName, manifest) : null);
   return copy && { ...copy, manifest };
 }

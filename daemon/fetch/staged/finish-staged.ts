@@ -10,7 +10,7 @@ import { syncDirectory } from '../../../codec/system/durable.ts';
 import type { PieceDisk } from '../../disk/piece-disk.ts';
 import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { syncTree, unpackTree } from '../../disk/unpack.ts';
-import type { DownloadRecord } from '../../store/download-store.ts';
+import type { Target } from '../context.ts';
 import { wasReplaced } from '../directory.ts';
 import { checkPieces } from '../part-file.ts';
 import { findSpaceProblem } from '../space.ts';
@@ -30,7 +30,7 @@ export async function areKeptPiecesIntact({ file, unhashed }: OpenDownload, disk
 }
 
 /** Closes the download. */
-export async function finishFile({ destination, partPath }: DownloadRecord, open: OpenDownload): Promise<void> {
+export async function finishFile({ destination, partPath }: Target, open: OpenDownload): Promise<void> {
   const { ino } = await open.file.stat();
   await open.file.sync();
   await open.close();
@@ -46,21 +46,17 @@ export async function finishFile({ destination, partPath }: DownloadRecord, open
  * Closes the download. The new directory shares no file with its basis, which stays the folder's.
  * @returns its tree index. @throws the signal's reason; BasisChanged if the basis changed meanwhile.
  */
-export async function finishDirectory(
-  record: DownloadRecord,
-  open: OpenDownload,
-  signal: AbortSignal,
-): Promise<Uint8Array> {
-  const name = basename(record.destination);
+export async function finishDirectory(target: Target, open: OpenDownload, signal: AbortSignal): Promise<Uint8Array> {
+  const name = basename(target.destination);
   const requireRoom = async (bytes: number) => {
-    const problem = await findSpaceProblem(record.partPath, bytes);
+    const problem = await findSpaceProblem(target.partPath, bytes);
     if (problem) throw problem;
   };
-  return await inStaging(dirname(record.destination), async (parent) => {
+  return await inStaging(dirname(target.destination), async (parent) => {
     const staging = { parent, name: name + UNPACK_SUFFIX, inode: null };
     const call = { onMade: () => {}, isCancelled: () => signal.aborted, requireRoom };
-    const unpacked = await blamingPublisher(record, () =>
-      unpackTree(packedOf(record, open.file.fd), open.references?.asBasisFiles(false) ?? null, staging, call),
+    const unpacked = await blamingPublisher(target, () =>
+      unpackTree(packedOf(target, open.file.fd), open.references?.asBasisFiles(false) ?? null, staging, call),
     );
     if (!unpacked) throw signal.reason;
     const root = await parent.enter(staging.name);

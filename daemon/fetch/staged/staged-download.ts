@@ -7,14 +7,13 @@ import { decodeManifest } from '../../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { BasisChanged } from '../../disk/referenced-content.ts';
-import type { DownloadRecord } from '../../store/download-store.ts';
 import { fileError, isErrno } from '../../system/disk-error.ts';
 import type { StagedContent, StagingRequest } from '../../transfer/folder-ports.ts';
 import type { LocatedFile } from '../../transfer/ports.ts';
-import type { OpenContext } from '../context.ts';
+import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
 import { findSame } from '../delta/delta-transfer.ts';
-import { type Found, hasPeers, locate } from '../locating.ts';
+import { hasPeers, locate } from '../locating.ts';
 import { noSeeders } from '../reasons.ts';
 import { downloadRow } from '../row.ts';
 import { findSpaceProblem } from '../space.ts';
@@ -43,8 +42,8 @@ export class StagedDownload {
   readonly #context: OpenContext;
   readonly #files: StagingFiles;
   readonly #stop = new AbortController();
-  /** null until the trackers have answered. It is never stored. */
-  #record: DownloadRecord | null = null;
+  /** null until the trackers have answered. */
+  #wanted: SwarmRequest | null = null;
   #open: OpenDownload | null = null;
   #bytesFound = 0;
   #isPaused = false;
@@ -107,10 +106,10 @@ export class StagedDownload {
 
   /** null until the trackers have answered. */
   row(): DownloadRow | null {
-    if (!this.#record) return null;
+    if (!this.#wanted) return null;
     const open = this.#open;
     return downloadRow(
-      { ...this.#record, phase: this.#isPaused ? 'paused' : 'downloading' },
+      { ...this.#wanted, phase: this.#isPaused ? 'paused' : 'downloading' },
       {
         bytesVerified: open?.swarm.stats.bytesVerified ?? this.#bytesFound,
         rate: open?.swarm.meter.rate() ?? 0,
@@ -131,9 +130,13 @@ export class StagedDownload {
       if (!file.manifestHash.equals(found.located.file.manifest_hash)) {
         throw new MtError('NO_SUCH_FILE', `"${fileName}" in ${groupId} does not have that content`);
       }
-      this.#record = recordOf(this.userId, this.request, found);
+      const { size: sizeBytes, publisher } = found.located.file;
+      this.#wanted = {
+        ...{ ...file, versionRef: file, manifest: found.manifest, sizeBytes, publisher, kind: 'staged', peer: null },
+        ...{ destination, partPath: destination + PART_SUFFIX, mapPath: this.#files.mapPath(destination) },
+      };
       for (let pass = 0; pass < PASSES_MAX; pass++) {
-        const content = await this.#pass(this.#record, found.located);
+        const content = await this.#pass(this.#wanted, found.located);
         if (content) return content;
       }
       throw new MtError('DISK_FAILED', `"${destination}" keeps changing on the disk`, 'Check the disk.');
@@ -146,33 +149,33 @@ export class StagedDownload {
   }
 
   /** @returns null if verified pieces turned out damaged. */
-  async #pass(record: DownloadRecord, located: LocatedFile): Promise<StagedContent | null> {
+  async #pass(wanted: SwarmRequest, located: LocatedFile): Promise<StagedContent | null> {
     const { signal } = this.#stop;
-    const manifest = decodeManifest(record.manifest);
+    const manifest = decodeManifest(wanted.manifest);
     const { ports } = this.#context;
     const isAlone = !hasPeers(located, ports.identity);
     // A similar content is useful only with a peer.
-    const basis = (await findSame(ports, record, located)) ?? (isAlone ? null : await this.#findSimilar());
-    const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(record.destination));
-    if (isHopeless) throw noSeeders(record.fileName);
+    const basis = (await findSame(ports, wanted, located)) ?? (isAlone ? null : await this.#findSimilar());
+    const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(wanted.destination));
+    if (isHopeless) throw noSeeders(wanted.fileName);
     this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
-    await this.#files.inherit(record.destination, this.request.predecessors ?? [], manifest);
+    await this.#files.inherit(wanted.destination, this.request.predecessors ?? [], manifest);
     if (this.request.claimSpace) {
-      const missingBytes = (await storedBytesOf(manifest)) - (await this.#files.allocatedBytes(record.destination));
-      this.request.claimSpace(Math.max(0, missingBytes) + roomToFinish(record, null));
+      const missingBytes = (await storedBytesOf(manifest)) - (await this.#files.allocatedBytes(wanted.destination));
+      this.request.claimSpace(Math.max(0, missingBytes) + roomToFinish(wanted, null));
     }
-    await this.#files.prepare(record.destination, manifest);
-    const open = await OpenDownload.open(this.#context, record, manifest, this.#events(), { signal, located, basis });
+    await this.#files.prepare(wanted.destination, manifest);
+    const open = await OpenDownload.open(this.#context, wanted, manifest, this.#events(), { signal, located, basis });
     this.#open = open;
     try {
-      if (!open.isWhole && isAlone) throw noSeeders(record.fileName);
-      await this.#transfer(record, open, located);
+      if (!open.isWhole && isAlone) throw noSeeders(wanted.fileName);
+      await this.#transfer(wanted, open, located);
       if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;
       signal.throwIfAborted();
-      const tree = isDirectory(record) ? await finishDirectory(record, open, signal) : null;
-      if (!tree) await finishFile(record, open);
-      await rm(this.#context.mapPath(record), { force: true });
-      return { manifest: record.manifest, attributes: open.attributes, tree };
+      const tree = isDirectory(wanted) ? await finishDirectory(wanted, open, signal) : null;
+      if (!tree) await finishFile(wanted, open);
+      await rm(wanted.mapPath, { force: true });
+      return { manifest: wanted.manifest, attributes: open.attributes, tree };
     } catch (error) {
       if (error instanceof BasisChanged) return null;
       throw error;
@@ -184,8 +187,8 @@ export class StagedDownload {
   }
 
   /** Returns when every piece is verified. */
-  async #transfer(record: DownloadRecord, open: OpenDownload, located: LocatedFile): Promise<void> {
-    const problem = await findSpaceProblem(record.partPath, (await open.bytesToCome()) + roomToFinish(record, null));
+  async #transfer(wanted: SwarmRequest, open: OpenDownload, located: LocatedFile): Promise<void> {
+    const problem = await findSpaceProblem(wanted.partPath, (await open.bytesToCome()) + roomToFinish(wanted, null));
     if (problem) throw problem;
     let fresh: LocatedFile | null = located;
     let sourcelessMs = 0;
@@ -200,7 +203,7 @@ export class StagedDownload {
       const reason = open.swarm.stats.sources > 0 ? null : open.stallReason();
       sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
       if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
-        throw noSeeders(record.fileName, reason.text);
+        throw noSeeders(wanted.fileName, reason.text);
       }
       const woken = new AbortController();
       this.#wake = () => woken.abort();
@@ -240,16 +243,4 @@ export class StagedDownload {
     if (!this.#isAnnounced || this.#context.serving.has(file, manifestHash)) return;
     await this.#context.ports.trackers.dropCopy(file, manifestHash, { timeoutMs: RETRACT_MS_MAX }).catch(() => {});
   }
-}
-
-/** `isKept` and `isEarlier` make the shared code yield to users' downloads, skip the whole-file SHA-1, and name the content by its hash. */
-function recordOf(userId: string, request: StagingRequest, { located: { file }, manifest }: Found): DownloadRecord {
-  const { groupId, fileName, destination } = request;
-  return {
-    ...{ id: 0, userId, groupId, fileName, destination, partPath: destination + PART_SUFFIX },
-    ...{ manifest, manifestHash: file.manifest_hash, sizeBytes: file.size },
-    ...{ publisher: file.publisher, version: file.version ?? 1, isKept: true, isEarlier: true, isRemoved: false },
-    ...{ force: false, peer: null, phase: 'downloading', reasonCode: null, reason: null },
-    ...{ inode: null, settled: false, bootId: null, bytesFetched: 0, createdAt: Date.now() },
-  };
 }

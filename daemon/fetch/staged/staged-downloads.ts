@@ -25,11 +25,11 @@ export class StagedDownloads {
   #isClosed = false;
 
   /** @param directory a private directory for resume maps, and for the temporary files of `fetchToMemory`. */
-  constructor(context: Omit<OpenContext, 'mapPath'>, directory: string) {
+  constructor(context: OpenContext, directory: string) {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     this.#directory = realpathSync(directory);
     this.#files = new StagingFiles(this.#directory);
-    this.#context = { ...context, mapPath: ({ destination }) => this.#files.mapPath(destination) };
+    this.#context = context;
     this.#cleanup = this.#files.tidy().catch((err: unknown) => context.log.warn({ err }, 'old maps were not deleted'));
   }
 

@@ -1,4 +1,4 @@
-// The runtime resources of a download: its part file, swarm and sources. They are rebuilt from the record and the
+// The runtime resources of a download: its part file, swarm and sources. They are rebuilt from the request and the
 // resume map, so closing them loses nothing. download.ts decides when they are open.
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,11 +9,10 @@ import { WholeHash } from '../../disk/whole-hash.ts';
 import type { PeerLink } from '../../peer/link/peer-link.ts';
 import { Swarm } from '../../peer/swarm/swarm.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
-import type { DownloadRecord } from '../../store/download-store.ts';
 import type { FileAttributes } from '../../system/attributes.ts';
 import { fileError } from '../../system/disk-error.ts';
 import type { LocatedFile } from '../../transfer/ports.ts';
-import { type OpenContext, versionRef } from '../context.ts';
+import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
 import type { BasisReferences } from '../delta/basis-references.ts';
 import { reuseEarlier } from '../delta/delta-transfer.ts';
@@ -67,7 +66,7 @@ export class OpenDownload {
   /** The trackers may know this daemon as a partial source. */
   isAnnounced = false;
   readonly #context: OpenContext;
-  readonly #record: DownloadRecord;
+  readonly #request: SwarmRequest;
   readonly #events: OpenDownloadEvents;
   #sources: Sources | null = null;
   /** The missing pieces of a directory's tree document. */
@@ -79,7 +78,7 @@ export class OpenDownload {
 
   private constructor(
     context: OpenContext,
-    record: DownloadRecord,
+    request: SwarmRequest,
     events: OpenDownloadEvents,
     opened: {
       file: PieceFile;
@@ -90,7 +89,7 @@ export class OpenDownload {
     },
   ) {
     this.#context = context;
-    this.#record = record;
+    this.#request = request;
     this.#events = events;
     this.file = opened.file;
     const { treeSize = 0, pieceSize } = opened.file.content.manifest;
@@ -101,7 +100,7 @@ export class OpenDownload {
     this.references = opened.reused.references;
     this.#fetchedBefore = opened.reused.bytesFetched;
     this.swarm = this.#makeSwarm(opened.verified);
-    context.serving.add(record, this.swarm, record.manifestHash);
+    context.serving.add(request, this.swarm, request.manifestHash);
   }
 
   /**
@@ -111,25 +110,26 @@ export class OpenDownload {
    */
   static async open(
     context: OpenContext,
-    record: DownloadRecord,
+    request: SwarmRequest,
     manifest: Manifest,
     events: OpenDownloadEvents,
     { signal, located, basis }: { signal: AbortSignal; located: LocatedFile | null; basis: BasisFile | null },
   ): Promise<OpenDownload> {
-    const content = { manifest, manifestHash: record.manifestHash };
-    const paths = { partPath: record.partPath, mapPath: context.mapPath(record) };
+    const content = { manifest, manifestHash: request.manifestHash };
     const { disk } = context.resources;
-    const part = await openPartFile(disk, paths, content, events.takesAnything);
+    const part = await openPartFile(disk, request, content, events.takesAnything);
     const { file, unhashed } = part;
     try {
       await events.onOpened(file);
       // A directory's update links its unchanged files, which needs all their pieces from the basis.
       const zeros = basis?.tree
         ? []
-        : await takeZeroPieces(disk, part).catch((error: unknown) => Promise.reject(fileError(error, record.partPath)));
+        : await takeZeroPieces(disk, part).catch((error: unknown) =>
+            Promise.reject(fileError(error, request.partPath)),
+          );
       const verified = part.verified.concat(zeros);
       // The hash runs while the basis is searched.
-      const hash = record.isKept ? null : new WholeHash(file, disk, verified, basis !== null);
+      const hash = request.kind === 'staged' ? null : new WholeHash(file, disk, verified, basis !== null);
       const gained: number[] = [];
       let bytesVerified = verified.reduce((sum, piece) => sum + file.place(piece).size, 0);
       const onGained: OnGained = (piece, slot, done) => {
@@ -141,9 +141,9 @@ export class OpenDownload {
       };
       // If an earlier version is built entirely from the newer one, the trackers would otherwise not learn of the
       // download.
-      if (record.isEarlier && !record.isKept) await announceOnce(context, record, signal);
-      const reused = await reuseEarlier(context, record, { file, verified }, { basis, onGained, signal, located });
-      return new OpenDownload(context, record, events, {
+      if (request.kind === 'earlier') await announceOnce(context, request, signal);
+      const reused = await reuseEarlier(context, request, { file, verified }, { basis, onGained, signal, located });
+      return new OpenDownload(context, request, events, {
         file,
         hash,
         reused,
@@ -175,13 +175,13 @@ export class OpenDownload {
   /** Checks the names in a directory's tree document, once it has arrived. @throws MtError INVALID_NAME, INTEGRITY */
   async requireNames(): Promise<void> {
     if (this.#isListKnown || this.#listPieces.size > 0) return;
-    if (this.file.content.manifest.treeSize !== undefined) await requireListedNames(this.#record);
+    if (this.file.content.manifest.treeSize !== undefined) await requireListedNames(this.#request);
     this.#isListKnown = true;
   }
 
   /** Whether the open file is still the one at its path. */
   async isInPlace(): Promise<boolean> {
-    return await isAt(this.#record.partPath, this.file);
+    return await isAt(this.#request.partPath, this.file);
   }
 
   /**
@@ -190,7 +190,7 @@ export class OpenDownload {
    * @throws MtError DISK_FULL, PATH_NOT_FOUND …
    */
   async restore(): Promise<boolean> {
-    return await restorePart(this.#record.partPath, this.file);
+    return await restorePart(this.#request.partPath, this.file);
   }
 
   get isConnected(): boolean {
@@ -219,17 +219,17 @@ export class OpenDownload {
 
   /** Dials, and after `announceAfterMs` tells the trackers that this daemon is a partial source. */
   connect(located: LocatedFile | null, announceAfterMs = 0): void {
-    const { manifestHash, peer, isEarlier } = this.#record;
+    const { manifestHash, peer, kind } = this.#request;
     this.swarm.step({ type: 'resume' });
     this.#sources = new Sources(
       this.#context,
       {
-        file: versionRef(this.#record),
+        file: this.#request.versionRef,
         manifestHash,
         onlyUser: peer,
         ...joining(this.swarm),
         onLink: (link: PeerLink) => this.#join(link),
-        ...(!isEarlier && { onReplaced: (newer: LocatedFile) => this.#events.onReplaced(newer) }),
+        ...(kind === 'newest' && { onReplaced: (newer: LocatedFile) => this.#events.onReplaced(newer) }),
         onRefused: (error) => this.#events.onRefused(error),
       },
       located,
@@ -263,24 +263,24 @@ export class OpenDownload {
   /** Why it is stalled; null if it is not. */
   stallReason(): Reason | null {
     if (!this.#sources || this.sourcesNow.peers > 0) return null;
-    return explainStall(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#record.peer);
+    return explainStall(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#request.peer);
   }
 
   async close(): Promise<void> {
     this.disconnect();
-    this.#context.serving.remove(this.#record, this.swarm);
+    this.#context.serving.remove(this.#request, this.swarm);
     this.swarm.close();
     await this.file.close();
   }
 
   #makeSwarm(verified: readonly number[]): Swarm {
     const { resources, serving, log, ports } = this.#context;
-    const record = this.#record;
+    const request = this.#request;
     const have = new Bitfield(this.file.content.manifest.pieceCount);
     for (const piece of verified) have.set(piece);
     return new Swarm({
       ...resources,
-      downLimiter: record.isKept ? resources.keepLimiter : resources.downLimiter,
+      downLimiter: request.kind === 'staged' ? resources.keepLimiter : resources.downLimiter,
       file: this.file,
       have: have.toBytes(),
       hash: {
@@ -293,16 +293,16 @@ export class OpenDownload {
       events: {
         onComplete: () => this.#events.onWhole(),
         onSourceLost: (link, error) => this.#sources?.lost(link, error),
-        onDiskError: (cause) => this.#events.onDiskError(fileError(cause, record.partPath)),
+        onDiskError: (cause) => this.#events.onDiskError(fileError(cause, request.partPath)),
         onBanned: ({ userId, fingerprint }, reason) => {
-          const { groupId, fileName } = record;
+          const { groupId, fileName } = request;
           log.warn(
             { group: groupId, file: fileName, user: userId, fingerprint, reason },
             'a peer was banned for a file',
           );
-          ports.trackers.reportPeer(record, { userId, fingerprint }, reason);
+          ports.trackers.reportPeer(request, { userId, fingerprint }, reason);
         },
-        onTicket: (link, ticket) => serving.renewTicket(record, record.manifestHash, link, ticket),
+        onTicket: (link, ticket) => serving.renewTicket(request, request.manifestHash, link, ticket),
       },
     });
   }
@@ -313,13 +313,13 @@ export class OpenDownload {
 
   /** Detects a deleted or moved part file before the last piece arrives. */
   async #checkPartFile(): Promise<void> {
-    const { partPath } = this.#record;
+    const { partPath } = this.#request;
     if (!(await this.isInPlace()) && this.isConnected) this.#events.onDiskError(partIsGone(partPath));
   }
 
   async #announce(signal: AbortSignal, afterMs: number): Promise<void> {
     const { trackers } = this.#context.ports;
-    const { groupId, fileName, manifestHash } = this.#record;
+    const { groupId, fileName, manifestHash } = this.#request;
     if (afterMs > 0) await sleep(afterMs, null, { signal, ref: false }).catch(() => {});
     while (!signal.aborted) {
       try {
@@ -335,8 +335,8 @@ export class OpenDownload {
   }
 }
 
-async function announceOnce({ ports }: OpenContext, record: DownloadRecord, signal: AbortSignal): Promise<void> {
-  await ports.trackers.beginDownload(record, record.manifestHash, { signal }).catch((error: unknown) => {
+async function announceOnce({ ports }: OpenContext, request: SwarmRequest, signal: AbortSignal): Promise<void> {
+  await ports.trackers.beginDownload(request, request.manifestHash, { signal }).catch((error: unknown) => {
     if (!isMtError(error)) throw error;
   });
 }
