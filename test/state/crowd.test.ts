@@ -201,6 +201,12 @@ test('a daemon whose release is under way counts for no eviction', () => {
   assert.not(world.run(bob.daemon, 'give_up_copy', last).reply.ok);
   world.finishJobs();
   assert.equal(census(), { 'v1:1': TWINS });
+  carol.commit([], { hold: ['same'] });
+  world.finishJobs();
+  assert.ok(evicts(world, bob, carol));
+  assert.not(evicts(world, carol, bob), 'each relies on the other');
+  world.finishJobs();
+  assert.equal(census(), { 'v1:1': TWINS });
 });
 
 test('no file is lost or falls back while another copy is being recorded', () => {

@@ -3,7 +3,7 @@
 
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
-import { CONFIRMERS_SINCE, KEPT_FACTOR } from '../base/limits.ts';
+import { CONFIRMERS_SINCE, CROWD_SINCE, JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
 import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
@@ -121,13 +121,23 @@ export function isProven(
   proof: { readonly asked_at: number; readonly confirmers: readonly (string | undefined)[] },
 ): boolean {
   const named = new Set(proof.confirmers);
-  if (named.size < Math.max(others, Number(needsCopy(state, [...filesWith(state, group, hash)])))) return false;
+  // Current versions come first, so one version tells whether the content needs a copy.
+  const [first] = filesWith(state, group, hash);
+  if (named.size < Math.max(others, Number(needsCopy(state, first ? [first] : [])))) return false;
   const isValid = (holder: Daemon): boolean =>
     named.has(holder.fingerprint) &&
+    holder !== daemon &&
+    !isReleasing(state, group, holder, hash) &&
     countsForEviction(state, group, holder) &&
     holder.folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
-  const valid = [...otherHolders(state, group, daemon, hash).keys()].filter(isValid);
-  return new Set(valid.map(({ fingerprint }) => fingerprint)).size === named.size;
+  // A folder holds a content under all of its names, so the first versions tell, however many there are.
+  let left = state.version < CROWD_SINCE ? Number.POSITIVE_INFINITY : JOB_ROWS_PER_COMMAND;
+  for (const { sharers } of filesWith(state, group, hash)) {
+    for (const share of sharers.values())
+      if (share.complete && isValid(share.daemon)) named.delete(share.daemon.fingerprint);
+    if (named.size === 0 || --left === 0) break;
+  }
+  return named.size === 0;
 }
 
 /** Whether a content must keep a copy: it is a current version, or in a snapshot. @param files versions with that content. */
