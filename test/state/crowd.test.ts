@@ -6,6 +6,9 @@ import { JOB_ROWS_PER_COMMAND } from '../../cluster/state/base/limits.ts';
 import { decodeCommand, encodeCommand } from '../../cluster/state/log/commands.ts';
 import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
 import type { Applied, Command, Reply } from '../../cluster/state/log/types.ts';
+import { batchLocator } from '../../cluster/state/queries/batch-locator.ts';
+import { locateFile } from '../../cluster/state/queries/locating.ts';
+import { noShortfall, type ShortfallOf } from '../../cluster/state/queries/queries.ts';
 import { checkFolder } from '../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult } from '../../codec/tracker/tree-rpc.ts';
 import { type Holdings, hashOf, TestFolder } from './folder.ts';
@@ -122,6 +125,24 @@ test("a folder's token and report can be read", () => {
   const read = (id: string) => checkFolder(world.state, world.actor('user1'), { ...G, id }).folder;
   assert.equal(read(folders[1]!.id), { token: 1, mode: 'two-way', name: 'user1', applied: 0 });
   assert.is(read('0'.repeat(32)), null);
+});
+
+test('a batch is located as its files are one by one, also after a change and beside a shortfall', () => {
+  const { world, folders } = team(3);
+  const [ann, bob] = folders as [TestFolder, TestFolder];
+  ann.commit(['a', 'b', 'c'].map((path) => ann.put(path)));
+  const compare = (shortfallOf: ShortfallOf) => {
+    for (const name of ['user1', 'user2']) {
+      const { daemon } = world.state.sessions.get(world.session(name))!;
+      const locate = batchLocator(world.state, world.state.groups.get('g')!, daemon, shortfallOf);
+      for (const item of ['a', 'b', 'c'].map((file_name) => ({ file_name, manifest_hash: hashOf(file_name) })))
+        assert.equal(locate(item), locateFile(world.state, world.actor(name), { ...G, ...item }, shortfallOf));
+    }
+  };
+  compare(noShortfall);
+  bob.commit([], { hold: ['b', 'c'] });
+  compare(noShortfall);
+  compare((_session, _group, file) => (file === 'c' ? 0 : null));
 });
 
 /** Bob has published many files with the content 'same'. @param before an earlier content of all, which Ann holds. */

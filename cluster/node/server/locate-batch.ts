@@ -7,7 +7,9 @@ import { BATCH_PEERS_MAX, contentsDigest } from '../../../codec/tracker/batch.ts
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import { requireGroup, requireMember, requireSession } from '../../state/access/guards.ts';
-import { type Located, locateFile } from '../../state/queries/locating.ts';
+import { batchLocator } from '../../state/queries/batch-locator.ts';
+import type { Located } from '../../state/queries/locating.ts';
+import { noShortfall } from '../../state/queries/queries.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 
@@ -23,8 +25,13 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
     const group = requireGroup(context.state(), group_id);
     requireMember(group, daemon);
     const grantee = { user_id: daemon.user.id, fingerprint: caller.fingerprint, group_id, epoch: group.epoch };
-    const locate = (item: Item) =>
-      locateFile(context.state(), actor, { group_id, ...item }, context.leases.shortfallOf);
+    const { leases } = context;
+    const locate = batchLocator(
+      context.state(),
+      group,
+      daemon,
+      leases.areSharesWhole ? noShortfall : leases.shortfallOf,
+    );
     return answerBatch(context, caller, { grantee, items, locate });
   });
 };
@@ -88,6 +95,8 @@ function locateOrNull(locate: Batch['locate'], item: Item): Located | null {
 class SourceTable {
   /** By fingerprint. */
   readonly rows = new Map<string, { readonly peer: PeerInfo; readonly items: Uint8Array<ArrayBuffer> }>();
+  /** The bitfields of the peers that were chosen from a list. Items with the same holders share their list. */
+  readonly #chosen = new Map<readonly PeerInfo[], Uint8Array[]>();
   readonly #itemCount: number;
   /** Each answer starts at another place in the lists of peers, which spreads the load. */
   readonly #start = randomInt(PEERS_TOLD_MAX);
@@ -97,18 +106,24 @@ class SourceTable {
   }
 
   add(index: number, peers: readonly PeerInfo[]): void {
-    let count = 0;
+    const chosen = this.#chosen.get(peers) ?? this.#choose(peers);
+    this.#chosen.set(peers, chosen);
+    for (const items of chosen) items[index >> 3]! |= 0x80 >> (index & 7);
+  }
+
+  #choose(peers: readonly PeerInfo[]): Uint8Array[] {
+    const chosen: Uint8Array[] = [];
     for (let at = 0; at < peers.length; at++) {
       const peer = peers[(this.#start + at) % peers.length]!;
       if (!peer.complete) continue;
       let row = this.rows.get(peer.fingerprint);
       if (!row) {
-        if (count >= ITEM_SOURCES_ENOUGH || this.rows.size >= BATCH_PEERS_MAX) continue;
+        if (chosen.length >= ITEM_SOURCES_ENOUGH || this.rows.size >= BATCH_PEERS_MAX) continue;
         row = { peer, items: new Uint8Array(Math.ceil(this.#itemCount / 8)) };
         this.rows.set(peer.fingerprint, row);
       }
-      row.items[index >> 3]! |= 0x80 >> (index & 7);
-      count++;
+      chosen.push(row.items);
     }
+    return chosen;
   }
 }

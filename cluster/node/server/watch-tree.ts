@@ -112,7 +112,10 @@ export class TreeWatches {
     if (dueAtMs >= audience.dueAtMs) return;
     clearTimeout(audience.timer);
     audience.dueAtMs = dueAtMs;
-    audience.timer = setTimeout(() => this.#tell(groupId, audience), Math.max(0, dueAtMs - performance.now()));
+    const waitMs = dueAtMs - performance.now();
+    // Without a timer, the event shares a write with that of the daemon's session.
+    if (waitMs <= 0) this.#tell(groupId, audience);
+    else audience.timer = setTimeout(() => this.#tell(groupId, audience), waitMs);
   }
 
   #tell(groupId: string, audience: Audience): void {

@@ -13,7 +13,7 @@ import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { allWith, findContent, mayHave, versionsOf } from '../tree/versions.ts';
-import { noShortfall, type OfFile, peerInfo } from './queries.ts';
+import { noShortfall, type OfFile, peerInfo, type ShortfallOf } from './queries.ts';
 
 /** As `ofVersion` in codec/tracker/tracker-events.ts. */
 export interface OfContent extends OfFile {
@@ -33,7 +33,10 @@ export interface Located {
 
 export function locateFile(state: State, actor: Actor, params: OfContent, shortfallOf = noShortfall): Located {
   const { daemon } = requireSession(state, actor);
-  const file = fileMeant(state, daemon, params);
+  return locatedFor(daemon, fileMeant(state, daemon, params), shortfallOf);
+}
+
+export function locatedFor(daemon: Daemon, file: File, shortfallOf: ShortfallOf): Located {
   const peers: PeerInfo[] = [];
   for (const share of sharersFor(file, daemon)) {
     if (peers.length === PEERS_TOLD_MAX) break;
@@ -104,7 +107,7 @@ function wasRemoved({ group, name, version }: File): MtError {
   );
 }
 
-function fileInfo(file: File): FileInfo {
+export function fileInfo(file: File): FileInfo {
   const { size, sha1, pieceSize, pieceCount, manifestHash } = file.content;
   return {
     file_name: file.name,

@@ -1,0 +1,41 @@
+// Locates many files for one member. After a change, every member of a group asks for the same files, and most files have the same holders,
+// so neither is worked out twice.
+import { toHex } from '../base/bytes.ts';
+import type { File } from '../model/entry.ts';
+import type { Daemon, Group } from '../model/records.ts';
+import type { SharerSet } from '../model/sharers.ts';
+import type { State } from '../model/state.ts';
+import { fileInfo, fileMeant, type Located, locatedFor } from './locating.ts';
+import { noShortfall, type ShortfallOf } from './queries.ts';
+
+/** About 5 MiB. */
+const REMEMBERED_MAX = 5_000;
+
+/** Current versions, which every member may have, by group, hash and name. They are valid until the next command. */
+const remembered = new WeakMap<State, { readonly index: number; readonly files: Map<string, File> }>();
+
+/** @param daemon of a member of the group. @returns a function like `locateFile`, for use before the next command. */
+export function batchLocator(state: State, group: Group, daemon: Daemon, shortfallOf: ShortfallOf) {
+  const before = remembered.get(state);
+  const files =
+    before?.index === state.index && before.files.size < REMEMBERED_MAX ? before.files : new Map<string, File>();
+  remembered.set(state, { index: state.index, files });
+  const bySharers = new Map<SharerSet, Located>();
+  return ({
+    file_name,
+    manifest_hash,
+  }: {
+    readonly file_name: string;
+    readonly manifest_hash: Uint8Array;
+  }): Located => {
+    const key = `${group.number} ${toHex(manifest_hash)} ${file_name}`;
+    const file = files.get(key) ?? fileMeant(state, daemon, { group_id: group.id, file_name, manifest_hash });
+    if (file.retired === 0) files.set(key, file);
+    const alike = bySharers.get(file.sharers);
+    if (alike !== undefined) return { ...alike, file: fileInfo(file) };
+    const located = locatedFor(daemon, file, shortfallOf);
+    // A shortfall makes the sources differ between files with the same holders.
+    if (shortfallOf === noShortfall) bySharers.set(file.sharers, located);
+    return located;
+  };
+}
