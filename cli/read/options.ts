@@ -1,6 +1,6 @@
 // The options that `mt cat` and `mt mount` share.
 import * as Flags from '@oclif/core/flags';
-import { parseSize } from '../../codec/text/typed-size.ts';
+import { parseCacheSize } from '../../codec/text/typed-size.ts';
 import type { Ask } from '../client/folders.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { readMoment } from '../input/moment.ts';
@@ -31,7 +31,7 @@ export interface TreeFlags {
 /** Checks both flags, and then applies `--cache`. @returns the revision of `--at`; null without it. */
 export async function applyTreeFlags(groupId: string, { at, cache }: TreeFlags, ask: Ask): Promise<number | null> {
   const moment = at === undefined ? null : await readMoment(ask, groupId, at);
-  const size = cache === undefined ? null : parseSize('--cache', cache);
+  const size = cache === undefined ? null : parseCacheSize('--cache', cache);
   const revision = moment && (await ask('resolve_moment', { group_id: groupId, moment })).revision;
   if (size !== null) await ask('resize_cache', { size });
   return revision;

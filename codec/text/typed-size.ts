@@ -30,10 +30,9 @@ export function parseSize(name: string, typed: string, warn: Warn = warnOnStderr
  */
 export function parseRoom(name: string, typed: string, bareBytesMin = BARE_BYTES_MIN): number {
   const bytes = parseSize(name, typed);
-  const text = typed.trim();
-  if (bytes === 0 || bytes >= bareBytesMin || !/\d$/.test(text)) return bytes;
+  if (!lacksUnit(typed, bytes, bareBytesMin)) return bytes;
   const advice = `Add a unit: ${bytes}M or ${bytes}G, or ${bytes}B if bytes are meant.`;
-  throw new MtError('INVALID_ARGUMENT', `${name} ${printable(text)} would be only ${bytes} bytes`, advice);
+  throw new MtError('INVALID_ARGUMENT', `${name} ${printable(plain(typed))} would be only ${bytes} bytes`, advice);
 }
 
 /** A whole number. It has no decimals, so `10.000` and `10,000` are both ten thousand. @throws MtError INVALID_ARGUMENT */
@@ -54,7 +53,22 @@ export function parseDays(name: string, typed: string, msMax: number): number {
 
 /** Bytes a second, as `parseSize`; 0 is no limit. */
 export function parseRate(name: string, typed: string, warn: Warn = warnOnStderr): number {
-  return meansNoLimit(typed) ? 0 : parse({ name, typed, isRate: true }, warn);
+  return meansNoLimit(typed) ? 0 : warnIfSmall(name, typed, parse({ name, typed, isRate: true }, warn), warn);
+}
+
+/** As `parseSize`. A cache that is too small only makes reading slower, so a forgotten unit gets a warning. */
+export function parseCacheSize(name: string, typed: string, warn: Warn = warnOnStderr): number {
+  return warnIfSmall(name, typed, parseSize(name, typed, warn), warn);
+}
+
+function warnIfSmall(name: string, typed: string, bytes: number, warn: Warn): number {
+  if (lacksUnit(typed, bytes, 1_000))
+    warn(`${name} ${printable(plain(typed))} means only ${bytes} bytes. Add a unit, such as ${bytes}M.`);
+  return bytes;
+}
+
+function lacksUnit(typed: string, bytes: number, bareBytesMin: number): boolean {
+  return bytes > 0 && bytes < bareBytesMin && /\d$/.test(plain(typed));
 }
 
 export function meansNoLimit(typed: string): boolean {

@@ -10,6 +10,9 @@ const OWN: ReadonlySet<number> = new Set([
   0xef53, 0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1, 0xca451a4e, 0x01021994, 0x794c7630,
 ]);
 
+/** The same for FAT, exFAT, FUSE, CIFS, SMB2 and VirtualBox's shared folders. */
+const RENUMBERING: ReadonlySet<number> = new Set([0x4d44, 0x2011bab0, 0x65735546, 0xff534d42, 0xfe534d42, 0x786f4256]);
+
 /** @param devices the device numbers of its subdirectories. */
 export async function isOnOwnDisk({ root, handle }: DirectoryHandle, devices: Iterable<bigint>): Promise<boolean> {
   const { dev } = await handle.stat({ bigint: true });
@@ -20,6 +23,14 @@ export async function isOnOwnDisk({ root, handle }: DirectoryHandle, devices: It
 export function isLocal(path: string): Promise<boolean> {
   return statfs(path).then(
     ({ type }) => OWN.has(type),
+    () => false,
+  );
+}
+
+/** Whether the file system may give its entries other inodes when it is mounted again. False if the type cannot be read. */
+export function mayRenumberInodes(path: string): Promise<boolean> {
+  return statfs(path).then(
+    ({ type }) => RENUMBERING.has(type),
     () => false,
   );
 }

@@ -1,7 +1,15 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../codec/errors.ts';
-import { joinUnits, parseCount, parseDays, parseRate, parseRoom, parseSize } from '../../codec/text/typed-size.ts';
+import {
+  joinUnits,
+  parseCacheSize,
+  parseCount,
+  parseDays,
+  parseRate,
+  parseRoom,
+  parseSize,
+} from '../../codec/text/typed-size.ts';
 
 const test = suite('typed size');
 const [K, M, G] = [2 ** 10, 2 ** 20, 2 ** 30];
@@ -84,6 +92,13 @@ test('a count has no decimals, a day may have them, and room needs its unit', ()
     [0, 50, 50 * G, 64 * K],
   );
   for (const text of ['50', '10.000', '1,5']) assert.throws(() => parseRoom('--x', text), /would be only/, text);
+});
+
+test('a rate or a cache of a few bytes gets a warning', () => {
+  const warnings: string[] = [];
+  for (const parse of [parseRate, parseCacheSize])
+    for (const text of ['50', '0', '50B', '5000']) parse('--x', text, (sentence) => warnings.push(sentence));
+  assert.equal(warnings, Array(2).fill('--x 50 means only 50 bytes. Add a unit, such as 50M.'));
 });
 
 test.run();

@@ -30,6 +30,7 @@ export class FileSystem {
   handle: Node | null = null;
   /** As on macOS and Windows. */
   hidesHandles = false;
+  mayRenumber = false;
   /** How many files fit. */
   capacity = Number.POSITIVE_INFINITY;
   /** The capacity that it reports. */
@@ -185,6 +186,7 @@ export class FileSystem {
 
   /** As FAT does when it is mounted again. */
   renumber(prng: Prng): void {
+    this.mayRenumber = true;
     const nodes = [...new Set(this.entries().map(([, node]) => node))];
     const numbers = prng.shuffle(nodes.map(({ inode }) => inode));
     for (const [index, node] of nodes.entries()) node.inode = numbers[index]!;

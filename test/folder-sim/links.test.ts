@@ -126,6 +126,36 @@ play(
   },
 );
 
+play(
+  'without birth times, a directory with a reused inode is no rename that a live link follows',
+  async ({ sim, ann }) => {
+    const { fs } = ann.computer;
+    Object.assign(fs.find('out')!, { birthMs: 0 });
+    ann.computer.engine!.onDiskEvent('out', true);
+    await sim.rest();
+    const id = makeLink(sim, 'out', 'newest', true);
+    watchLinks(sim, [id]);
+    const { inode } = fs.find('out')!;
+    sh(ann, 'rm out; put diary/today');
+    Object.assign(fs.find('diary')!, { inode, birthMs: 0 });
+    await sim.rest();
+    assert.is(standing(sim, id), 'suspended');
+  },
+);
+
+play(
+  'on a disk that renumbers inodes, a directory with another birth time has replaced the old one',
+  async ({ sim, ann }) => {
+    const id = makeLink(sim, 'out', 'newest');
+    watchLinks(sim, [id]);
+    ann.computer.kill();
+    sh(ann, 'rm out; put out/new');
+    ann.computer.fs.renumber(sim.prng);
+    await sim.settle();
+    assert.is(standing(sim, id), 'ended');
+  },
+);
+
 play('an empty directory that replaces an empty one ends its upload link', async ({ sim, ann }) => {
   sh(ann, 'mkdir in');
   await sim.rest();
@@ -150,6 +180,12 @@ const HARMLESS: Record<string, (script: Script) => unknown> = {
     ann.computer.kill();
     ann.computer.fs.renumber(sim.prng);
     sh(ann, 'put out/a');
+  },
+  'a copy of the whole folder': ({ sim, ann }) => {
+    const { computer } = ann;
+    computer.kill();
+    for (const node of [computer.fs.root, ...computer.fs.entries().map(([, one]) => one)])
+      Object.assign(node, { inode: node.inode + 1_000, birthMs: sim.tick(), ctimeMs: sim.tick() });
   },
   'a replacement at a keeper': async ({ bob }) => {
     await bob.configure({ mode: 'receive' });
@@ -202,6 +238,18 @@ play("a fixed link's copies go with their last link, unless the file has changed
   await revoke(second.id);
   assert.equal(ann.archived(), ['ann out/a']);
 });
+
+play(
+  "a link's copy stays while a path that this folder lacks has the same content",
+  async ({ sim, ann, bob, daysPass }) => {
+    await ann.configure({ selection: { only: [], skip: ['twin'] } });
+    bob.write({ twin: 'ann out/a' });
+    const { id } = await keepFor(sim, ann, ['ann out/a']);
+    ok(sim.trackers.world.run('owner', 'revoke_link', { group_id: 'g', link_id: id }));
+    await daysPass(0.1);
+    assert.equal(ann.archived(), ['ann out/a']);
+  },
+);
 
 play('a copy stays within its limits, and is never made of other bytes', async ({ sim, ann }) => {
   assert.equal((await keepFor(sim, ann, ['ann out/sub/b', 'ann out/a'], 'ann out/a'.length)).kept, ['ann out/a']);

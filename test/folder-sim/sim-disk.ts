@@ -38,7 +38,11 @@ export class SimDisk implements Disk {
     const node = this.#fs.find(path);
     if (!node) return null;
     const { kind, executable } = node;
-    const times = { mtime: ns(node.mtimeMs), ctime: ns(node.ctimeMs), birth: ns(node.birthMs) };
+    const times = {
+      mtime: ns(node.mtimeMs),
+      ctime: ns(node.ctimeMs),
+      birth: node.birthMs === 0 ? '0' : ns(node.birthMs),
+    };
     const linkCount = kind === 'file' ? this.#fs.linkCount(node) : 1;
     return {
       kind,
@@ -117,6 +121,10 @@ export class SimDisk implements Disk {
 
   async clone(from: string, to: string) {
     this.copy(from, to);
+  }
+
+  get mayRenumber() {
+    return this.#fs.mayRenumber;
   }
 
   keepsName(_directory: string, name: string) {

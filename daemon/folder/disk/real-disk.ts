@@ -30,7 +30,7 @@ import { portableTarget } from '../../../codec/system/symlinks.ts';
 import { HAS_MODES } from '../../../codec/system/users.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
-import { isLocal } from '../../system/local-disks.ts';
+import { isLocal, mayRenumberInodes } from '../../system/local-disks.ts';
 import { mayBePlanted, planted } from '../../system/other-users.ts';
 import { join, lastName } from '../core/paths.ts';
 import type { Mode } from '../core/steps.ts';
@@ -80,6 +80,7 @@ interface Handles {
 export class RealDisk implements Disk {
   /** Whether only this computer writes to the root's volume, so that the kernel reports every change. */
   #isLocal = false;
+  mayRenumber = false;
   /** A scan has met a mount point below the root. */
   hasMounts = false;
   readonly #identity: () => RootIdentity;
@@ -120,6 +121,7 @@ export class RealDisk implements Disk {
     try {
       const { dev } = await held.handle.stat({ bigint: true });
       this.#isLocal = await isLocal(held.root);
+      this.mayRenumber = await mayRenumberInodes(held.root);
       this.release();
       if (this.#root) this.#watcher.onRootReplaced();
       this.#root = { path: held.path, inode: held.inode, device: dev };

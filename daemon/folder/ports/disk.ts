@@ -49,6 +49,8 @@ export interface Disk {
   readonly events: 'exact' | 'coarse' | 'none';
   /** The kernel has refused a watch. */
   readonly isAtWatchLimit: boolean;
+  /** Its entries may have other inodes after a restart. */
+  readonly mayRenumber: boolean;
 
   /** Opens the root. Later calls throw RootChanged if another directory takes its place. @throws MtError */
   open(): Promise<void>;

@@ -11,7 +11,7 @@ import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
 import { parsePort } from '../../../codec/service/monitor.ts';
 import { loadSettings } from '../../../codec/service/settings.ts';
 import { knownTrackers, stateDir } from '../../../codec/system/places.ts';
-import { joinUnits, parseRoom, parseSize } from '../../../codec/text/typed-size.ts';
+import { joinUnits, parseCacheSize, parseRoom } from '../../../codec/text/typed-size.ts';
 import { parseListen } from '../../process/arguments.ts';
 import { readLastStart } from '../../process/last-start.ts';
 import { CACHE_BYTES_DEFAULT } from '../../reader/slice-cache.ts';
@@ -63,7 +63,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     trackerInfoFile,
     clusterKeyFile: settings.get('cluster-key') ?? null,
     dataDir: settings.get('data-dir') ?? defaultDataDir(env),
-    cacheBytes: read('cache', parseSize) ?? CACHE_BYTES_DEFAULT,
+    cacheBytes: read('cache', parseCacheSize) ?? CACHE_BYTES_DEFAULT,
     spoolBytes: parseRoom('--spool', settings.get('spool') ?? SPOOL_SIZE_DEFAULT),
     metricsPort: read('metrics-port', parsePort),
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),

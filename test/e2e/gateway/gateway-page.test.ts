@@ -258,6 +258,34 @@ onPhone('a member makes a link, an outsider sends files through it, and the memb
   await inspect(outsider, 'ended-link');
 });
 
+onPhone("a directory's link is live, and the member resumes it after another directory took the name", async (page) => {
+  a.write({ 'Site/old.txt': 'old' });
+  await a.ok('wait');
+  await openLab(page);
+  await page.getByLabel('Select Site').check();
+  await click(page, 'Make a link');
+  await click(page, 'Create link');
+  const url = await page.getByLabel('Address of the link').inputValue();
+  await page.getByText('It shows 1 file').waitFor();
+  a.remove('Site');
+  a.write({ 'Site/new.txt': 'new', 'Site/.env': 'KEY' });
+  await a.ok('wait');
+  await page.keyboard.press('Escape');
+  await follow(page, 'Links');
+  await page.getByText('suspended: something else took its name').waitFor();
+  await inspect(page, 'suspended-link');
+  await click(page, 'Resume the link to Site');
+  await page.getByText('hidden or ignored files: Site/.env').waitFor();
+  await inspect(page, 'resume-link');
+  await click(page, 'Resume link');
+  await page.getByText('The link works again.').waitFor();
+  await page.goto(url);
+  await page.getByText('new.txt').waitFor();
+  await a.ok('link', '--revoke', url);
+  a.remove('Site');
+  await a.ok('wait');
+});
+
 onPhone('the local page makes a link with a QR code, whose pages are accessible', async (phone) => {
   let url = '';
   const make = async ({ page }: { page: Page }) => {

@@ -8,7 +8,7 @@ import { Loading, useAnswer } from '../state/live.tsx';
 import { userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { attempt } from '../widgets/notices.tsx';
+import { attempt, tell } from '../widgets/notices.tsx';
 import { Some } from '../widgets/some.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
@@ -76,7 +76,12 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
   const params = { group_id: groupId, computer_id: computer.computer_id };
   const { answer, problem } = useAnswer('list_only_copies', params, COMPUTERS_MS);
   const forget = async () => {
-    if (!(await attempt(() => ask('forget_computer', params), `Retired ${titleOf(computer)}.`))) return;
+    const retire = async () => {
+      const { suspended_links: links = [] } = await ask('forget_computer', params);
+      const names = links.map(({ group_id, link_id, path = link_id }) => `${group_id}/${path}`).join(', ');
+      tell(`Retired ${titleOf(computer)}.${names && ` Its links to ${names} are suspended: see Links.`}`);
+    };
+    if (!(await attempt(retire))) return;
     onClose();
     await onDone();
   };

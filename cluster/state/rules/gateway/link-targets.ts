@@ -26,9 +26,10 @@ export function followLinkTargets(tx: Transaction): void {
       const { mode, path } = link.terms;
       if (mode === 'fixed') continue;
       const hasLeft = isWithin(path, vacated.get(group));
-      if (link.loss === null && isWithin(path, replaced.get(group))) lose(tx, link, 'replaced');
-      else if (link.loss === null && hasLeft && !keepsEntry(state, link)) followOrLose(tx, link);
-      else if (link.loss !== null && hasLeft) followParent(state, link);
+      const isReplaced = isWithin(path, replaced.get(group));
+      if (link.loss !== null && hasLeft) followParent(state, link);
+      else if (hasLeft && !keepsEntry(state, link)) followOrLose(tx, link);
+      if (isReplaced && link.loss === null && state.gateway.links.has(link.terms.id)) lose(tx, link, 'replaced');
     }
   }
   vacated.clear();
@@ -57,12 +58,12 @@ function followOrLose(tx: Transaction, link: Link): void {
   const moved = isLive ? successorOf(state, group, path) : undefined;
   if (moved) state.gateway.bind(link, { path: moved.path, isDirectory });
   else lose(tx, link, isLive && state.entries.at(group, path) ? 'replaced' : 'deleted');
+  if (isLive && !moved) followParent(state, link);
 }
 
 function lose(tx: Transaction, link: Link, loss: NonNullable<Link['loss']>): void {
   if (!link.terms.isLive) return endLink(tx, link, 'gone');
   suspendLink(tx, link, { loss });
-  followParent(tx.state, link);
 }
 
 /** The last path of a link without an entry moves with its directory, since that is where a restore brings the entry back. */

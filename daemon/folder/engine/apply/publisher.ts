@@ -63,7 +63,7 @@ export class Publisher {
       this.#queue.push({ paths: queued.paths, effect: null, step: removal });
     }
     this.#queue.push(queued);
-    noteReplacedAbove(this.#space, row);
+    noteReplacedAbove(this.#space, row, step);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
     for (const path of queued.paths) {
       trees.setState(path, 'publishing');

@@ -125,7 +125,7 @@ export class LinkKeeping {
 
 /** Deletes the copies of ended links that the folder's files still equal. The others stay, as earlier versions. @throws MtError */
 export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCopyParts): Promise<void> {
-  const { trackers, archived, inUse, clock } = space;
+  const { trackers, trees, archived, inUse, clock } = space;
   const records = recordsOf(space);
   if (records.all.size === 0) return;
   space.disk.release();
@@ -139,7 +139,9 @@ export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCo
     const { retired_at, pinned } = await trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
     inUse.reset();
     for (const [index, file] of files.entries()) {
-      const isLinkEnded = [...holdings.find(file.local.content)].some(isInFolder);
+      // Another computer may rely on this copy for a path with the same content that this folder lacks.
+      const isWanted = trees.pathsWanting(file.local.content).length > 0;
+      const isLinkEnded = !isWanted && [...holdings.find(file.local.content)].some(isInFolder);
       if (isLinkEnded && retired_at[index] === null)
         destroyer.destroy(file, { retiredAtMs: null, isPinned: pinned[index]!, isLinkEnded });
       if (clock.isSliceOver()) await space.pause();

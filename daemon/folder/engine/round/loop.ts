@@ -408,8 +408,8 @@ export class Loop {
         if (!this.parts.holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
       contents.abandoned.clear();
       space.stale.clear();
-      if (space.db.progress.isRenumbered && this.isSettled && !trees.has('unsettled'))
-        delete space.db.progress.isRenumbered;
+      if (space.db.progress.staleIdentities && this.isSettled && !trees.has('unsettled'))
+        delete space.db.progress.staleIdentities;
     }
     if (isDrained && this.#wokenAt === trees.changeCount && this.#committer.hasUnreported) await this.#report();
   }

@@ -132,8 +132,8 @@ export interface Progress {
   replaced?: number[];
   /** The inodes and birth times of the root and the private directories, at the start of the last full scan. */
   diskIdentity?: { readonly inodes: string; readonly births: string };
-  /** That identity has changed, and the bases may still have the old inodes and birth times. */
-  isRenumbered?: true;
+  /** The bases may still have the inodes of an earlier mount, or the inodes and birth times of another disk. */
+  staleIdentities?: 'renumbered' | 'copied';
   protected?: ProtectedFile[];
   documents?: OfficeDocument[];
 }

@@ -5,21 +5,31 @@
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, type Row } from '../../core/entries.ts';
 import { lastName } from '../../core/paths.ts';
+import type { PublishStep } from '../../core/steps.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Workspace } from './workspace.ts';
 
+/** The birth time of a directory on a file system that has none. */
+const NO_BIRTH = '0';
+
 /** Call it before the row's local entry becomes its base. */
 export function noteIfReplaced(space: Workspace, row: Row): void {
-  const { db, policy } = space;
-  if (!row.remote?.id || policy.mode === 'receive' || policy.isReader || !isReplaced(space, row)) return;
-  db.progress.replaced ??= [];
-  if (!db.progress.replaced.includes(row.remote.id)) db.progress.replaced.push(row.remote.id);
+  if (row.remote?.id && isReplaced(space, row)) note(space, row.remote.id);
 }
 
 /** Call it when a step for this row is queued for a commit. */
-export function noteReplacedAbove(space: Workspace, row: Row): void {
+export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep): void {
   for (const level of [...ancestorsOf(row.path, space.trees), row]) noteIfReplaced(space, level);
+  // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would follow it.
+  const isDoubtful = step.op === 'move' && row.local!.kind === 'directory' && row.local!.ctime === NO_BIRTH;
+  if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
+}
+
+function note({ db, policy }: Workspace, id: number): void {
+  if (policy.mode === 'receive' || policy.isReader) return;
+  db.progress.replaced ??= [];
+  if (!db.progress.replaced.includes(id)) db.progress.replaced.push(id);
 }
 
 /**
@@ -30,7 +40,8 @@ export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Wor
   const stats = (hasMarker ? ['', PRIVATE_DIRECTORY, archiveDirectory] : ['']).map((path) => disk.stat(path));
   const now = { inodes: stats.map((stat) => stat?.inode).join(), births: stats.map((stat) => stat?.birth).join() };
   const { inodes, births } = db.progress.diskIdentity ?? now;
-  if (inodes !== now.inodes || (births !== now.births && hasBirths(disk))) db.progress.isRenumbered = true;
+  if (births !== now.births && hasBirths(disk)) db.progress.staleIdentities = 'copied';
+  else if (inodes !== now.inodes || disk.mayRenumber) db.progress.staleIdentities ??= 'renumbered';
   db.progress.diskIdentity = now;
 }
 
@@ -43,6 +54,10 @@ export function hasBirths(disk: Disk): boolean {
 function isReplaced(space: Workspace, row: Row): boolean {
   const { local, base } = row;
   const before = base?.local;
+  const { staleIdentities } = space.db.progress;
+  // Only its birth time can tell an entry from another one then.
+  if (staleIdentities && before && local && (birthOf(before) === birthOf(local) || !hasBirths(space.disk)))
+    return false;
   if (local?.kind === 'file') {
     // Programs save by renaming a new file onto the old one.
     if (!before || isSameFile(before, local)) return false;
@@ -51,12 +66,16 @@ function isReplaced(space: Workspace, row: Row): boolean {
   if (local?.kind !== 'directory') return false;
   const isKnown = (before?.kind === 'directory' || before?.kind === 'bundle') && before.inode !== '';
   if (isKnown && isSameDirectory(space.disk, before, local)) return false;
-  return (isKnown && !space.db.progress.isRenumbered) || formerRows(space, row).length > 0;
+  return (isKnown && staleIdentities !== 'copied') || formerRows(space, row).length > 0;
 }
 
 function isSameDirectory(disk: Disk, before: Local, now: Local): boolean {
-  const birth = before.kind === 'bundle' ? before.birth : before.ctime;
+  const birth = birthOf(before);
   return before.inode === now.inode && (birth === now.ctime || birth === '' || !hasBirths(disk));
+}
+
+function birthOf({ kind, ctime, birth }: Local): string {
+  return kind === 'directory' ? ctime : birth;
 }
 
 /** The rows at which the row's local entry was another entry of the group. */
