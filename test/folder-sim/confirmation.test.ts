@@ -184,6 +184,25 @@ playGitignore('a confirmation releases no later file, and a rename is no new fil
   assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/renamed', 'p/src/new'], ['p/src/.env']]);
 });
 
+playGitignore('of what another member uncovers, the files that the group has alike keep syncing', async (script) => {
+  const { sim, ann, bob } = script;
+  ann.write({ 'p/.gitignore': '*.log\nlib/\n' });
+  await sim.rest();
+  const alike = { 'p/a.log': 'alike', 'p/lib/alike': 'alike' };
+  ann.write({ ...alike, 'p/b.log': 'of ann', 'p/lib/more': 'more' });
+  bob.write({ ...alike, 'p/b.log': 'of bob', 'p/lib/own': 'own' });
+  await sim.rest();
+  ann.write({ 'p/.gitignore': '\n' });
+  await sim.rest();
+  assert.equal([named(bob).sort(), bob.content()['p/lib/more']], [['p/b.log', 'p/lib/own'], 'more']);
+  ann.computer.fs.remove('p/b.log');
+  ann.write({ 'p/a.log': 'edited' });
+  await sim.rest();
+  await restart(script);
+  assert.equal([named(bob).sort(), bob.content()['p/a.log']], [['p/b.log', 'p/lib/own'], 'edited']);
+  assert.equal(published(script), ['p/.gitignore', 'p/a.log', 'p/lib/alike', 'p/lib/more', 'p/main']);
+});
+
 playGitignore('patterns ignore case on a disk that does', async (script) => {
   const { sim, ann, bob } = script;
   Object.assign(bob.computer.fs, { ignoresCase: true });

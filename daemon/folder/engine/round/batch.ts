@@ -199,7 +199,8 @@ class Batch {
   }
 
   #rest(row: Row, { state, forget, rule }: Extract<Step, { op: 'rest' }>): void {
-    const marks = forget ? { spelling: row.marks.spelling, rule } : { ...row.marks, rule };
+    const lost = state === 'synced' && isSame(row.local, row.remote) ? undefined : row.marks.lost;
+    const marks = forget ? { spelling: row.marks.spelling, rule } : { ...row.marks, rule, lost };
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
     this.#parts.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
@@ -214,6 +215,7 @@ class Batch {
     space.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
     // A move may have brought the base to a path that the scanner did not read.
     if (base && row.local?.kind === 'ignored') scanner.request(row.path, true);
+    if (space.exclusions.reviewUncovered(row)) scanner.request(row.path, true);
   }
 
   #record(row: Row, base: Base | null): void {

@@ -60,7 +60,7 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
   const { path } = row;
   const rule = policy.ignoredBy(path, stat.kind === 'directory');
   if (rule) exclusions.onIgnored(path, stat.kind === 'directory', hasStamp(row.base?.local, stat));
-  if (rule && !mayBeUnchanged(row, stat))
+  if (rule && !mayBeUnchanged(row, stat) && !(stat.kind === 'file' && exclusions.mayEqualGroup(row, stat.size)))
     return {
       ...NO_LOCAL,
       kind: 'ignored',

@@ -5,6 +5,7 @@
 
 import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
 import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts';
+import { isErrno } from '../../../system/disk-error.ts';
 import { isSame, isSameFile, type Local, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { join, lastName } from '../../core/paths.ts';
@@ -269,7 +270,33 @@ export class Exclusions {
       if (cause === 'uncovered' && this.#space.trees.get(path).local) yield { path, rule };
   }
 
-  /** Lets those entries sync. An absent one, which the status did not name, stays retained unless the group has its path. @returns their paths, which must be scanned again. */
+  /** Whether a waiting file is to be hashed, because the group may have its content at its path. */
+  mayEqualGroup({ path, remote }: Row, size: number): boolean {
+    return remote?.kind === 'file' && remote.size === size && this.#retained.all.get(path)?.cause === 'uncovered';
+  }
+
+  /**
+   * Ends the wait of an entry that the group has as it is. The entries of such a directory then wait one by one.
+   * @returns whether the path is to be scanned again.
+   */
+  reviewUncovered({ path, local, remote }: Row): boolean {
+    const retained = this.#retained.all.get(path);
+    if (retained?.cause !== 'uncovered' || !local || !remote) return false;
+    if (this.#inherited(this.#rules, path, retained.isDirectory)) return false;
+    const isDirectory = retained.isDirectory && remote.kind === 'directory';
+    if (!isDirectory && !isSame(local, remote)) return remote.kind === 'file' && local.kind === 'ignored';
+    const entries = isDirectory ? this.#entriesOf(path) : [];
+    if (entries === null) return false;
+    for (const { name, isDirectory } of entries) {
+      const inner = { ...retained, origin: join(retained.origin, name), isDirectory, depth: undefined };
+      if (!this.#retained.all.has(join(path, name))) this.#retained.set(join(path, name), inner);
+    }
+    this.#retained.delete(path);
+    this.#space.trees.wake(['ignored']);
+    return true;
+  }
+
+  /** Lets the waiting entries sync. An absent one, which the status did not name, stays retained unless the group has its path. @returns their paths, which must be scanned again. */
   confirm(): string[] {
     const paths = [...this.uncovered()].map(({ path }) => path);
     for (const [path, { cause }] of this.#retained.all) {
@@ -309,6 +336,21 @@ export class Exclusions {
     for (const { path, marks } of trees.below(directory))
       if (typeof marks.unapplied === 'object')
         trees.update(path, { marks: { ...marks, unapplied: undefined }, state: 'dirty' });
+  }
+
+  /** @returns null if the directory cannot be read. */
+  #entriesOf(path: string): { name: string; isDirectory: boolean }[] | null {
+    const { disk } = this.#space;
+    const diskPath = this.#space.diskPath(path);
+    try {
+      return disk.list(diskPath).map((name) => ({
+        name: name.normalize(),
+        isDirectory: disk.stat(join(diskPath, name))?.kind === 'directory',
+      }));
+    } catch (error) {
+      if (isErrno(error)) return null;
+      throw error;
+    }
   }
 
   #retainedAt(path: string, depth?: number): Retained | null {
