@@ -173,6 +173,18 @@ for (const isOffline of [false, true]) {
   });
 }
 
+playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
+  const { sim, ann, bob } = script;
+  bob.write({ 'p/.gitignore': APPENDED });
+  await sim.rest();
+  bob.computer.kill();
+  ann.write({ 'p/.gitignore': '*.log\n' });
+  await sim.rest();
+  bob.write({ 'p/.env': 'secret' });
+  await restart(script);
+  assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/main'], ['p/.env']]);
+});
+
 playGitignore('a confirmation releases no later file, and a rename is no new file', async (script) => {
   const { sim, bob } = script;
   bob.write({ 'p/.gitignore': APPENDED, 'p/src/new': 'new' });
