@@ -176,20 +176,28 @@ testKinds('a folder', async (group) => {
   for (const [size, text] of Object.entries(wantedBy(group, 'sync'))) await ann.untilHas(`want/sync/${size}`, text);
 });
 
-test('a paused folder, and a version in its archive, by their own names', async () => {
+test('a file and a bundle by their own names: in the archive, and in a paused folder', async () => {
   const [ann, cy] = [new Folder(people.ann, 'own'), new Folder(people.cy, 'own')];
   await people.cy.ok('create_group', 'own', '--team');
   await ann.ok('join_group');
   await cy.ok('accept_request', 'ann');
+  const item = new Folder(people.cy, 'own', people.cy.path('item'));
+  item.write({ inner: 'one' });
+  await cy.upload(item.root);
   cy.write({ f: 'one' });
   await settle(await cy.sync(), await ann.sync());
+  item.write({ inner: 'two' });
+  await cy.upload(item.root);
   cy.write({ f: 'two' });
   await settle(cy, ann);
   await people.cy.program.stop();
+  await ann.ok('download_file', 'item', people.ann.path('old-item'), '--version', '1');
+  assert.equal(contentOf(people.ann.path('old-item')), { inner: 'one' });
   await ann.ok('download_file', 'f', people.ann.path('old'), '--version', '1');
   assert.is(readFileSync(people.ann.path('old'), 'utf8'), 'one');
   await ann.ok('sync', '--pause');
   assert.is((await people.ann.mt('cat', 'own', 'f')).stdout, 'two');
+  assert.is((await people.ann.mt('cat', 'own', 'item/inner')).stdout, 'two');
 });
 
 test("a subdirectory costs its own entries, not the group's change feed", async () => {
