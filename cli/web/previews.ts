@@ -6,7 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LRUCache } from 'lru-cache';
 import { MtError, toMtError } from '../../codec/errors.ts';
 import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../codec/http/file-types.ts';
-import { mayHaveScripts } from '../../codec/http/pdf-scripts.ts';
+import { activePdfError, readInertPdf } from '../../codec/http/pdf-scripts.ts';
 import { type Servable, sendError, sendFile, servableOf } from '../../codec/http/send-file.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 import { RemoteTree } from '../read/remote-tree.ts';
@@ -73,17 +73,11 @@ async function chooseSource(request: unknown, daemon: DaemonClient, signal: Abor
 }
 
 async function checkedPdf(file: Servable, signal: AbortSignal): Promise<Servable> {
-  if (file.size > PDF_BYTES_MAX) {
-    throw new MtError('TOO_LARGE', 'This PDF is too large to preview', 'Open it on this computer instead.');
-  }
-  const parts: Buffer[] = [];
-  await file.read({ first: 0, length: file.size }, async (bytes) => void parts.push(Buffer.from(bytes)), signal);
-  const pdf = Buffer.concat(parts.splice(0));
-  if (!mayHaveScripts(pdf))
-    return { ...file, read: ({ first, length }, sink) => sink(pdf.subarray(first, first + length)) };
-  throw new MtError(
-    'FORBIDDEN',
-    'This PDF is encrypted or may contain scripts, so it has no preview',
-    'If you trust it, open it on this computer.',
+  const pdf = await readInertPdf(
+    file,
+    { bytesMax: PDF_BYTES_MAX, advice: 'Open it on this computer instead.' },
+    signal,
   );
+  if (!pdf) throw activePdfError('If you trust it, open it on this computer.');
+  return { ...file, read: ({ first, length }, sink) => sink(pdf.subarray(first, first + length)) };
 }

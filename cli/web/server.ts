@@ -1,10 +1,12 @@
 // The page's server: a process of its own beside the daemon, which speaks to the daemon's socket as `mt` does. It listens on loopback,
 // serves the page's three files, and passes on what the page asks (routes.ts). Nothing leaves without the key (request-guard.ts).
+
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { MtError, toMtError } from '../../codec/errors.ts';
+import { loadPage, pageHeaders } from '../../codec/http/page-files.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 import { newKey, urlOf } from './always.ts';
@@ -35,22 +37,7 @@ export interface RunningPage {
   close(): Promise<void>;
 }
 
-const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
-  '/': ['index.html', 'text/html; charset=utf-8'],
-  '/page.js': ['page.js', 'text/javascript; charset=utf-8'],
-  '/page.css': ['page.css', 'text/css; charset=utf-8'],
-  '/icon.svg': ['icon.svg', 'image/svg+xml'],
-};
-
-const HEADERS = {
-  'content-security-policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; media-src 'self'; frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-  'cross-origin-opener-policy': 'same-origin',
-  'cross-origin-resource-policy': 'same-origin',
-  'referrer-policy': 'no-referrer',
-  'x-content-type-options': 'nosniff',
-  'cache-control': 'no-store',
-};
+const HEADERS = pageHeaders({ hasForms: false });
 
 /** The route that proves the server's identity to holders of the key (sign.ts). It needs no authorisation. */
 const WHO = '/who';
@@ -60,7 +47,7 @@ const OPEN = '/open';
 /** @throws MtError ADDRESS_IN_USE, PERMISSION */
 export async function startPage(options: PageOptions): Promise<RunningPage> {
   const { port, host, files, key = newKey() } = options;
-  const pages = new Map(Object.entries(FILES).map(([path, [name, type]]) => [path, { type, body: load(files, name) }]));
+  const pages = loadPage((name) => readOwnFile(`web/${name}`, join(files, name)));
   const life = randomBytes(16).toString('hex');
   const links = new OneTimeLinks();
   const previews = new Previews();
@@ -106,14 +93,6 @@ async function answer(
     const error = toMtError(thrown);
     if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' });
     response.end(`${JSON.stringify({ error: error.toWire() })}\n`);
-  }
-}
-
-function load(folder: string, name: string): Buffer {
-  try {
-    return readOwnFile(`web/${name}`, join(folder, name));
-  } catch (cause) {
-    throw new MtError('INTERNAL', `The page was not built: ${name} is missing`, 'Run: npm run build', { cause });
   }
 }
 

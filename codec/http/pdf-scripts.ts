@@ -1,6 +1,8 @@
 // Finds active content in a PDF. Chromium's viewer runs a PDF's JavaScript whatever the Content-Security-Policy says. It does so outside
 // the page's origin, but it can show dialogs. So the page previews only PDFs in which this check finds nothing and can read everything.
 import { constants, inflateSync } from 'node:zlib';
+import { MtError } from '../errors.ts';
+import type { Servable } from './send-file.ts';
 
 const INFLATED_BYTES_MAX = 64 * 2 ** 20;
 
@@ -26,6 +28,27 @@ const OBJECT_STREAM = new RegExp(namePattern('ObjStm'), 'g');
 /** An object stream whose dictionary has nothing but the usual keys, and so no other filter and no predictor. */
 const PLAIN_STREAM =
   /obj\s{0,32}<<((?:\s{0,32}\/(?:Type\s?\/ObjStm|Filter\s?(?:\/FlateDecode|\[\s?\/FlateDecode\s?\])|(?:N|First|Length|Extends) \d+(?: \d+ R)?)){1,8})\s{0,32}>>\s{0,32}stream\r?\n/g;
+
+/** Reads a PDF into memory. @returns null if it may have scripts. @throws MtError TOO_LARGE with this advice; what the read throws. */
+export async function readInertPdf(
+  file: Servable,
+  limit: { bytesMax: number; advice: string },
+  signal: AbortSignal,
+): Promise<Buffer | null> {
+  if (file.size > limit.bytesMax) throw new MtError('TOO_LARGE', 'This PDF is too large to preview', limit.advice);
+  const pdf = Buffer.alloc(file.size);
+  let at = 0;
+  const collect = async (bytes: Uint8Array): Promise<void> => {
+    pdf.set(bytes, at);
+    at += bytes.length;
+  };
+  await file.read({ first: 0, length: file.size }, collect, signal);
+  return mayHaveScripts(pdf, limit.bytesMax) ? null : pdf;
+}
+
+export function activePdfError(advice: string): MtError {
+  return new MtError('FORBIDDEN', 'This PDF is encrypted or may contain scripts, so it has no preview', advice);
+}
 
 /** Also true if objects are encrypted, or compressed in a way that is not checked. */
 export function mayHaveScripts(pdf: Buffer, inflatedBytesMax = INFLATED_BYTES_MAX): boolean {

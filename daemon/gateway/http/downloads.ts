@@ -8,9 +8,8 @@ import {
   type TreeNode,
   versionTagOf,
 } from '../../../codec/content/file-tree.ts';
-import { MtError } from '../../../codec/errors.ts';
 import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../../codec/http/file-types.ts';
-import { mayHaveScripts } from '../../../codec/http/pdf-scripts.ts';
+import { activePdfError, readInertPdf } from '../../../codec/http/pdf-scripts.ts';
 import { cutConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import { zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
@@ -108,19 +107,9 @@ export class Downloads {
   /** @throws MtError TOO_LARGE or FORBIDDEN for a PDF that is not shown. */
   async requirePreview(tree: FileTree, node: FileNode, signal: AbortSignal): Promise<void> {
     if (previewKindOf(node.path) !== 'pdf') return;
-    const advice = 'Download it instead.';
-    if (node.size > PDF_BYTES_MAX) throw new MtError('TOO_LARGE', 'This PDF is too large to preview', advice);
+    const limit = { bytesMax: PDF_BYTES_MAX, advice: 'Download it instead.' };
     const tag = versionTagOf(node);
-    const check = async (): Promise<boolean> => {
-      const pdf = Buffer.alloc(node.size);
-      let at = 0;
-      const collect: ByteSink = async (bytes) => {
-        pdf.set(bytes, at);
-        at += bytes.length;
-      };
-      await tree.read(node, { first: 0, length: node.size }, collect, signal);
-      return mayHaveScripts(pdf, PDF_BYTES_MAX);
-    };
+    const check = async (): Promise<boolean> => (await readInertPdf(servableOf(tree, node), limit, signal)) === null;
     if (!this.#pdfs.has(tag)) {
       const checking = this.#pdfTurn.then(async () => this.#pdfs.get(tag) ?? (await check()));
       this.#pdfTurn = checking.catch(() => {});
@@ -129,7 +118,7 @@ export class Downloads {
       this.#pdfs.set(tag, verdict);
     }
     if (this.#pdfs.get(tag) === false) return;
-    throw new MtError('FORBIDDEN', 'This PDF is encrypted or may contain scripts, so it has no preview', advice);
+    throw activePdfError(limit.advice);
   }
 
   /** The reader checks the right to each file. Between files, and for the central directory, nothing would. */

@@ -8,6 +8,7 @@
 
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { loadPage, pageHeaders } from '../../../codec/http/page-files.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import { readOwnFile } from '../../../codec/system/own-files.ts';
 import type { RouteContext } from './context.ts';
@@ -19,25 +20,8 @@ import { AT_ONCE, Slots } from './limits.ts';
 import { LinkRoutes } from './link-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
 
-const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
-  '/': ['index.html', 'text/html; charset=utf-8'],
-  '/page.js': ['page.js', 'text/javascript; charset=utf-8'],
-  '/link.js': ['link.js', 'text/javascript; charset=utf-8'],
-  '/page.css': ['page.css', 'text/css; charset=utf-8'],
-  '/icon.svg': ['icon.svg', 'image/svg+xml'],
-};
-
-const HEADERS = {
-  'content-security-policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; media-src 'self'; frame-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
-  'cross-origin-opener-policy': 'same-origin',
-  'cross-origin-resource-policy': 'same-origin',
-  // A link's address is its secret. With `no-referrer`, a form would send `Origin: null`.
-  'referrer-policy': 'same-origin',
-  'x-content-type-options': 'nosniff',
-  'x-robots-tag': 'noindex, nofollow',
-  'cache-control': 'no-store',
-};
+// A link's address is its secret.
+const HEADERS = { ...pageHeaders({ hasForms: true }), 'x-robots-tag': 'noindex, nofollow' };
 
 /** @returns a function that answers a request, and never throws. */
 export function makeRouter(parts: Omit<RouteContext, 'guard'>): (exchange: Exchange) => Promise<void> {
@@ -47,7 +31,7 @@ export function makeRouter(parts: Omit<RouteContext, 'guard'>): (exchange: Excha
   // HSTS applies to every port of a host, and to none with a self-signed certificate.
   const hsts = protocol === 'https:' && port === '' && { 'strict-transport-security': 'max-age=31536000' };
   const headers = new Map(Object.entries({ ...HEADERS, ...hsts }));
-  const files = new Map(Object.entries(FILES).map(([path, [name, type]]) => [path, { type, body: load(name) }]));
+  const files = loadPage(load, 'link.js');
   const requests = new Slots(AT_ONCE.requests);
   const members = new MemberRoutes(context);
   const links = new LinkRoutes(context);
@@ -84,11 +68,7 @@ export function makeRouter(parts: Omit<RouteContext, 'guard'>): (exchange: Excha
 
 /** The mark on the page's root tells it that it has no daemon. */
 function load(name: string): Buffer {
-  try {
-    // From dist/daemon/, where this module is bundled.
-    const bytes = readOwnFile(`web/${name}`, new URL(`../web/${name}`, import.meta.url));
-    return name === 'index.html' ? Buffer.from(bytes.toString().replace('<html ', '<html data-gateway ')) : bytes;
-  } catch (cause) {
-    throw new MtError('INTERNAL', `The page was not built: ${name} is missing`, 'Run: npm run build', { cause });
-  }
+  // From dist/daemon/, where this module is bundled.
+  const bytes = readOwnFile(`web/${name}`, new URL(`../web/${name}`, import.meta.url));
+  return name === 'index.html' ? Buffer.from(bytes.toString().replace('<html ', '<html data-gateway ')) : bytes;
 }
