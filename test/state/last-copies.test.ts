@@ -70,4 +70,13 @@ test('since rules 5, what leaves with a member is lost and not deleted, and so i
   }
 });
 
+test('it is no old copy either once the trackers have forgotten the version', () => {
+  const { world, ann, bob } = team();
+  const cat = new TestFolder(world, 'cat');
+  cat.commit([cat.put('f', 'first')]);
+  bob.commit([bob.put('f', 'second')]);
+  for (const user_id of ['bob', 'cat']) ok(world.run('ann', 'remove_member', { ...G, user_id }));
+  assert.equal([ann.picture(), ann.had('f', 'second'), ann.had('f', 'first')], [[], false, false]);
+});
+
 test.run();

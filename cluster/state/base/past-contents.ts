@@ -21,6 +21,12 @@ export function withPast(past: string, hash: string): string {
   return mergePast(past, pastMarkOf(hash));
 }
 
+export function withoutPast(past: string, hash: string): string {
+  return marksOf(past)
+    .filter((mark) => mark !== pastMarkOf(hash))
+    .join('');
+}
+
 /** The newest PAST_CONTENTS_MAX of both, each once. */
 export function mergePast(older: string, newer: string): string {
   if (older === '' || newer === '') return older + newer;

@@ -10,6 +10,7 @@ import { requireFile, requireGroup, requireMember, requireMemberNamed } from '..
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { CONFIRMERS_SINCE } from '../../base/limits.ts';
+import { withoutPast } from '../../base/past-contents.ts';
 import { quotedName } from '../../base/quoting.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
@@ -257,11 +258,14 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
 /** The user has taken the last copy of a current version away. */
 export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, hasLeft: boolean): void {
   if (isProtectedFrom(file, user)) return;
-  const isTold = hasLeft && tx.state.version >= CONFIRMERS_SINCE;
-  if (isTold) tx.emit({ type: 'file_lost', ...placeOf(file), user_id: user.id, version: file.version });
-  if (hasLeft && fallBack(tx, file, user)) return;
+  const { state } = tx;
+  const { dir, leaf, content, version } = file;
+  const isLost = hasLeft && state.version >= CONFIRMERS_SINCE;
+  if (isLost) tx.emit({ type: 'file_lost', ...placeOf(file), user_id: user.id, version });
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
-  dropAndPrune(tx, file, 'last_share', hasLeft);
+  if (!(hasLeft && fallBack(tx, file, user))) dropAndPrune(tx, file, 'last_share', hasLeft);
+  const next = isLost ? state.entries.current({ dir, leaf }) : undefined;
+  if (next) state.entries.update(next, { past: withoutPast(next.past, content.manifestHash) });
 }
 
 /** The change feed names the publisher of a current version. */
