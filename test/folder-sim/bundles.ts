@@ -6,6 +6,7 @@ import { sha256 } from '../state/world.ts';
 import type { FileSystem } from './file-system.ts';
 import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
+import { RULED_NAME } from './users.ts';
 
 export interface Bundle {
   readonly manifest: Uint8Array;
@@ -17,7 +18,8 @@ export interface Bundle {
 /** @returns false if the group has that name. */
 export function uploadBundle(sim: Sim, name: string): boolean {
   if (sim.trackers.tree().some(({ path }) => path.toLowerCase() === name)) return false;
-  const entries = ['a', 'b', 'c', 'c/a'].map((path) => [path, path === 'c' ? null : sim.ledger.newText()] as const);
+  const paths = ['a', 'b', 'c', 'c/a', ...(sim.scenario.theme.startsWith('last copies') ? [RULED_NAME] : [])];
+  const entries = paths.map((path) => [path, path === 'c' ? null : sim.ledger.newText()] as const);
   const kindOf = (text: string | null) => (text === null ? 'directory' : 'file');
   const document = encodeTree(entries.map(([path, text]) => ({ path, kind: kindOf(text), size: text?.length ?? 0 })));
   const files = entries.filter(([, text]) => text !== null);

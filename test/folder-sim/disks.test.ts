@@ -1,6 +1,7 @@
 // Scripted cases of the real engine on disks that alter names, ignore renames or are full.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
 
@@ -140,6 +141,20 @@ play("a lock does not protect another file that answers to the locked file's nam
   await sim.rest();
   assert.equal(troubled(bob), ['PLAN']);
   assert.not(bob.computer.fs.find('plan')!.isReadOnly);
+});
+
+play('a large file that is skipped on a full disk leaves the archive at once', {}, async ({ sim, ann, bob }) => {
+  for (const desk of [ann, bob]) desk.write({ old: 'x'.repeat(SMALL_FILE_BYTES_MAX + 1) });
+  await sim.rest();
+  limit(bob, 0);
+  ann.write({ new: 'new' });
+  await sim.rest();
+  assert.equal(troubled(bob), ['new']);
+  // Each step takes time, so that the waiting file is tried again in between.
+  sim.onStep.add(() => (sim.nowMs += 100));
+  bob.computer.configure({ selection: { only: [], skip: ['old'] } });
+  await sim.run(600);
+  assert.equal([Object.keys(bob.content()), bob.archivedNodes().length], [['new'], 0]);
 });
 
 test.run();

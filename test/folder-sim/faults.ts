@@ -6,6 +6,7 @@ import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
 import { logIn, removePath, retire } from './people.ts';
+import { takeSnapshot } from './rewinds.ts';
 import type { Sim } from './sim.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
 import { browse, RULED_NAME, User, visibleEntries } from './users.ts';
@@ -161,6 +162,7 @@ export const FAULTS = {
   },
   forgetVersions: resurrecting((sim) => !sim.scenario.isAlone && sim.trackers.forgetVersions()),
   limitEntries: (sim) => sim.trackers.limitEntries(sim.trackers.tree().length + 1),
+  snapshot: takeSnapshot,
   uploadBundle: (sim) => !sim.scenario.isAlone && uploadBundle(sim, sim.prng.pick(['a', 'b', 'c'])),
   backUp: (sim, computer) => {
     if (!sim.passive.has(computer) || computer.unplugged) return false;

@@ -1,4 +1,5 @@
-// The oracles about last copies: who may confirm one, what a snapshot needs, and what may leave with a member.
+// The oracles about last copies: who may confirm one, what a snapshot needs, and what may leave with a member or a bundle.
+import type { LoggedStep } from '../../cluster/state/log/commit-payload.ts';
 import { listLastCopies } from '../../cluster/state/queries/computer-queries.ts';
 import { history } from '../../cluster/state/queries/version-queries.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
@@ -17,6 +18,8 @@ export class LastCopies {
   readonly #snapshots = new Map<string, Set<string>>();
   /** `<computer> <hash>`: a snapshot had the content when that computer last asked who has it. */
   readonly #askedInSnapshot = new Set<string>();
+  /** The files that a computer had of a bundle when it unpacked that. */
+  readonly #unpacked: { computer: Computer; path: string; text: string }[] = [];
   readonly #sim: Sim;
 
   constructor(sim: Sim) {
@@ -69,6 +72,25 @@ export class LastCopies {
       for (const text of ledger.live) if (hashOf(text) === hexOf(hash) && !visible.has(text)) ledger.live.delete(text);
     }
     return named;
+  }
+
+  /** @param before the group's tree before the commit. */
+  onCommitted(computer: Computer, steps: readonly LoggedStep[], before: readonly Change[]): void {
+    for (const { path: root } of steps.filter(({ op }) => op === 'mkdir')) {
+      const bundle = this.#sim.bundles.get(hexOf(before.find(({ path }) => path === root)?.hash ?? null));
+      for (const [inner, text] of bundle?.entries ?? [])
+        if (text !== null) this.#unpacked.push({ computer, path: `${root}/${inner}`, text });
+    }
+  }
+
+  /** No unchanged file of a bundle leaves the group because the bundle is unpacked. */
+  requireUnpacked(): void {
+    const { trackers } = this.#sim;
+    for (const { computer, path, text } of this.#unpacked) {
+      const isDone = computer.engine!.status(trackers.revision).status === 'up_to_date';
+      if (isDone && computer.fs.find(path)?.text === text && !trackers.received.has(hashOf(text)))
+        throw new Violation(`invariant 2: ${path} left the group when ${computer.name} unpacked its bundle`);
+    }
   }
 
   #inSnapshots(): Set<string> {

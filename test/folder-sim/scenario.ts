@@ -94,7 +94,27 @@ function restoreScenarioOf(seed: number): Scenario {
   };
 }
 
+/** A million seeds from here on free files beside snapshots and departures, and change directories that were uploaded as one item. */
+export const LAST_COPIES_FROM_SEED = 8_000_000;
+const LAST_COPIES = [
+  kinds('snapshot select select select edit edit rest rest'),
+  kinds('membership membership select select snapshot edit create rest rest'),
+  kinds('uploadBundle ignoreHere ignoreInGroup browse browse edit edit editAll remove killSoon start rest rest'),
+];
+
+function lastCopiesScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const scenario = themedScenarioOf(seed);
+  const mixed = LAST_COPIES[seed % LAST_COPIES.length]!;
+  const first = mixed.includes('uploadBundle') ? kinds('uploadBundle ignoreHere') : PLANTING;
+  const planting = [...first, 'rest' as const].map((kind) => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 }));
+  const work = scenario.actions.map((action) => (prng.chance(0.7) ? { ...action, kind: prng.pick(mixed) } : action));
+  const theme = `last copies ${scenario.theme}`;
+  return { ...scenario, theme, isAlone: false, hasRules: true, actions: [...planting, ...work] };
+}
+
 export function scenarioOf(seed: number): Scenario {
+  if (seed >= LAST_COPIES_FROM_SEED && seed < LAST_COPIES_FROM_SEED + 1_000_000) return lastCopiesScenarioOf(seed);
   if (seed >= RESTORES_FROM_SEED && seed < RESTORES_FROM_SEED + 1_000_000) return restoreScenarioOf(seed);
   const scenario = themedScenarioOf(seed);
   if (seed < MOVES_FROM_SEED) return scenario;

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from './run.ts';
-import { MOVES_FROM_SEED, RESTORES_FROM_SEED, SCANS_FROM_SEED, scenarioOf } from './scenario.ts';
+import { LAST_COPIES_FROM_SEED, MOVES_FROM_SEED, RESTORES_FROM_SEED, SCANS_FROM_SEED, scenarioOf } from './scenario.ts';
 
 const test = suite('folder simulator');
 const SEEDS = 60;
@@ -28,6 +28,11 @@ test('so do the first seeds that sync during a full scan', async () => {
 
 test('so do the first seeds that restore the trackers beside private files', async () => {
   for (let seed = RESTORES_FROM_SEED; seed < RESTORES_FROM_SEED + 8; seed++)
+    assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
+});
+
+test('so do the first seeds about last copies', async () => {
+  for (let seed = LAST_COPIES_FROM_SEED; seed < LAST_COPIES_FROM_SEED + 6; seed++)
     assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
 });
 

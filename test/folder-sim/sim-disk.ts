@@ -1,4 +1,5 @@
 // The engine's `Disk` on the simulated file system. The process may die before any call that changes something.
+import { hashBytes } from '../../daemon/disk/hash-bytes.ts';
 import type { Attributes, Disk, Stat } from '../../daemon/folder/ports/disk.ts';
 import { errno, type FileSystem, type Node } from './file-system.ts';
 
@@ -86,8 +87,11 @@ export class SimDisk implements Disk {
     return '';
   }
 
-  hash(): Promise<Uint8Array> {
-    throw new Error('the simulator has no large files');
+  /** Only scripted cases have large files, and no peer sends one. */
+  async hash(path: string): Promise<Uint8Array> {
+    const bytes = this.read(path);
+    await this.#process.gate();
+    return hashBytes(bytes).manifest;
   }
 
   readHead(path: string, size: number) {
@@ -108,7 +112,7 @@ export class SimDisk implements Disk {
     return this.#fs.hidesHandles ? null : { find, isComplete: true };
   }
 
-  inheritOwner() {}
+  inheritAccess() {}
   makePrivate() {}
 
   copy(from: string, to: string) {

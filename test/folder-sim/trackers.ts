@@ -337,6 +337,7 @@ export class Trackers {
     );
     for (const { path, hash } of puts) sim.privacy.onPublished(computer, path, hash);
     for (const { hash } of puts) this.received.add(hash);
+    sim.lastCopies.onCommitted(computer, steps, before);
     for (const { path, hash } of puts) sim.purges.onPublished(computer, path, hash);
     const secret = puts.find(({ hash }) => sim.ledger.secrets.has(hash));
     if (secret) sim.fail(`invariant 10: ${name} published what was ignored, as ${secret.path}`);

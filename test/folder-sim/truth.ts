@@ -13,6 +13,7 @@ export async function checkTruth(sim: Sim): Promise<void> {
   const { trackers } = sim;
   requireCopies(sim);
   requireOldNames(sim);
+  sim.lastCopies.requireUnpacked();
   // A keeper repeats a refused eviction now and then, and is `syncing` until its next plan.
   for (let count = 0; count < 4; count++) {
     if (sim.computers.some(({ record, engine }) => record.mode === 'receive' && engine!.view.rows.has('problem')))

@@ -25,6 +25,8 @@ export function withheldBy(row: Row): string | null {
   const isPending =
     marks.rule !== undefined ||
     state === 'held' ||
+    // A changed bundle that stays whole.
+    (state === 'problem' && base.local.kind === 'bundle' && local?.kind === 'directory') ||
     local?.kind === 'unsettled' ||
     problem?.retry === 'tracker' ||
     problem?.code === 'OVERLOADED';

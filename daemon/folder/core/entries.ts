@@ -104,6 +104,8 @@ export interface Marks {
   readonly purge?: { readonly content: string; readonly seenAtMs: number; readonly waits: boolean } | undefined;
   /** An office program had an earlier version open when this one arrived, so what it saves is a conflict. */
   readonly replacedWhileOpen?: true | undefined;
+  /** An ignored part of a bundle that is being unpacked. It is published if it equals its base, which is the bundle's content. */
+  readonly unpacked?: true | undefined;
   /** The rule that makes it ignored. */
   readonly rule?: string | undefined;
 }
@@ -170,6 +172,11 @@ export function isDelayedEviction({ code }: Problem): boolean {
 /** Whether the local entry is unchanged since the group had it, before a restore or a member's leaving. */
 export function isLostCopy({ local, marks }: Row): boolean {
   return marks.lost !== undefined && isSame(local, marks.lost);
+}
+
+/** Whether the row is an ignored part of a bundle that is being unpacked, and has the bundle's bytes. */
+export function isAsBundled({ base, local, marks }: Row): boolean {
+  return marks.unpacked === true && local !== null && isSame(local, base?.local);
 }
 
 export function isLitter({ local }: Row): boolean {

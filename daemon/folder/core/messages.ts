@@ -22,6 +22,8 @@ export const MESSAGES = {
   collision: 'The group has a file with the name of one of its directories. Remove one of the two with mt remove_file',
   ignoredInTheWay:
     'The group has a file here, and your directory still contains files that do not sync. Move them away',
+  extraInBundle: (file: string): string =>
+    `It was shared as one item, and cannot leave or be replaced while it contains ${file}, which does not sync. Move that away`,
   directoryInGroup: 'The group has a directory with this name. Rename your file',
   nameTaken: 'The group has a different file with this name. Rename yours, or publish it with mt upload_file --replace',
   replaced: 'Somebody else published a newer version. To replace it with yours: mt upload_file --replace --force',
@@ -80,4 +82,15 @@ export const STAYS = {
     'It stays on this computer, because the others that have it run an older release, which cannot confirm a copy. Upgrade one of them',
   older_trackers:
     'It stays on this computer, because the trackers run an older release, with which no copy can be confirmed. Upgrade them',
+} as const;
+
+const WHOLE = 'It stays one item in the group, and your changes in it stay here, because';
+
+/** Why a changed bundle is not unpacked. @param file its path within the bundle. */
+export const STAYS_WHOLE = {
+  ignored: (file: string): string =>
+    `${WHOLE} its ${file} is ignored here and has changed or is missing. Put that file back as it was, or remove the rule`,
+  deselected: (file: string): string =>
+    `${WHOLE} its ${file} is not selected and has changed or is missing. Put that file back as it was, or select it with mt pin`,
+  unreadable: (file: string): string => `${WHOLE} its ${file} cannot be read or keeps changing`,
 } as const;

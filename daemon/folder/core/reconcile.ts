@@ -10,6 +10,7 @@ import {
   hasContent,
   hasTimeOf,
   IMPORTED,
+  isAsBundled,
   isIdentical,
   isLitter,
   isLostCopy,
@@ -86,10 +87,11 @@ export function baseOfEdit(remote: Remote): Base {
 }
 
 /** The step for a path that cannot or must not sync. */
-function exclude({ row, ancestors, policy }: Situation): Step | null {
+function exclude(situation: Situation): Step | null {
+  const { row, ancestors, policy } = situation;
   const { path, local, remote } = row;
   const rule = ruleOf(row, policy);
-  if (rule) return { op: 'ignore', rule };
+  if (rule) return unpackedStep(situation, rule) ?? { op: 'ignore', rule };
   const ignoredAbove = ancestors.find(
     (ancestor) => ancestor.state === 'ignored' && ancestor.local?.kind !== 'directory',
   );
@@ -110,6 +112,16 @@ function exclude({ row, ancestors, policy }: Situation): Step | null {
     return { op: 'rest', state: 'ignored', forget: true, rule: MESSAGES.outsideLinkRule };
   }
   return null;
+}
+
+/** Publishes an ignored part of a bundle that this folder has unpacked, which would otherwise leave the group. */
+function unpackedStep(situation: Situation, rule: string): Step | null {
+  const { row, ancestors } = situation;
+  if (!row.marks.unpacked || row.remote) return null;
+  const whole = ancestors.find(({ remote, state }) => remote?.kind === 'bundle' && state !== 'publishing');
+  // Also a missing file keeps its base meanwhile, without which no scan would find it again in an ignored directory.
+  if (whole) return whole.local?.kind === 'directory' ? { op: 'rest', state: 'ignored', rule } : null;
+  return isAsBundled(row) ? changedHere(situation, row.local!) : null;
 }
 
 /** The scanner keeps reading an ignored path that has a base, so its local entry may be of any kind. */

@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { parentOf } from '../../../codec/group-path.ts';
+import { modeOfNewFileIn } from '../../../codec/system/default-acl.ts';
 import { blockBytesOf, freeBytes } from '../../../codec/system/disks.ts';
 import {
   FOR_SYNC,
@@ -30,6 +31,7 @@ import { portableTarget } from '../../../codec/system/symlinks.ts';
 import { HAS_MODES } from '../../../codec/system/users.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
+import { isDiskFull } from '../../system/disk-error.ts';
 import { isLocal, mayRenumberInodes } from '../../system/local-disks.ts';
 import { mayBePlanted, planted } from '../../system/other-users.ts';
 import { join, lastName } from '../core/paths.ts';
@@ -75,6 +77,8 @@ interface Handles {
   readonly first: Descent;
   readonly second: Descent;
   mounts: Set<string> | null;
+  /** By directory, what `modeOfNewFileIn` said. */
+  readonly newModes: Map<string, number | null>;
 }
 
 export class RealDisk implements Disk {
@@ -294,8 +298,9 @@ export class RealDisk implements Disk {
     this.#withFile(path, O_RDONLY, (fd) => fs.fchmodSync(fd, mode));
   }
 
-  inheritOwner(staged: string, path: string): void {
+  inheritAccess(staged: string, path: string, isUpdate: boolean): void {
     if (!HAS_MODES) return;
+    this.#inheritAcl(staged, path, isUpdate);
     const old = this.#lstat(path);
     const model = old?.isFile() ? old : this.#lstat(parentOf(path));
     if (!model || (model !== old && (model.mode & SET_GROUP_ID) === 0n)) return;
@@ -431,7 +436,7 @@ export class RealDisk implements Disk {
       throw new RootChanged('the root has changed');
     }
     const at = rootOf(fd, root!.path);
-    this.#handles = { fd, first: new Descent(at), second: new Descent(at), mounts: null };
+    this.#handles = { fd, first: new Descent(at), second: new Descent(at), mounts: null, newModes: new Map() };
     // Whoever called may not release before it waits.
     setImmediate(() => this.release());
     return this.#handles;
@@ -474,6 +479,38 @@ export class RealDisk implements Disk {
     const stats = fs.fstatSync(fd, { bigint: true });
     if (!stats.isFile()) throw Object.assign(new Error('the file was replaced'), { code: 'ENOENT' });
     if (stats.nlink > 1n && mayBePlanted(stats, this.#lstat(parentOf(path))!)) throw planted(path);
+  }
+
+  /** A file gets an ACL only when it is created, so it is copied if its directory gives another mode than the staging area does. */
+  #inheritAcl(staged: string, path: string, isUpdate: boolean): void {
+    const [here, there] = [staged, path].map((one) => this.#modeOfNewFileIn(parentOf(one))) as [
+      number | null,
+      number | null,
+    ];
+    const stats = here === null || there === null || here === there ? null : this.#lstat(staged);
+    if (!stats) return;
+    const before = Number(stats.mode) & 0o777;
+    // Without the ACL's entries, its mask must not become the rights of the file's group.
+    const narrowed = before & there! & (0o707 | ((there! & 0o007) << 3));
+    if (!stats.isFile()) return this.setMode(staged, narrowed);
+    if (!isUpdate) this.setMode(staged, there! & (before & 0o100 ? 0o777 : 0o666));
+    // On another volume, the rename is such a copy.
+    if (stats.dev !== this.#lstat(parentOf(path))?.dev) return;
+    const copy = join(parentOf(path), `${TEMPORARY_PREFIX}acl`);
+    try {
+      this.copy(staged, copy);
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      return this.setMode(staged, isUpdate ? before : narrowed);
+    }
+    this.rename(copy, staged);
+  }
+
+  #modeOfNewFileIn(directory: string): number | null {
+    const { newModes } = this.#open();
+    if (!newModes.has(directory))
+      newModes.set(directory, modeOfNewFileIn(this.#descentFor(directory).directory(directory)));
+    return newModes.get(directory)!;
   }
 
   #hasRealBirths(): boolean {

@@ -86,8 +86,11 @@ export interface Disk {
   setAttributes(path: string, attributes: Attributes): void;
   /** Sets a file's permission bits. Windows takes only whether it is writable. */
   setMode(path: string, mode: number): void;
-  /** Gives a staged file the owner and group of the file at `path`, or else the group that a new file would get there. */
-  inheritOwner(staged: string, path: string): void;
+  /**
+   * Gives a staged file the owner and group of the file at `path`, or else the group that a new file would get there, and the default ACL of
+   * that directory. It may get another inode. @param isUpdate it keeps its mode.
+   */
+  inheritAccess(staged: string, path: string, isUpdate: boolean): void;
   /** Closes a directory to other users, as far as the disk supports that. */
   makePrivate(path: string): void;
   /** Replaces a file at `to`. */

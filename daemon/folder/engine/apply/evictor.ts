@@ -12,13 +12,15 @@ import { gatherProof } from '../../../proof/gather.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIdentical } from '../../core/entries.ts';
-import { STAYS } from '../../core/messages.ts';
+import { MESSAGES, STAYS } from '../../core/messages.ts';
+import { lastName } from '../../core/paths.ts';
 import type { Standing } from '../../core/retention.ts';
 import { UNDER_WAY } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { newName } from '../archive/archive.ts';
 import type { Destroyer } from '../archive/destroyer.ts';
 import type { Archived } from '../store/archive-store.ts';
+import { extrasIn } from '../workspace/bundle-contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { attempt } from './attempt.ts';
 import { type Committer, NO_STEPS } from './committer.ts';
@@ -26,6 +28,8 @@ import type { Executor, ExecutorParts } from './executor.ts';
 
 /** A keeper does not plan with a refused eviction for this long. */
 const REFUSAL_MS = 60_000;
+/** Reading this many rows takes about 0.1 s. With more in progress, archived files wait for the next collection. */
+const IN_PROGRESS_READ_MAX = 20_000;
 
 export interface ArchiveEviction {
   readonly file: Archived;
@@ -155,6 +159,14 @@ export class Evictor {
     return paths.length > 0 ? paths : [null];
   }
 
+  /** A row that is in progress may want an archived content too, and is not among the paths that were asked for. */
+  #wantedInProgress(): (hash: string) => boolean {
+    const states = UNDER_WAY.filter((state) => state !== 'leaving');
+    const rows = states.flatMap((state) => this.#space.trees.inState(state, IN_PROGRESS_READ_MAX));
+    const wanted = new Set(rows.map(({ remote }) => remote?.content));
+    return (hash) => rows.length >= IN_PROGRESS_READ_MAX || wanted.has(hash);
+  }
+
   async #apply(job: Job, { commit, verdicts, snapshots, isFresh }: Proof): Promise<void> {
     const { trees, db, inUse } = this.#space;
     const { preconditions } = this.#parts;
@@ -170,13 +182,12 @@ export class Evictor {
         this.#keep(row, 'LAST_COPY', whyItStays(verdict, snapshots.get(row.local.content)));
       else if (this.#mayLeave(row)) rows.push(row);
     }
-    // A row that is in progress may want the content too, and is not among the paths that were asked for.
-    const isAtRest = !UNDER_WAY.some((state) => state !== 'leaving' && trees.has(state));
+    const mayBeWanted = job.files.length > 0 ? this.#wantedInProgress() : () => true;
     const isCovered = ({ file }: ArchiveEviction): boolean => {
       const asked = new Set(job.needs.get(file.local.content)!.paths);
       return (
         Array.isArray(verdicts.get(file.local.content)) &&
-        isAtRest &&
+        !mayBeWanted(file.local.content) &&
         this.#pathsOf(file).every((path) => asked.has(path))
       );
     };
@@ -271,7 +282,9 @@ export class Evictor {
     const { inUse, trees } = this.#space;
     attempt(this.#parts, row.path, () => {
       this.#parts.preconditions.require(row);
-      const obstacle = inUse.obstacle(this.#space.diskPath(row.path), 'evict');
+      const diskPath = this.#space.diskPath(row.path);
+      const extra = row.local!.kind === 'bundle' ? extrasIn(this.#space, diskPath, row.local!)?.[0] : undefined;
+      const obstacle = extra ? MESSAGES.extraInBundle(lastName(extra.diskPath)) : inUse.obstacle(diskPath, 'evict');
       if (obstacle) this.#keep(row, 'IN_USE', obstacle);
     });
     return trees.get(row.path).state === 'leaving';

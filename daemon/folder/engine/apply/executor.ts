@@ -5,13 +5,14 @@ import { MtError } from '../../../../codec/errors.ts';
 import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts';
 import { hasContent, isIdentical, type Local, lastingMarks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
-import { lastName } from '../../core/paths.ts';
+import { join, lastName } from '../../core/paths.ts';
 import type { Displace, LocalStep } from '../../core/steps.ts';
 import { directoryEntry, errnoOf, fileEntry, linkEntry, StaleScan, type Stat } from '../../ports/disk.ts';
-import { type Archive, freeConflictName } from '../archive/archive.ts';
+import { type Archive, freeConflictName, newName } from '../archive/archive.ts';
 import { deleteLitter } from '../scan/litter.ts';
 import { spellTarget } from '../scan/names.ts';
 import type { Scanner } from '../scan/scanner.ts';
+import { type Extra, extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
 import { bundleStamp } from '../workspace/bundle-stamp.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { completeOnDisk } from './deferred-move.ts';
@@ -82,11 +83,14 @@ export class Executor {
         remote.executable || (remote.mtimeMs === null && (staged!.attributes?.isExecutable ?? before!.executable));
       disk.setAttributes(staged!.diskPath, { mtimeMs: null, executable, mode: before!.mode });
     }
-    if (remote.kind === 'file') disk.inheritOwner(staged!.diskPath, this.#space.diskPath(path));
+    if (staged) disk.inheritAccess(staged.diskPath, this.#space.diskPath(path), isUpdate);
     const replacedWhileOpen = (isUpdate && this.#space.inUse.mayBeInEditor(path)) || undefined;
     const expected = staged && this.#statStaged(path, staged);
+    let carryExtras: (() => void) | undefined;
     if (isUpdate && displace === 'archive') {
       this.#replace(row, staged!);
+    } else if (row.local?.kind === 'bundle' && remote.kind === 'bundle' && displace === 'archive') {
+      carryExtras = this.#replaceBundle(row, staged!);
     } else {
       if (row.local && displace === 'archive') this.#remove(row, before);
       else if (row.local) this.#makeConflictCopy(row, displace === 'unshared');
@@ -97,6 +101,7 @@ export class Executor {
       contents.put(remote.content, staged.manifest, staged.tree);
     }
     const local = this.#describeInstalled(trees.get(path), expected);
+    carryExtras?.();
     const marks = { ...lastingMarks(row.marks), spelling: trees.get(path).marks.spelling, replacedWhileOpen };
     trees.update(path, { base: { local, remote }, local, marks, problem: null, state: 'dirty' });
     this.#onEntryChanged(path);
@@ -115,6 +120,42 @@ export class Executor {
         this.#space.trees.update(row.path, { local, base: { ...row.base!, local } });
       throw error;
     }
+  }
+
+  /** @returns the function that moves the ignored files of the old directory into the new one, once that has its stamp. */
+  #replaceBundle(row: Row, staged: Staged): () => void {
+    const space = this.#space;
+    const { disk } = space;
+    const root = space.diskPath(row.path);
+    const inner = this.#extrasIn(row).map(({ diskPath }) => diskPath.slice(root.length + 1));
+    const hasPlace = (path: string): boolean =>
+      !disk.stat(join(staged.diskPath, path)) && disk.stat(parentOf(join(staged.diskPath, path)))?.kind === 'directory';
+    const homeless = inner.find((path) => !hasPlace(path));
+    if (homeless !== undefined) throw new MtError('FILE_EXISTS', MESSAGES.extraInBundle(homeless));
+    const name = newName(row.local!);
+    this.#parts.archive.take(row, null, undefined, name);
+    this.#onRemoved(row, true);
+    this.#create(row.path, staged);
+    return () => {
+      for (const path of inner) {
+        disk.rename(join(this.#parts.archive.diskPathOf({ name }), path), join(root, path));
+        space.relyOn(join(root, path));
+      }
+    };
+  }
+
+  /** @throws StaleScan */
+  #extrasIn({ path, local }: Row): Extra[] {
+    const extras = extrasIn(this.#space, this.#space.diskPath(path), local!);
+    if (!extras) throw new StaleScan(path);
+    return extras;
+  }
+
+  /** No ignored file moves to the archive with a bundle that it is no part of. @throws StaleScan, MtError */
+  #requireOnlyBundle(row: Row): void {
+    const extras = this.#extrasIn(row);
+    if (mustDissolve(this.#space, row, extras)) throw new StaleScan(row.path);
+    if (extras[0]) throw new MtError('FILE_EXISTS', MESSAGES.extraInBundle(lastName(extras[0].diskPath)));
   }
 
   #watchNew(path: string): void {
@@ -262,19 +303,27 @@ export class Executor {
 
   /** @param stat from the check of the precondition. */
   #remove(row: Row, stat: Stat | null, evictedAs?: string): void {
-    const { disk, trees } = this.#space;
+    const { disk } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
     const { kind } = row.local!;
+    if (kind === 'bundle') this.#requireOnlyBundle(row);
     if (kind === 'directory') this.#removeDirectory(row.path, diskPath);
     else if (kind === 'link') disk.unlink(diskPath);
     else this.#parts.archive.take(row, stat, evictedAs === undefined ? undefined : 'evicted', evictedAs);
+    this.#onRemoved(row, evictedAs === undefined);
+  }
+
+  /** @param isKept the archive keeps its content. */
+  #onRemoved(row: Row, isKept: boolean): void {
+    const { disk, trees } = this.#space;
+    const { kind } = row.local!;
     if (kind === 'directory' || kind === 'bundle') {
-      disk.unwatch(diskPath, kind === 'bundle');
+      disk.unwatch(this.#space.diskPath(row.path), kind === 'bundle');
       this.#parts.preconditions.onDirectoryRemoved(row.path);
     }
     this.#onEntryChanged(row.path);
     const removed = { base: null, local: null, marks: {}, problem: null, state: 'dirty' } as const;
-    if (evictedAs === undefined && hasContent(row.local)) trees.updateKeeping(row.path, removed, row.local!.content);
+    if (isKept && hasContent(row.local)) trees.updateKeeping(row.path, removed, row.local!.content);
     else trees.update(row.path, removed);
   }
 

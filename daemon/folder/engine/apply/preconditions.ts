@@ -6,7 +6,7 @@ import type { Row } from '../../core/entries.ts';
 import { lastName } from '../../core/paths.ts';
 import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
 import { isSameTarget, needsListing, resolveNames } from '../scan/names.ts';
-import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import { extrasIn } from '../workspace/bundle-contents.ts';
 import { hasBirths } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -76,7 +76,7 @@ export class Preconditions {
     if (local!.kind === 'file') return hasStamp(local, stat);
     if (local!.kind === 'link') return stat.kind === 'link' && isSameTarget(disk.readLink(diskPath), local!.content);
     if (stat.kind !== 'directory') return false;
-    if (local!.kind === 'bundle') return bundleStamp(disk, diskPath) === local!.mtime;
+    if (local!.kind === 'bundle') return extrasIn(this.#space, diskPath, local!) !== null;
     // A new directory often gets the inode of the one that was just removed.
     if (stat.birth !== local!.ctime && hasBirths(disk)) return false;
     return stat.inode === local!.inode && disk.volumeOf(diskPath) === local!.note && this.#isListed(path, stat);

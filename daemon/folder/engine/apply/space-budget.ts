@@ -48,6 +48,11 @@ export class SpaceBudget {
     return this.#hasNewNeed;
   }
 
+  /** Whether a download has been refused, and still waits. */
+  get isShort(): boolean {
+    return this.#needs.size > 0;
+  }
+
   /** Reads the disk's free space. Call it before a series of claims. @returns the bytes above the reserve, which may be negative. */
   measure(): number {
     const { capacityBytes, freeBytes, blockBytes } = this.#space.disk.space();

@@ -14,12 +14,13 @@ import { join } from '../../core/paths.ts';
 import { Mover } from '../../disk/mover.ts';
 import type { RealDisk } from '../../disk/real-disk.ts';
 import { hasFilesApartFrom, hasMarker, pathWithin } from '../../disk/root.ts';
-import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
+import { type Disk, fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
 import { FolderMissing } from '../../rules/failures.ts';
 import { GIT_EXCLUSION, markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { MoveSource } from '../../rules/settings.ts';
 import type { Loop } from '../round/loop.ts';
 import type { Turns } from '../round/turns.ts';
+import { extrasTest } from '../workspace/bundle-contents.ts';
 import { bundleStamp } from '../workspace/bundle-stamp.ts';
 import type { MovePorts } from '../workspace/engine-ports.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
@@ -159,10 +160,14 @@ export class Relocation {
     }
   }
 
+  #stampOf(disk: Disk, diskPath: string, bundle: Local): string {
+    return bundleStamp(disk, diskPath, { isLeftOut: extrasTest(this.#space, diskPath, bundle.content) });
+  }
+
   /** An interrupted move may have changed the ctime, and a copy keeps the mtime only to the millisecond. */
   #isGroups(local: Local, diskPath: string, stat: Stat): boolean {
     if (local.kind === 'bundle')
-      return [this.#source, this.#target].some((disk) => bundleStamp(disk, diskPath) === local.mtime);
+      return [this.#source, this.#target].some((disk) => this.#stampOf(disk, diskPath, local) === local.mtime);
     if (local.kind !== 'file' || stat.kind !== 'file') return local.kind === stat.kind;
     return stat.size === local.size && mtimeMsOf(fileEntry(stat, '')) === mtimeMsOf(local);
   }
@@ -171,10 +176,10 @@ export class Relocation {
   async #move(from: string, to: string, known: Local | null): Promise<Local | null> {
     const before = this.#source.stat(from);
     if (!before) return null;
-    const isBundle = known?.kind === 'bundle' && bundleStamp(this.#source, from) === known.mtime;
+    const isBundle = known?.kind === 'bundle' && this.#stampOf(this.#source, from, known) === known.mtime;
     await this.#mover.move(from, to);
     const after = this.#target.stat(to);
-    if (isBundle && after) return { ...known, inode: after.inode, mtime: bundleStamp(this.#target, to) };
+    if (isBundle && after) return { ...known, inode: after.inode, mtime: this.#stampOf(this.#target, to, known) };
     const isUnwritten = after?.size === before.size && (after.inode !== before.inode || after.mtime === before.mtime);
     return hasStamp(known, before) && isUnwritten ? fileEntry(after, known!.content) : null;
   }

@@ -5,7 +5,15 @@ import { parentOf } from '../../../../codec/group-path.ts';
 import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
-import { type Base, hasContent, isDelayedEviction, isSame, lastingMarks, type Row } from '../../core/entries.ts';
+import {
+  type Base,
+  hasContent,
+  isAsBundled,
+  isDelayedEviction,
+  isSame,
+  lastingMarks,
+  type Row,
+} from '../../core/entries.ts';
 import { isCurrentElsewhere } from '../../core/moves.ts';
 import { baseAfterAsking, reconcile, unconfirmed } from '../../core/reconcile.ts';
 import { isRemoval, type PublishStep, rest, type Step } from '../../core/steps.ts';
@@ -13,6 +21,7 @@ import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { attempt } from '../apply/attempt.ts';
 import { adoptMove } from '../apply/rebase.ts';
+import { isUnpacking, prepareUnpacking, wakeIgnoredMembers } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Parts } from './parts.ts';
@@ -146,14 +155,18 @@ class Batch {
 
   #publish(row: Row, step: PublishStep): void {
     const { space, guard, publisher, scanner } = this.#parts;
-    if (!row.remote && step.op !== 'move' && this.#awaitsRules(row)) return;
+    const instead = isUnpacking(row) && prepareUnpacking(space, scanner, row);
+    if (instead) return void this.#apply(row, instead);
+    if (!row.remote && step.op !== 'move' && !isAsBundled(row) && this.#awaitsRules(row)) return;
     if (this.#awaitsConfirmation(row, step)) return;
     const mayBeRenamed =
       step.op === 'remove' && !row.local && (scanner.hasUnreadRename || this.#strays.has(row.base!.local));
     const state = mayBeRenamed ? 'waiting' : guard.blocks(step);
     if (state) space.trees.update(row.path, { state, problem: null });
     else publisher.add(row, step);
-    if (space.trees.get(row.path).state === 'publishing') guard.onPublishing(row, step);
+    if (space.trees.get(row.path).state !== 'publishing') return;
+    guard.onPublishing(row, step);
+    if (isUnpacking(row)) wakeIgnoredMembers(space, row);
   }
 
   #awaitsConfirmation(row: Row, step: PublishStep): boolean {

@@ -24,9 +24,11 @@ import type { RowState } from '../../core/states.ts';
 import { UNPUBLISHED } from '../../core/states.ts';
 import type { Step } from '../../core/steps.ts';
 import { adoptMove } from '../apply/rebase.ts';
+import { destroyedIn } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
 import { RecentAdditions } from '../store/recent-additions.ts';
 import { RecentChanges } from '../store/recent-changes.ts';
+import { membersOf } from '../workspace/bundle-contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export class Guard {
@@ -39,6 +41,8 @@ export class Guard {
   #addedCount = 0;
   /** By path, the steps of the next commit that destroy a file: whether each is a deletion. */
   #queued = new Map<string, boolean>();
+  /** The files in the bundles that those steps end. */
+  #bundledCount = 0;
 
   constructor(space: Workspace) {
     this.#space = space;
@@ -63,10 +67,10 @@ export class Guard {
   }
 
   get hold(): Hold | null {
-    const { db, trees } = this.#space;
+    const { db } = this.#space;
     if (db.progress.heldAtMs === undefined) return null;
     const { files: published, revision } = this.#recent.totals();
-    return { since: db.progress.heldAtMs, ...trees.countUnpublished(), published, revision };
+    return { since: db.progress.heldAtMs, ...this.#countUnpublished(), published, revision };
   }
 
   invalidate(): void {
@@ -76,6 +80,7 @@ export class Guard {
   /** Runs before each batch. */
   async review(): Promise<void> {
     this.#queued.clear();
+    this.#bundledCount = 0;
     if (this.isHolding || !this.#isActive()) return;
     const { clock, db } = this.#space;
     const nowMs = clock.wallMs();
@@ -105,7 +110,11 @@ export class Guard {
     const { trees, clock } = this.#space;
     if (step.op === 'put' && isAddition(row, trees)) this.#additions.add(row.path, row.local!.content, clock.wallMs());
     if (!destroys(row, step, trees)) return;
-    if (row.local || !this.#additions.spendOn(row.path, row.remote!.content))
+    if (row.remote!.kind === 'bundle' && step.op !== 'put') {
+      const { files, destroyed } = destroyedIn(this.#space, row);
+      for (const [path, isDeletion] of destroyed) this.#queued.set(path, isDeletion);
+      this.#bundledCount += files;
+    } else if (row.local || !this.#additions.spendOn(row.path, row.remote!.content))
       this.#queued.set(row.path, !hasContent(row.local));
   }
 
@@ -120,7 +129,7 @@ export class Guard {
     const weight = this.#weight;
     const files =
       count * weight < GUARD_FILES_MIN ? 0 : trees.fileCount(count * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage;
-    if (isMass(count * weight, files * weight)) {
+    if (isMass(count * weight, (files + Math.max(0, this.#bundledCount - 1)) * weight)) {
       db.progress.heldAtMs = Math.floor(clock.wallMs());
       return false;
     }
@@ -182,6 +191,22 @@ export class Guard {
     if (!isChanging) this.#release();
     const writtenAt = ({ local }: Row): number => (local!.kind === 'file' ? mtimeMsOf(local!) : 0);
     return archived.sort((a, b) => writtenAt(b) - writtenAt(a)).map(({ path }) => path);
+  }
+
+  /** A bundle counts by its files. Those of a directory that is to be unpacked have rows, which look like additions. */
+  #countUnpublished(): Pick<Hold, 'deleted' | 'overwritten' | 'added'> {
+    const { trees } = this.#space;
+    const counts = trees.countUnpublished();
+    for (const row of trees.changedBundles().filter(({ state }) => state === 'held')) {
+      const { destroyed } = destroyedIn(this.#space, row);
+      const deleted = [...destroyed.values()].filter(Boolean).length;
+      const withRows =
+        row.local?.kind === 'directory' ? membersOf(this.#space, row.remote!.content).length - deleted : 0;
+      counts.deleted += deleted - Number(row.local === null);
+      counts.overwritten += destroyed.size - deleted - Number(row.local !== null);
+      counts.added = Math.max(0, counts.added - withRows);
+    }
+    return counts;
   }
 
   #isActive(): boolean {

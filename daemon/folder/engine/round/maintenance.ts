@@ -126,6 +126,7 @@ export class Maintenance {
     }
     if (loop.parts.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
       this.#collectSoon(0);
+    if (loop.parts.budget.isShort && loop.parts.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
     const { archiveLimitBytes } = this.#space.db.progress;
     if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
     this.#archiveLimitBytes = archiveLimitBytes;

@@ -1,4 +1,4 @@
-// Gives the files of a bundle a base of their own. A bundle has one hash, so a two-way folder hashes each of its files in the background
+// Gives the files of a bundle a base of their own. A bundle has one hash, so the folder hashes each of its files in the background
 // while it is unchanged. When both sides have changed the bundle, those hashes tell whose change each difference is.
 
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
@@ -8,7 +8,7 @@ import type { Base, Local, Row } from '../../core/entries.ts';
 import { assumedRemote, BUNDLED, IMPORTED, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
 import type { Member } from '../store/contents.ts';
-import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import { extrasIn, extrasTest } from '../workspace/bundle-contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export class Bundles {
@@ -28,7 +28,7 @@ export class Bundles {
   onSeen(diskPath: string, bundle: Local): void {
     const { record, contents, wake } = this.#space;
     const hash = bundle.content;
-    if (record.mode !== 'two-way' || !record.isActive || this.#jobs.has(hash) || !contents.lacksMembers(hash)) return;
+    if (!record.isActive || this.#jobs.has(hash) || !contents.lacksMembers(hash)) return;
     this.#jobs.set(hash, null);
     // After a failure the next scan tries again.
     void this.#read(diskPath, bundle)
@@ -52,15 +52,17 @@ export class Bundles {
   unbundle({ path, base, local }: Row): void {
     const { trees, contents, policy } = this.#space;
     const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
-    const baseOf = (entry: Local): Base => ({ local: entry, remote: { ...assumedRemote(entry), began } });
-    for (const [inner, kind, content, size, executable] of contents.members(base!.local.content)) {
-      const row = trees.get(join(path, inner));
-      if (row.base || policy.ignoredBy(row.path, kind === 'directory') !== null) continue;
-      const member = { ...NO_LOCAL, kind, content, size, executable, ctime: kind === 'file' ? IMPORTED : '' };
+    for (const member of contents.members(base!.local.content)) {
+      const row = trees.get(join(path, member[0]));
+      // Somebody else has decided which files the group keeps.
+      if (row.marks.unpacked) trees.update(row.path, { marks: { ...row.marks, unpacked: undefined }, state: 'dirty' });
+      if (row.base || policy.ignoredBy(row.path, member[1] === 'directory') !== null) continue;
       const marks = began === BUNDLED ? { ...row.marks, unverified: undefined } : row.marks;
-      trees.update(row.path, { base: baseOf(member), marks, state: 'dirty' });
+      trees.update(row.path, { base: baseOfMember(member, began), marks, state: 'dirty' });
     }
-    trees.update(path, { base: baseOf(local?.kind === 'directory' ? local : { ...NO_LOCAL, kind: 'directory' }) });
+    trees.update(path, {
+      base: baseOf(local?.kind === 'directory' ? local : { ...NO_LOCAL, kind: 'directory' }, began),
+    });
   }
 
   /** @returns null if the bundle has changed meanwhile. */
@@ -68,11 +70,13 @@ export class Bundles {
     const space = this.#space;
     const { disk, signal } = space;
     const members: Member[] = [];
+    const isExtra = extrasTest(space, root, bundle.content);
     const visit = async (directory: string): Promise<void> => {
       for (const name of disk.list(directory === '' ? root : join(root, directory))) {
         const inner = join(directory, name);
         const diskPath = join(root, inner);
         const stat = SYSTEM_FILES.has(name) ? null : disk.stat(diskPath);
+        if (stat && isExtra(diskPath, stat.kind === 'directory')) continue;
         if (stat?.kind === 'directory') {
           members.push([inner.normalize(), 'directory', '', 0, false]);
           await visit(inner);
@@ -88,6 +92,14 @@ export class Bundles {
     };
     await space.pause();
     await visit('');
-    return bundleStamp(disk, root) === bundle.mtime ? members : null;
+    return extrasIn(space, root, bundle) ? members : null;
   }
+}
+
+export function baseOfMember([, kind, content, size, executable]: Member, began: number): Base {
+  return baseOf({ ...NO_LOCAL, kind, content, size, executable, ctime: kind === 'file' ? IMPORTED : '' }, began);
+}
+
+function baseOf(local: Local, began: number): Base {
+  return { local, remote: { ...assumedRemote(local), began } };
 }

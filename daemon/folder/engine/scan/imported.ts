@@ -4,6 +4,7 @@ import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import { IMPORTED, type Local } from '../../core/entries.ts';
 import { fileEntry, type Stat } from '../../ports/disk.ts';
+import { extrasTest } from '../workspace/bundle-contents.ts';
 import { bundleStamp } from '../workspace/bundle-stamp.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -14,21 +15,28 @@ export function confirmImported(space: Workspace, local: Local | null, diskPath:
   const tree = stat.kind === 'directory' ? space.contents.get(local.content)?.tree : null;
   if (!tree) return null;
   // The stamp is taken first, so that it does not cover a change made during the comparison.
-  const mtime = bundleStamp(space.disk, diskPath, (path) => space.disk.watch(path));
-  return isBundleUnchanged(space, diskPath, tree) ? { ...local, inode: stat.inode, mtime, ctime: '' } : null;
+  const isLeftOut = extrasTest(space, diskPath, local.content);
+  const mtime = bundleStamp(space.disk, diskPath, { isLeftOut, onDirectory: (path) => space.disk.watch(path) });
+  return isBundleUnchanged(space, diskPath, tree, isLeftOut) ? { ...local, inode: stat.inode, mtime, ctime: '' } : null;
 }
 
 function isUnchanged({ inode, size, mtime }: Pick<Local, 'inode' | 'size' | 'mtime'>, stat: Stat | null): boolean {
   return stat?.kind === 'file' && stat.inode === inode && stat.size === size && stat.mtime === mtime;
 }
 
-function isBundleUnchanged({ disk }: Workspace, root: string, tree: Uint8Array): boolean {
+function isBundleUnchanged(
+  { disk }: Workspace,
+  root: string,
+  tree: Uint8Array,
+  isExtra: ReturnType<typeof extrasTest>,
+): boolean {
   const { document, files } = readTreeIndex(tree);
   const listed = new Set(decodeTree(document).entries.map(({ path }) => `${root}/${path}`.normalize()));
   const hasOnlyListed = (directory: string): boolean =>
     disk.list(directory).every((name) => {
       const path = `${directory}/${name}`;
-      if (!listed.has(path.normalize())) return SYSTEM_FILES.has(name);
+      if (!listed.has(path.normalize()))
+        return SYSTEM_FILES.has(name) || isExtra(path, disk.stat(path)?.kind === 'directory');
       return disk.stat(path)?.kind !== 'directory' || hasOnlyListed(path);
     });
   const areIntact = files.every(({ path, inode, sizeBytes: size, mtimeNs }) => {

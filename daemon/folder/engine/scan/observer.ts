@@ -10,7 +10,7 @@ import { MESSAGES } from '../../core/messages.ts';
 import { lastName } from '../../core/paths.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../../ports/disk.ts';
 import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
-import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import { extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
 import type { Debounce } from '../workspace/debounce.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Hasher } from './hasher.ts';
@@ -86,10 +86,11 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
 }
 
 /** An ignored entry is still read while it may equal its base, so that its content is served. */
-function mayBeUnchanged({ base, local }: Row, stat: Stat): boolean {
+function mayBeUnchanged({ base, local, marks }: Row, stat: Stat): boolean {
   if (!base) return false;
   if (stat.kind === 'directory') return base.local.kind === 'directory' || base.local.kind === 'bundle';
   if (stat.kind !== 'file' || base.local.kind !== 'file' || stat.size !== base.local.size) return false;
+  if (marks.unpacked) return true;
   return hasStamp(base.local, stat) || !local || local.kind === 'unsettled' || isSame(local, base.local);
 }
 
@@ -136,7 +137,7 @@ function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string,
   const bundle = [row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
     (local) => local?.kind === 'bundle',
   );
-  if (bundle && bundle.mtime === bundleStamp(disk, diskPath, (path) => disk.watch(path))) return bundle;
+  if (bundle && isStillBundle(space, row, diskPath, bundle)) return bundle;
   const volume = disk.volumeOf(diskPath);
   const base = row.base?.local;
   // Files that the base has below it are on another volume than the one that is visible now.
@@ -145,4 +146,14 @@ function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string,
     return problemEntry('PATH_NOT_FOUND', MESSAGES.notMounted);
   }
   return directoryEntry(stat, volume);
+}
+
+function isStillBundle(space: Workspace, row: Row, root: string, bundle: Local): boolean {
+  const { disk, exclusions } = space;
+  const extras = extrasIn(space, root, bundle, (directory) => {
+    disk.watch(directory);
+    exclusions.refresh(directory.normalize());
+  });
+  for (const { diskPath, isDirectory } of extras ?? []) exclusions.onIgnored(diskPath.normalize(), isDirectory, false);
+  return extras !== null && !mustDissolve(space, row, extras);
 }

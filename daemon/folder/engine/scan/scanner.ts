@@ -415,6 +415,6 @@ export class Scanner {
 }
 
 function marksOfMissing({ base, marks }: Row): Marks {
-  const { incoming, rule } = marks;
-  return base ? { incoming, rule, ...entryMarks(marks) } : { incoming };
+  const { incoming, rule, unpacked } = marks;
+  return base ? { incoming, rule, unpacked, ...entryMarks(marks) } : { incoming };
 }

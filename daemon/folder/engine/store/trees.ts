@@ -311,6 +311,13 @@ export class Trees implements TreeView {
       .all() as string[];
   }
 
+  /** The group's bundles that were changed or deleted here. */
+  changedBundles(): Row[] {
+    return this.#select(`${CHANGED_HERE} AND base ->> '$[0][0]' = 'bundle'`).filter(
+      ({ remote }) => remote?.kind === 'bundle',
+    );
+  }
+
   changedHereCount(): number {
     return this.#prepare(`SELECT count(*) FROM entries WHERE ${CHANGED_HERE} AND state <> 'ignored'`)
       .pluck()

@@ -4,14 +4,19 @@ import { createHash } from 'node:crypto';
 import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
 import type { Disk } from '../../ports/disk.ts';
 
-/**
- * A digest of the names and stamps below a directory. Renaming the directory does not change it.
- * @param onDirectory is told of each directory, before it is read.
- */
-export function bundleStamp(disk: Disk, root: string, onDirectory?: (path: string) => void): string {
+export interface StampOptions {
+  /** Is told of each directory, before it is read. */
+  readonly onDirectory?: ((path: string) => void) | undefined;
+  /** Whether an entry below the root is no part of the bundle. */
+  readonly isLeftOut?: (path: string, isDirectory: boolean) => boolean;
+}
+
+/** A digest of the names and stamps below a directory. Renaming the directory does not change it. */
+export function bundleStamp(disk: Disk, root: string, { onDirectory, isLeftOut }: StampOptions = {}): string {
   const digest = createHash('sha256');
   const visit = (path: string): void => {
     const stat = disk.stat(path);
+    if (path !== root && isLeftOut?.(path, stat?.kind === 'directory')) return;
     const stamp = stat?.kind === 'directory' ? '' : `${stat?.inode} ${stat?.size} ${stat?.mtime} ${stat?.ctime}`;
     digest.update(`${path.slice(root.length)}\0${stamp}\0`);
     if (stat?.kind !== 'directory') return;

@@ -7,7 +7,7 @@ import { isIntact, isSame, type Local } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
 import { join } from '../../core/paths.ts';
 import { hasStamp } from '../../ports/disk.ts';
-import { bundleStamp } from './bundle-stamp.ts';
+import { extrasIn } from './bundle-contents.ts';
 import type { Workspace } from './workspace.ts';
 
 export interface Holding {
@@ -90,7 +90,8 @@ export class Holdings {
   /** Whether the disk has this file or bundle with its stamp now. @throws NodeJS.ErrnoException */
   isUnchanged(diskPath: string, local: Local): boolean {
     const { disk } = this.#space;
-    return local.kind === 'bundle' ? bundleStamp(disk, diskPath) === local.mtime : hasStamp(disk.stat(diskPath), local);
+    if (local.kind === 'bundle') return extrasIn(this.#space, diskPath, local) !== null;
+    return hasStamp(disk.stat(diskPath), local);
   }
 
   /** The bytes of a small file that had the content. The caller verifies them. */

@@ -1,0 +1,78 @@
+// Unpacking: after a change inside a bundle, the group's one entry becomes a directory, and each file an entry of its own. A file that this
+// folder could not publish would leave the group with the bundle, so the bundle stays whole until every file can follow. An ignored or
+// deselected file follows only with the bytes that the bundle has, which the group knows already.
+
+import { parentOf } from '../../../../codec/group-path.ts';
+import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
+import { isSame, NO_LOCAL, type Row, UNCONFIRMED } from '../../core/entries.ts';
+import { isUnsettled } from '../../core/guard.ts';
+import { STAYS_WHOLE } from '../../core/messages.ts';
+import { join } from '../../core/paths.ts';
+import { problem, rest, type Step } from '../../core/steps.ts';
+import { baseOfMember } from '../scan/bundles.ts';
+import type { Scanner } from '../scan/scanner.ts';
+import type { Member } from '../store/contents.ts';
+import { membersOf } from '../workspace/bundle-contents.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** Whether the disk has a directory in the place of the group's bundle, which is its base. */
+export function isUnpacking({ base, local, remote }: Row): boolean {
+  return remote?.kind === 'bundle' && local?.kind === 'directory' && isSame(remote, base?.local);
+}
+
+/** Has the ignored files of the bundle read. @returns the step to take instead of unpacking; null if every file can follow. */
+export function prepareUnpacking(space: Workspace, scanner: Scanner, row: Row): Step | null {
+  const { trees, policy } = space;
+  const unread = new Set<string>();
+  for (const member of membersOf(space, row.remote!.content)) {
+    const [inner, kind, content] = member;
+    const { path, base, local, marks } = trees.get(join(row.path, inner));
+    const isIgnored = policy.ignoredBy(path, kind === 'directory') !== null;
+    if (unread.has(parentOf(path)) || isUnsettled(trees.get(path))) unread.add(path);
+    else if (local?.kind === 'problem' || local?.kind === 'unsettled') return staysWhole(inner, 'unreadable');
+    else if (isIgnored && !(base && marks.unpacked)) {
+      const change = { base: baseOfMember(member, UNCONFIRMED), marks: { ...marks, unpacked: true } } as const;
+      trees.update(path, { ...change, local: NO_LOCAL, state: 'dirty' });
+      scanner.request(path, true);
+      unread.add(path);
+    } else if (!isSame(local, { kind, content })) {
+      if (isIgnored) return staysWhole(inner, 'ignored');
+      if (policy.isSelected(row.path) && !policy.isSelected(path)) return staysWhole(inner, 'deselected');
+    }
+  }
+  return unread.size > 0 ? rest('waiting') : null;
+}
+
+/** Any change below the directory has a problem with this code decided again. */
+function staysWhole(inner: string, why: keyof typeof STAYS_WHOLE): Step {
+  return problem('FILE_EXISTS', STAYS_WHOLE[why](inner));
+}
+
+/** The unpacking is in the next commit, so the ignored files may follow. */
+export function wakeIgnoredMembers({ trees }: Workspace, { path }: Row): void {
+  for (const member of trees.ignoredBelow(path)) if (trees.get(member).marks.unpacked) trees.setState(member, 'dirty');
+}
+
+/**
+ * For the guard, which counts a bundle file by file.
+ * @returns by path, the files that the row's change destroys: whether each is a deletion. `files` counts all.
+ */
+export function destroyedIn(space: Workspace, row: Row): { files: number; destroyed: Map<string, boolean> } {
+  const { trees, contents } = space;
+  const hash = row.remote!.content;
+  const tree = contents.get(hash)?.tree;
+  const stamps = new Map((tree ? readTreeIndex(tree).files : []).map((file) => [file.path.normalize(), file]));
+  const files = membersOf(space, hash).filter(([, kind]) => kind === 'file');
+  const isIn = ({ local }: Row, [inner, , content, size]: Member): boolean =>
+    content === ''
+      ? local?.size === size && local.mtime === String(stamps.get(inner)?.mtimeNs)
+      : isSame(local, { kind: 'file', content });
+  const destroyed = new Map<string, boolean>();
+  for (const member of files) {
+    const file = trees.get(join(row.path, member[0]));
+    const inode = String(BigInt.asUintN(64, stamps.get(member[0])?.inode ?? 0n));
+    const isKept = isIn(file, member) || trees.withInode(inode).some((renamed) => isIn(renamed, member));
+    if (!isKept) destroyed.set(file.path, file.local === null);
+  }
+  return { files: files.length, destroyed };
+}

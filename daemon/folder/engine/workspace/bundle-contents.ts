@@ -1,0 +1,71 @@
+// Compares a bundle with its directory in a folder. An ignored entry that is no part of the bundle, such as an editor's swap file, is no
+// change of it.
+import { decodeTree } from '../../../../codec/content/tree.ts';
+import { isBelow } from '../../../../codec/group-path.ts';
+import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
+import type { Local, Row } from '../../core/entries.ts';
+import { join } from '../../core/paths.ts';
+import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import type { Member } from '../store/contents.ts';
+import { bundleStamp, type StampOptions } from './bundle-stamp.ts';
+import type { Workspace } from './workspace.ts';
+
+/** An ignored entry in a bundle's directory that the bundle does not have. */
+export interface Extra {
+  readonly diskPath: string;
+  readonly isDirectory: boolean;
+}
+
+/** Parents first. A file's content is '' until the bundle has been hashed file by file. */
+export function membersOf({ contents }: Workspace, hash: string): Member[] {
+  const members = contents.members(hash);
+  const tree = members.length > 0 ? null : contents.get(hash)?.tree;
+  if (!tree) return members;
+  return decodeTree(readTreeIndex(tree).document).entries.map(({ path, kind, size }) => [
+    path,
+    kind === 'directory' ? kind : 'file',
+    '',
+    size,
+    false,
+  ]);
+}
+
+/** The test for extras below `root`. In the archive there are none. */
+export function extrasTest(space: Workspace, root: string, hash: string): NonNullable<StampOptions['isLeftOut']> {
+  if (isBelow(root, PRIVATE_DIRECTORY)) return () => false;
+  // A folder serves its files, and continues its move, before its first round has set the policy.
+  const rules = space.policy ?? space.rules();
+  let names: Set<string> | undefined;
+  return (diskPath, isDirectory) => {
+    if (rules.ignoredBy(diskPath.normalize(), isDirectory) === null) return false;
+    names ??= new Set(membersOf(space, hash).map(([inner]) => inner));
+    return !names.has(diskPath.slice(root.length + 1).normalize());
+  };
+}
+
+/** @returns the extras, or null if the bundle has changed. @throws NodeJS.ErrnoException */
+export function extrasIn(
+  space: Workspace,
+  root: string,
+  bundle: Local,
+  onDirectory?: StampOptions['onDirectory'],
+): Extra[] | null {
+  const isExtra = extrasTest(space, root, bundle.content);
+  const extras: Extra[] = [];
+  const isLeftOut = (diskPath: string, isDirectory: boolean): boolean =>
+    isExtra(diskPath, isDirectory) && extras.push({ diskPath, isDirectory }) > 0;
+  return bundleStamp(space.disk, root, { isLeftOut, onDirectory }) === bundle.mtime ? extras : null;
+}
+
+/**
+ * Whether an unchanged bundle that the group has unpacked or removed is to be taken for a directory. Its ignored files then stay where they
+ * are, instead of moving to the archive with the whole.
+ */
+export function mustDissolve(space: Workspace, { path, base, remote }: Row, extras: readonly Extra[]): boolean {
+  if (base?.local.kind !== 'bundle' || remote?.kind === 'bundle') return false;
+  const isIgnored = ([inner, kind]: Member): boolean =>
+    space.policy.ignoredBy(join(path, inner), kind === 'directory') !== null;
+  return (
+    extras.length > 0 || (remote?.kind === 'directory' && space.contents.members(base.local.content).some(isIgnored))
+  );
+}

@@ -1,0 +1,150 @@
+// Scripted cases about a directory that was uploaded as one item: ignored files in it, its unpacking, and the guard.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { uploadBundle } from './bundles.ts';
+import { removePath } from './people.ts';
+import { type Desk, type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
+import { IGNORED_NAME } from './users.ts';
+
+const test = suite('bundles');
+
+const FILES = 's/a s/b s/c/a';
+
+/** Ann and Bob have the item `s`, with FILES. */
+function play(name: string, body: (script: Script & { group(): string }) => Promise<void>, guardWeight = 1): void {
+  const withBundle = async (script: Script) => {
+    const { sim } = script;
+    uploadBundle(sim, 's');
+    await sim.rest();
+    const leaves = () => sim.trackers.tree().filter(({ kind }) => kind !== 'directory');
+    await body({
+      ...script,
+      group: () =>
+        leaves()
+          .map(({ path }) => path)
+          .sort()
+          .join(' '),
+    });
+  };
+  test(name, scripted({}, withBundle, guardWeight));
+}
+
+const troubleOf = (desk: Desk) =>
+  desk
+    .status()
+    .troubles.map(({ file, message }) => `${file}: ${message}`)
+    .join();
+
+play('an ignored file changes nothing, and the folder still has the item', async ({ sim, ann, bob, group }) => {
+  await bob.configure({ localRules: ['a', 'cache'] });
+  sh(bob, `put s/c/${IGNORED_NAME}; put s/cache/x`);
+  await sim.rest();
+  assert.equal([group(), listing(ann), bob.status().status], ['s', FILES, 'up_to_date']);
+  await ann.configure({ selection: { only: [], skip: ['s'] } });
+  assert.is(listing(ann), '', 'bob has confirmed it');
+  await bob.configure({ localRules: [] });
+  assert.is(group(), 's/a s/b s/c/a s/cache/x');
+});
+
+for (const rule of ['a', 'c']) {
+  play(`an edit publishes the files that "${rule}" ignores, as the item has them`, async ({ sim, ann, bob, group }) => {
+    const before = ann.content();
+    await bob.configure({ localRules: [rule, 'secret'] });
+    sh(bob, 'put s/b; put s/c/secret');
+    await sim.rest();
+    assert.equal([group(), ann.content()], [FILES, { ...before, 's/b': 'bob s/b' }]);
+    sh(bob, 'put s/c/a');
+    await sim.rest();
+    assert.is(ann.content()['s/c/a'], before['s/c/a'], 'it is still ignored');
+  });
+}
+
+const LEFT_OUT = { ignored: { localRules: ['c'] }, 'not selected': { selection: { only: [], skip: ['s/c'] } } };
+for (const [why, settings] of Object.entries(LEFT_OUT)) {
+  for (const change of ['write', 'remove']) {
+    play(`it stays whole after a ${change} of a file that is ${why}`, async ({ sim, ann, bob, group }) => {
+      const before = ann.content();
+      await bob.configure(settings);
+      if (change === 'write') bob.write({ 's/c/a': 'mine' });
+      else sh(bob, 'rm s/c/a');
+      sh(bob, 'put s/b');
+      await sim.rest();
+      assert.equal([group(), ann.content(), bob.status().status], ['s', before, 'attention']);
+      assert.match(troubleOf(bob), `its c/a is ${why}`);
+      bob.write({ 's/c/a': before['s/c/a']! });
+      await sim.rest();
+      assert.equal(ann.content(), { ...before, 's/b': 'bob s/b' });
+    });
+  }
+}
+
+play('it stays whole while one of its files cannot be read', async ({ sim, bob, group }) => {
+  const { fs } = bob.computer;
+  sh(bob, 'put s/b');
+  for (const isUnreadable of [true, false]) {
+    fs.modify(fs.find('s/a')!, { isUnreadable });
+    await sim.rest();
+    assert.is(group(), isUnreadable ? 's' : FILES);
+  }
+});
+
+play("another member's edit leaves the ignored files in place", async ({ sim, ann, bob }) => {
+  await bob.configure({ localRules: ['a'] });
+  sh(ann, 'put s/b');
+  await sim.rest();
+  assert.equal(bob.content(), ann.content());
+});
+
+play("an ignored file that the other member deleted is not published after that member's edit", async (script) => {
+  const { sim, ann, bob, group } = script;
+  await bob.configure({ localRules: ['a'] });
+  sh(bob, 'rm s/c/a');
+  await sim.rest();
+  sh(ann, 'rm s/a');
+  await sim.rest();
+  assert.is(group(), 's/b s/c/a');
+});
+
+play('an ignored file stays when the item is freed or removed', async ({ sim, bob, group }) => {
+  sh(bob, `put s/c/${IGNORED_NAME}`);
+  await bob.configure({ selection: { only: [], skip: ['s'] } });
+  assert.match(troubleOf(bob), `contains ${IGNORED_NAME}`);
+  removePath(sim, 's');
+  await sim.rest();
+  assert.equal([listing(bob), group()], ['s/c/#', '']);
+});
+
+// With this weight, two files are a mass change.
+for (const [commands, overwritten, deleted] of [
+  ['put s/a; put s/b', 2, 0],
+  ['put s/a; rm s/c', 1, 1],
+  ['rm s', 0, 3],
+] as const) {
+  for (const answer of ['confirm', 'undo'] as const) {
+    const body: Parameters<typeof play>[1] = async ({ sim, ann, bob, group }) => {
+      const before = ann.content();
+      sh(bob, commands);
+      const changed = bob.content();
+      await sim.rest();
+      const { hold } = bob.computer.engine!.view.guard;
+      assert.equal([group(), hold?.overwritten, hold?.deleted, hold?.added], ['s', overwritten, deleted, 0]);
+      bob.computer.command((engine) => engine.guard(answer));
+      await sim.rest();
+      assert.equal([ann.content(), bob.content()], Array(2).fill(answer === 'undo' ? before : changed));
+    };
+    play(`the guard counts the files of an item: ${commands}; ${answer}`, body, 50);
+  }
+}
+
+play(
+  'one edit is no mass change',
+  async ({ sim, bob, group }) => {
+    sh(bob, 'put s/a');
+    await sim.rest();
+    assert.is(group(), FILES);
+  },
+  50,
+);
+
+test.run();
