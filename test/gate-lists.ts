@@ -13,6 +13,7 @@ export const DAILY = files(
   'e2e/folders/folder-page',
   'e2e/folders/folder-proof',
   'e2e/folders/folder-sync',
+  'e2e/gateway/gateway-flow',
   'e2e/cluster/membership',
   'e2e/cluster/own-cluster',
   'e2e/transfers/transfer-resume',

@@ -14,6 +14,10 @@ Run it on a computer that stays on. Members log in to its page or use read-only 
       description: 'Behind a proxy that has the certificate:',
       command: 'mt gateway --listen 127.0.0.1:8080 --url https://files.example.org --trust-proxy 127.0.0.1',
     },
+    {
+      description: 'Rescue the uploads that a restore of the trackers has stranded:',
+      command: 'mt gateway --stranded --copy-to rescued --discard all',
+    },
   ];
   static override flags = {
     ...Object.fromEntries(
@@ -24,10 +28,17 @@ Run it on a computer that stays on. Members log in to its page or use read-only 
     ),
     config: Flags.string({ description: 'TOML with these options (default: mt-gateway.toml)', helpValue: 'FILE' }),
     'at-login': Flags.boolean({ description: 'Start it with these options whenever you log in', allowNo: true }),
+    stranded: Flags.boolean({ description: 'Instead of running, list the uploads that the trackers no longer know' }),
+    'copy-to': Flags.string({ description: 'With --stranded: copy them to DIR/<group_id>/<path>', helpValue: 'DIR' }),
+    discard: Flags.string({
+      description: 'With --stranded: delete these from the spool; ids with commas, or all',
+      helpValue: 'IDS',
+    }),
   };
   static override errors = [
     ...(['INVALID_ARGUMENT', 'INVALID_TRACKER_INFO', 'PATH_NOT_FOUND'] as const),
     ...(['ADDRESS_IN_USE', 'DATA_DIR_LOCKED', 'PERMISSION'] as const),
+    ...(['NO_SUCH_FILE', 'FILE_EXISTS', 'DISK_FULL'] as const),
   ] as const;
   static override subject = 'STATE' as const;
 

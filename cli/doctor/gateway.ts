@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { TLSSocket } from 'node:tls';
+import { certificateProblems } from '../../codec/auth/certificate-problems.ts';
 import { isMtError } from '../../codec/errors.ts';
 import type { Ask } from '../client/folders.ts';
 import { type Finding, good, warn } from './checks.ts';
@@ -49,7 +50,7 @@ async function askForSession(url: string) {
   const request = get(`${url}/api/session`, options).on('error', () => {});
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   const { socket } = response;
-  const distrust = socket instanceof TLSSocket && !socket.authorized ? String(socket.authorizationError) : null;
+  const distrust = socket instanceof TLSSocket && !socket.authorized ? whyDistrusted(socket, url) : null;
   let text = '';
   for await (const chunk of response) {
     text += chunk;
@@ -57,4 +58,13 @@ async function askForSession(url: string) {
   }
   const quorum = /"has_quorum":(true|false)/.exec(text)?.[1];
   return { status: response.statusCode, distrust, hasQuorum: quorum === undefined ? null : quorum === 'true' };
+}
+
+/** Node names only the first fault, which for a self-signed certificate would hide a wrong name or date. */
+function whyDistrusted(socket: TLSSocket, url: string): string {
+  const certificate = socket.getPeerX509Certificate();
+  const problems = certificate
+    ? certificateProblems(certificate, new URL(url).hostname.replace(/^\[|\]$/g, ''), Date.now())
+    : [];
+  return [socket.authorizationError, ...problems.map((problem) => `it ${problem}`)].join('; ');
 }

@@ -2,10 +2,16 @@
 // (daemon/reader/group-tree.ts), and `mt` reaches that over the control socket (cli/read/remote-tree.ts).
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
+import { MtError } from '../errors.ts';
 import { countSchema, fileNameSchema } from '../ids.ts';
 
 /** `path` is as it was asked for, even if it leads through a link or into a bundle. `changed_at` is in Unix ms. */
-const common = { path: v.string(), changed_at: countSchema };
+const common = {
+  path: v.string(),
+  changed_at: countSchema,
+  /** Of a file or a bundle when it was listed, if the trackers were asked for details. */
+  availability: v.optional(v.picklist(['online', 'offline', 'gone'])),
+};
 
 /** One version of a file. Reading it yields that version or fails, whatever its path holds by then. */
 export const fileNodeSchema = v.strictObject({
@@ -19,6 +25,8 @@ export const fileNodeSchema = v.strictObject({
   offset: countSchema,
   /** The history no longer has the version of the requested moment, and this is an older one. */
   thinned: v.boolean(),
+  /** In hex, if the trackers were asked for details. They know none of a file in a bundle. */
+  sha1: v.optional(v.string()),
 });
 export type FileNode = v.InferOutput<typeof fileNodeSchema>;
 
@@ -50,9 +58,14 @@ export interface FileTree {
   list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage>;
   /**
    * Sends verified bytes to the sink, in order. If access ends, it fails without waiting for the sink.
-   * @throws MtError NO_SEEDERS, DISK_FULL, or the trackers' refusal; the signal's reason; what the sink throws.
+   * @throws MtError NO_SEEDERS, DISK_FULL, `contentGone`, or the trackers' refusal; the signal's reason; what the sink throws.
    */
   read(file: FileNode, range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void>;
+}
+
+/** Unlike NO_SEEDERS, waiting does not help. */
+export function contentGone(path: string): MtError {
+  return new MtError('PATH_NOT_FOUND', `No computer has this version of "${path}" any more`);
 }
 
 /** Identifies a file's bytes. */

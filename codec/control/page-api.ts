@@ -18,10 +18,33 @@ export interface PageSession {
   readonly downloads: readonly DownloadRow[];
 }
 
-/** Asked before an upload, because browsers do not show an answer that comes while they are still sending. */
-export const uploadCheckSchema = v.strictObject({ group_id: idSchema, path: groupPathSchema, size: countSchema });
+/** Asked before a download, because browsers do not say why one failed. */
+export interface DownloadCheck {
+  readonly url: string;
+  /** The files of a directory that no computer can supply now, the first of them, and the address of an archive without them. */
+  readonly missing?: {
+    readonly count: number;
+    readonly paths: readonly string[];
+    readonly is_gone: boolean;
+    readonly rest_url: string;
+  };
+}
+
+/**
+ * Asked before an upload, because browsers do not show an answer that comes while they are still sending. `as_of`: from the answer for
+ * the first file of a batch, so that the later ones follow if their directory moves.
+ */
+export const uploadCheckSchema = v.strictObject({
+  group_id: idSchema,
+  path: groupPathSchema,
+  size: countSchema,
+  as_of: v.optional(countSchema),
+});
 
 export interface UploadCheck {
+  /** Where the file belongs at the revision `as_of`, which trackers before protocol 6 do not name. */
+  readonly path: string;
+  readonly as_of: number | null;
   /** The rule that ignores the path, which then cannot be uploaded. */
   readonly ignored: string | null;
   /** What has the name. An upload that names this `revision` replaces it. */

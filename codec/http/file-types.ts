@@ -13,8 +13,21 @@ const MEDIA_TYPES = new Map([
   ...Object.entries({ mp3: 'audio/mpeg', m4a: 'audio/mp4', opus: 'audio/ogg' }),
   ...Object.entries({ mp4: 'video/mp4', m4v: 'video/mp4', mov: 'video/mp4', webm: 'video/webm', ogv: 'video/ogg' }),
 ]);
-const DOCUMENTS =
-  'txt md csv tsv log json rtf doc docx xls xlsx ppt pptx odt ods odp odg epub heic tif tiff psd mkv avi zip dwg';
+const OFFICE = 'application/vnd.openxmlformats-officedocument';
+const OPEN_DOCUMENT = 'application/vnd.oasis.opendocument';
+/** Types that have no preview of their own. None is one that a browser runs. */
+const OTHER_TYPES = new Map(
+  Object.entries({
+    ...{ txt: 'text/plain', log: 'text/plain', md: 'text/markdown', csv: 'text/csv', tsv: 'text/tab-separated-values' },
+    ...{ json: 'application/json', rtf: 'application/rtf', epub: 'application/epub+zip', zip: 'application/zip' },
+    ...{ doc: 'application/msword', xls: 'application/vnd.ms-excel', ppt: 'application/vnd.ms-powerpoint' },
+    ...{ docx: `${OFFICE}.wordprocessingml.document`, xlsx: `${OFFICE}.spreadsheetml.sheet` },
+    ...{ pptx: `${OFFICE}.presentationml.presentation`, odp: `${OPEN_DOCUMENT}.presentation` },
+    ...{ odt: `${OPEN_DOCUMENT}.text`, ods: `${OPEN_DOCUMENT}.spreadsheet`, odg: `${OPEN_DOCUMENT}.graphics` },
+    ...{ heic: 'image/heic', tif: 'image/tiff', tiff: 'image/tiff', psd: 'image/vnd.adobe.photoshop' },
+    ...{ dwg: 'image/vnd.dwg', mkv: 'video/x-matroska', avi: 'video/x-msvideo' },
+  }),
+);
 
 function extensionOf(path: string): string {
   return /\.([^./\\]+)$/.exec(path)?.[1]?.toLowerCase() ?? '';
@@ -25,6 +38,12 @@ export function mediaTypeOf(path: string): string {
   return MEDIA_TYPES.get(extensionOf(path)) ?? 'text/plain; charset=utf-8';
 }
 
+/** For an attachment: apps choose an icon and a viewer by it. */
+export function declaredTypeOf(path: string): string {
+  const extension = extensionOf(path);
+  return MEDIA_TYPES.get(extension) ?? OTHER_TYPES.get(extension) ?? 'application/octet-stream';
+}
+
 export function previewKindOf(path: string): PreviewKind {
   const [type] = mediaTypeOf(path).split('/');
   return type === 'application' ? 'pdf' : (type as PreviewKind);
@@ -33,7 +52,7 @@ export function previewKindOf(path: string): PreviewKind {
 /** A browser would run the scripts of an SVG file. */
 export function isOpenable(path: string): boolean {
   const extension = extensionOf(path);
-  return extension !== 'svg' && (MEDIA_TYPES.has(extension) || DOCUMENTS.split(' ').includes(extension));
+  return extension !== 'svg' && (MEDIA_TYPES.has(extension) || OTHER_TYPES.has(extension));
 }
 
 /**

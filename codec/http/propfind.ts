@@ -3,18 +3,19 @@ import { parser } from 'sax';
 import { type TreeNode, versionTagOf } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
 import { decodeText } from '../text/typed-text.ts';
+import { declaredTypeOf } from './file-types.ts';
 import { httpDate } from './send-file.ts';
 
 const DAV = 'DAV:';
+const OWNCLOUD = 'http://owncloud.org/ns';
 /** Each requested name is repeated for every child of a directory. Clients ask for about twenty. */
 const NAMES_SIZE_MAX = 4 * 1024;
 const TAG_DEPTH_MAX = 16;
 
-export const MULTISTATUS_START = '<?xml version="1.0" encoding="utf-8"?>\n<D:multistatus xmlns:D="DAV:">\n';
+export const MULTISTATUS_START = `<?xml version="1.0" encoding="utf-8"?>\n<D:multistatus xmlns:D="DAV:" xmlns:oc="${OWNCLOUD}">\n`;
 export const MULTISTATUS_END = '</D:multistatus>\n';
 export const FINITE_DEPTH_ERROR =
   '<?xml version="1.0" encoding="utf-8"?>\n<D:error xmlns:D="DAV:"><D:propfind-finite-depth/></D:error>\n';
-export const CONTENT_TYPE = 'application/octet-stream';
 
 interface PropertyName {
   readonly uri: string;
@@ -24,15 +25,25 @@ interface PropertyName {
 /** Everything, only the names of everything, or these. */
 export type Wanted = 'allprop' | 'propname' | readonly PropertyName[];
 
-/** The properties in the DAV: namespace, as XML; null if a node lacks one. */
+const PREFIXES = new Map([
+  [DAV, 'D'],
+  [OWNCLOUD, 'oc'],
+]);
+
+/** The properties by their prefixed names, as XML; null if a node lacks one. */
 const PROPERTIES = new Map<string, (node: TreeNode) => string | null>([
-  ['resourcetype', ({ kind }) => (kind === 'directory' ? '<D:collection/>' : '')],
-  ['displayname', ({ path }) => escapeXml(path.slice(path.lastIndexOf('/') + 1))],
-  ['getlastmodified', ({ changed_at }) => httpDate(changed_at)],
-  ['getcontentlength', (node) => (node.kind === 'file' ? String(node.size) : null)],
-  ['getcontenttype', ({ kind }) => (kind === 'file' ? CONTENT_TYPE : null)],
-  ['getetag', (node) => (node.kind === 'file' ? `"${versionTagOf(node)}"` : null)],
-  ['supportedlock', () => ''],
+  ['D:resourcetype', ({ kind }) => (kind === 'directory' ? '<D:collection/>' : '')],
+  ['D:displayname', ({ path }) => escapeXml(path.slice(path.lastIndexOf('/') + 1))],
+  ['D:getlastmodified', ({ changed_at }) => httpDate(changed_at)],
+  ['D:getcontentlength', (node) => (node.kind === 'file' ? String(node.size) : null)],
+  ['D:getcontenttype', ({ kind, path }) => (kind === 'file' ? declaredTypeOf(path) : null)],
+  ['D:getetag', (node) => (node.kind === 'file' ? `"${versionTagOf(node)}"` : null)],
+  ['D:supportedlock', () => ''],
+  // Size and date do not reveal every edit. rclone reads this with its vendor `nextcloud`.
+  [
+    'oc:checksums',
+    (node) => (node.kind === 'file' && node.sha1 ? `<oc:checksum>SHA1:${node.sha1}</oc:checksum>` : null),
+  ],
 ]);
 
 /** The parser expands no entities but XML's own five, and loads nothing. @throws MtError INVALID_ARGUMENT, TOO_LARGE */
@@ -65,12 +76,15 @@ export function parsePropfind(body: Buffer): Wanted {
 
 /** @param href percent-encoded. */
 export function responseXml(node: TreeNode, href: string, wanted: Wanted): string {
-  const names = typeof wanted === 'string' ? [...PROPERTIES.keys()].map((local) => ({ uri: DAV, local })) : wanted;
+  const names =
+    typeof wanted === 'string'
+      ? [...PROPERTIES.keys()]
+      : wanted.map(({ uri, local }) => `${PREFIXES.get(uri)}:${local}`);
   let [found, missing] = ['', ''];
-  for (const name of names) {
-    const value = (name.uri === DAV ? PROPERTIES.get(name.local)?.(node) : null) ?? null;
-    if (value !== null) found += `<D:${name.local}>${wanted === 'propname' ? '' : value}</D:${name.local}>`;
-    else if (typeof wanted !== 'string') missing += emptyElement(name);
+  for (const [at, name] of names.entries()) {
+    const value = PROPERTIES.get(name)?.(node) ?? null;
+    if (value !== null) found += `<${name}>${wanted === 'propname' ? '' : value}</${name}>`;
+    else if (typeof wanted !== 'string') missing += emptyElement(wanted[at]!);
   }
   const first = found !== '' || missing === '' ? propstat(found, '200 OK') : '';
   const second = missing === '' ? '' : propstat(missing, '404 Not Found');

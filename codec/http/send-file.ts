@@ -11,6 +11,8 @@ import { inOwnTurn } from '../turns.ts';
 /** TLS encrypts a whole write into new memory, which a slow client would hold for long. */
 const WRITE_SIZE_MAX = 256 * 1024;
 
+export const RETRY_AFTER_S = 5;
+
 const STATUS_OF: Partial<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
   NOT_LOGGED_IN: 403,
@@ -23,6 +25,8 @@ const STATUS_OF: Partial<Record<ErrorCode, number>> = {
   INTERNAL: 500,
   DISK_FULL: 507,
 };
+
+const HEAD_IS_KNOWN = new MtError('CANCELLED', 'HEAD needs no further bytes');
 
 const transports = new WeakMap<Socket, Socket>();
 
@@ -40,15 +44,18 @@ export function servableOf(tree: FileTree, file: FileNode): Servable {
 }
 
 /**
- * The status is sent with the first verified bytes, so a file that nobody can supply still gets a proper error.
+ * The status is sent with the first verified bytes, so a file that nobody can supply still gets a proper error. HEAD reads up to
+ * there too, and so has the same status as GET.
  * @throws what the read throws. Pass it to `sendError`.
  */
 export async function sendFile(request: IncomingMessage, response: ServerResponse, file: Servable): Promise<void> {
   const { headers } = request;
   const { size } = file;
   const etag = `"${file.tag}"`;
-  const validators = { etag, 'last-modified': httpDate(file.changedAtMs), 'accept-ranges': 'bytes' };
-  const unmet = unmetCondition(headers, etag);
+  // §8.8.2.1: never a date in the future.
+  const modified = httpDate(Math.min(file.changedAtMs, Date.now()));
+  const validators = { etag, 'last-modified': modified, 'accept-ranges': 'bytes' };
+  const unmet = unmetCondition(headers, etag, Date.parse(modified));
   if (unmet !== null) return void response.writeHead(unmet, validators).end();
   // A date in If-Range never matches: two versions may have the same modification time.
   const range = (headers['if-range'] ?? etag) === etag ? rangeOf(headers.range, size) : null;
@@ -60,21 +67,28 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
     response.writeHead(range ? 206 : 200, { ...validators, ...part, 'content-length': length });
   };
   const sink: ByteSink = async (bytes) => {
+    if (request.method === 'HEAD') throw HEAD_IS_KNOWN;
     begin();
     for (let at = 0; at < bytes.length; at += WRITE_SIZE_MAX) {
       // While the kernel takes the bytes, Node completes one write after another within a single turn.
       await inOwnTurn(() => write(response, bytes.subarray(at, at + WRITE_SIZE_MAX)));
     }
   };
-  if (request.method !== 'HEAD' && length > 0) await file.read({ first, length }, sink, closeSignal(response));
+  try {
+    if (length > 0) await file.read({ first, length }, sink, closeSignal(response));
+  } catch (error) {
+    if (error !== HEAD_IS_KNOWN) throw error;
+  }
   begin();
   response.end();
 }
 
 /** Answers with the error's sentence. If the answer has begun, it cuts the connection, so that the client cannot take a part for the whole. */
 export function sendError(response: ServerResponse, error: MtError): void {
-  if (!response.headersSent) return sendText(response, STATUS_OF[error.code] ?? 503, `${error.message}.`);
-  cutConnection(response);
+  if (response.headersSent) return cutConnection(response);
+  const status = STATUS_OF[error.code] ?? 503;
+  if (status === 503) response.setHeader('retry-after', RETRY_AFTER_S);
+  sendText(response, status, `${error.message}.`);
 }
 
 /** Lets `cutConnection` reset a TLS connection, which Node can do only through the TCP socket below it. */
@@ -92,8 +106,13 @@ export function cutConnection(response: ServerResponse): void {
 
 export function sendText(response: ServerResponse, status: number, sentence: string): void {
   response.removeHeader('content-disposition');
-  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' });
-  response.end(`${sentence}\n`);
+  response.setHeader('x-content-type-options', 'nosniff');
+  sendBody(response, status, 'text/plain; charset=utf-8', `${sentence}\n`);
+}
+
+/** With its length, which Node would leave out for HEAD. */
+export function sendBody(response: ServerResponse, status: number, type: string, body: string): void {
+  response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body) }).end(body);
 }
 
 /** Aborted when the response is over, or the client has gone. */
@@ -130,11 +149,22 @@ function clientGone(): MtError {
   return new MtError('CANCELLED', 'The client has gone');
 }
 
-/** RFC 9110 §13.2.2, for entity tags. */
-function unmetCondition(headers: IncomingHttpHeaders, etag: string): 304 | 412 | null {
+/** RFC 9110 §13.2.2. An invalid date is ignored. */
+function unmetCondition(headers: IncomingHttpHeaders, etag: string, modifiedMs: number): 304 | 412 | null {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
   const names = (header: string, tags: readonly string[]) => header.split(',').some((tag) => tags.includes(tag.trim()));
-  if (!names(headers['if-match'] ?? '*', ['*', etag])) return 412;
-  return names(headers['if-none-match'] ?? '', ['*', etag, `W/${etag}`]) ? 304 : null;
+  if (match === undefined ? modifiedMs > parseHttpDate(headers['if-unmodified-since']) : !names(match, ['*', etag]))
+    return 412;
+  if (noneMatch !== undefined) return names(noneMatch, ['*', etag, `W/${etag}`]) ? 304 : null;
+  // Only the exact date, as in nginx: a new version may have an earlier one.
+  return modifiedMs === parseHttpDate(headers['if-modified-since']) ? 304 : null;
+}
+
+/** The three forms of §5.6.7, of which asctime's names no zone. @returns NaN for any other text. */
+function parseHttpDate(text = ''): number {
+  return /^[A-Z][a-z]+,? .+ \d\d:\d\d:\d\d (GMT|\d{4})$/.test(text)
+    ? Date.parse(text.replace(/\d$/, '$& GMT'))
+    : Number.NaN;
 }
 
 /** One range of RFC 9110 §14.1.2; its length is not positive if it is outside the file. Any other header is ignored. */

@@ -5,20 +5,14 @@ import { type FileTree, pagesOf, type TreeNode } from '../content/file-tree.ts';
 import { MtError, toMtError } from '../errors.ts';
 import { isValidFileName } from '../ids.ts';
 import { TREE_PATH_BYTES_MAX } from '../limits.ts';
-import {
-  CONTENT_TYPE,
-  FINITE_DEPTH_ERROR,
-  MULTISTATUS_END,
-  MULTISTATUS_START,
-  parsePropfind,
-  responseXml,
-} from './propfind.ts';
+import { declaredTypeOf } from './file-types.ts';
+import { FINITE_DEPTH_ERROR, MULTISTATUS_END, MULTISTATUS_START, parsePropfind, responseXml } from './propfind.ts';
 import { closeSignal, sendError, sendFile, sendText, servableOf, write } from './send-file.ts';
 
 const ALLOW = 'OPTIONS, GET, HEAD, PROPFIND';
 const XML = { 'content-type': 'application/xml; charset=utf-8' };
 const BODY_BYTES_MAX = 16 * 1024;
-/** A bundle's directory comes as one page of up to 50,000 nodes. */
+/** A mounted drive's directory comes as one page. */
 const NODES_PER_WRITE = 250;
 
 export interface WebDavShare {
@@ -50,9 +44,9 @@ export async function serveWebDav(
       return await propfind(request, response, { tree: share.tree, node, describe, signal });
     }
     if (node.kind === 'directory')
-      return refuseMethod(response, 'This is a directory. Open its address in a WebDAV client.');
+      return refuseMethod(response, 'This is a directory. Open its address in a WebDAV client.', 'OPTIONS, PROPFIND');
     // Members choose the content, so a browser must never render it.
-    response.setHeader('content-type', CONTENT_TYPE).setHeader('content-disposition', 'attachment');
+    response.setHeader('content-type', declaredTypeOf(node.path)).setHeader('content-disposition', 'attachment');
     response.setHeader('x-content-type-options', 'nosniff').setHeader('content-security-policy', 'sandbox');
     await sendFile(request, response, servableOf(share.tree, node));
   } catch (thrown) {
@@ -78,6 +72,7 @@ interface Propfind {
 async function propfind(request: IncomingMessage, response: ServerResponse, query: Propfind): Promise<void> {
   const { tree, node, describe, signal } = query;
   const { depth = 'infinity' } = request.headers;
+  if (!/^(0|1|infinity)$/i.test(String(depth))) throw new MtError('INVALID_ARGUMENT', 'Depth must be 0, 1 or infinity');
   if (node.kind === 'file' || depth === '0') {
     return void response.writeHead(207, XML).end(MULTISTATUS_START + describe(node) + MULTISTATUS_END);
   }
@@ -99,7 +94,7 @@ async function propfind(request: IncomingMessage, response: ServerResponse, quer
 }
 
 /** Each segment is decoded once, and must be one valid name: `..` and an encoded slash name nothing. @throws MtError NO_SUCH_FILE */
-export function pathOfUrl({ url = '' }: IncomingMessage, base: string): string {
+export function pathOfUrl({ url = '' }: Pick<IncomingMessage, 'url'>, base: string): string {
   const segments = url.split('?', 1)[0]!.slice(base.length).split('/');
   const names = segments.filter((segment) => segment !== '').map(decodeName);
   const path = names.join('/');
@@ -121,8 +116,8 @@ function hrefOf({ path, kind }: TreeNode, base: string): string {
   return `${base}/${encoded}${kind === 'directory' && path !== '' ? '/' : ''}`;
 }
 
-function refuseMethod(response: ServerResponse, sentence: string): void {
-  sendText(response.setHeader('allow', ALLOW), 405, sentence);
+function refuseMethod(response: ServerResponse, sentence: string, allow = ALLOW): void {
+  sendText(response.setHeader('allow', allow), 405, sentence);
 }
 
 /** @throws MtError TOO_LARGE; CANCELLED if the client goes away. */

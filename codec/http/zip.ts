@@ -1,33 +1,41 @@
-// A directory of a `FileTree` as an uncompressed ZIP archive (APPNOTE 6.3.10), with a length that is known before its first byte.
-//
-//   for each entry: local header, bytes, data descriptor │ central directory │ ZIP64 end record and locator, if needed │ end record
+// A directory of a `FileTree` as a ZIP archive (zip-records.ts), with a length that is known before its first byte.
 //
 // The tree is walked three times: to measure, to send the entries, and to send the central directory. So an archive takes four bytes of
-// memory for each file, its CRC. Libraries keep a whole record for each, and need a copy of every byte to pass it through a stream.
+// memory for each file, its CRC. Libraries keep a whole record for each.
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { type ByteSink, type FileTree, pagesOf, type TreeNode, versionTagOf } from '../content/file-tree.ts';
+import {
+  type ByteSink,
+  type FileNode,
+  type FileTree,
+  pagesOf,
+  type TreeNode,
+  versionTagOf,
+} from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
+import { maskBidi } from '../text/bidi.ts';
+import { inOwnTurn } from '../turns.ts';
 import type { Servable } from './send-file.ts';
+import {
+  BLOCK_BYTES_MAX,
+  blockHeader,
+  centralRecord,
+  centralRecordSize,
+  descriptor,
+  endOf,
+  endRecords,
+  localHeader,
+  type ZipEntry,
+} from './zip-records.ts';
 
 /** Links can multiply a tree without end, and nothing is sent while it is measured. */
 export const ZIP_ENTRIES_MAX = 200_000;
-const U16_MAX = 0xffff;
-const U32_MAX = 0xffff_ffff;
-/** Unix, and version 4.5, which has ZIP64. */
-const MADE_BY = (3 << 8) | 45;
-const HAS_DESCRIPTOR = 1 << 3;
-const IS_UTF8 = 1 << 11;
-/** Headers are sent together with the next bytes of content, or when there are this many. */
-const PENDING_BYTES_MAX = 64 * 1024;
-
-interface Entry {
-  readonly node: TreeNode;
-  readonly name: Buffer;
-  readonly size: number;
-  /** Of its local header. */
-  readonly offset: number;
-}
+const MISSING_NAMED_MAX = 50;
+const OUTPUT_BYTES = 256 * 1024;
+/** The small files of a run of entries are fetched together, and are in memory until they are sent. */
+const RUN = { entriesMax: 250, bytesMax: 768 * 1024, fileBytesMax: 256 * 1024 } as const;
+/** About 0.5 ms of work. */
+const ENTRIES_PER_TURN_CHECK = 32;
 
 export interface ZipSource {
   /** It must show one revision. */
@@ -35,194 +43,202 @@ export interface ZipSource {
   readonly directory: TreeNode;
   /** The name of the archive's one top directory. */
   readonly name: string;
+  /** Fetches small files at once. @returns their verified bytes. Those that it leaves out are read from the tree. */
+  readonly prefetch?: (files: readonly FileNode[], signal: AbortSignal) => Promise<ReadonlyMap<FileNode, Uint8Array>>;
 }
 
+/** The files and bundles that are left out, because no holder was online when the archive was measured. */
+export interface Missing {
+  readonly count: number;
+  /** The first ones. */
+  readonly paths: readonly string[];
+  /** No computer has any of them. */
+  readonly isGone: boolean;
+}
+
+export interface Archive extends Servable {
+  readonly missing: Missing | null;
+}
+
+/** Decides on the node that a walk meets at this count. */
+type Filter = (node: TreeNode, visit: number) => boolean;
+
 /** A range that begins late still reads the files before it, for their CRCs. @throws MtError TOO_LARGE, or as the tree does. */
-export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Servable> {
+export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Archive> {
+  const missing = { count: 0, paths: [] as string[], isGone: true };
+  // Holders come and go, and every walk must leave out the same nodes.
+  const leftOut = new Uint8Array(ZIP_ENTRIES_MAX / 8);
+  const wasAvailable: Filter = (_node, visit) => (leftOut[visit >> 3]! & (1 << (visit & 7))) === 0;
+  const isAvailable: Filter = (node, visit) => {
+    if ((node.availability ?? 'online') === 'online' || (node.kind === 'file' && node.size === 0)) return true;
+    leftOut[visit >> 3]! |= 1 << (visit & 7);
+    if (missing.count++ < MISSING_NAMED_MAX) missing.paths.push(node.path);
+    missing.isGone &&= node.availability === 'gone';
+    return false;
+  };
+
   const tag = createHash('sha256');
   const total = { count: 0, entryBytes: 0, directoryBytes: 0, changedAtMs: 0 };
-  for await (const entry of entriesOf(source, signal)) {
-    const { node } = entry;
-    if (++total.count > ZIP_ENTRIES_MAX) {
-      const message = `This directory has more than ${ZIP_ENTRIES_MAX} files, which is too many for one download`;
-      throw new MtError('TOO_LARGE', message, 'Download the directories in it one by one.');
-    }
-    const record = centralRecord(entry, 0);
-    tag.update(record).update(node.kind === 'file' ? versionTagOf(node) : '');
+  for await (const entry of entriesOf(source, isAvailable, signal)) {
+    const { node, name } = entry;
+    tag.update(
+      `${name}\0${node.changed_at} ${node.kind === 'file' ? `${versionTagOf(node)} ${node.executable}` : ''}\0`,
+    );
+    total.count++;
     total.entryBytes = endOf(entry);
-    total.directoryBytes += record.length;
+    total.directoryBytes += centralRecordSize(entry);
     total.changedAtMs = Math.max(total.changedAtMs, node.changed_at);
   }
   const end = endRecords(total);
   const size = total.entryBytes + total.directoryBytes + end.length;
+
   const read: Servable['read'] = async ({ first, length }, sink, reading) => {
     const output = new Output(first, first + length, sink);
     const crcs = new Uint32Array(total.count);
     let index = 0;
-    for await (const entry of entriesOf(source, reading)) {
-      const { node } = entry;
-      let crc = 0;
-      await output.add(localHeader(entry));
-      if (node.kind === 'file' && node.size > 0) {
-        const send: ByteSink = (bytes) => {
-          crc = crc32(bytes, crc);
-          return output.send(bytes);
-        };
-        await source.tree.read(node, { first: 0, length: Math.min(node.size, output.leftBytes) }, send, reading);
+    for await (const run of runsOf(entriesOf(source, wasAvailable, reading))) {
+      const fetched = await source.prefetch?.(run.map(({ node }) => node).filter(isSmall), reading);
+      for (const entry of run) {
+        crcs[index++] = await sendEntry(entry, output, (file, send) => {
+          const bytes = fetched?.get(file);
+          const range = { first: 0, length: Math.min(file.size, output.leftBytes) };
+          return bytes ? send(bytes) : source.tree.read(file, range, send, reading);
+        });
+        if (output.leftBytes === 0) return await output.flush();
       }
-      await output.add(descriptor(entry, crc));
-      crcs[index++] = crc;
-      if (output.leftBytes === 0) return await output.flush();
     }
     if (index !== total.count || output.position !== total.entryBytes) throw changed();
     index = 0;
-    for await (const entry of entriesOf(source, reading)) await output.add(centralRecord(entry, crcs[index++]!));
+    for await (const entry of entriesOf(source, wasAvailable, reading)) {
+      await output.add(centralRecord(entry, crcs[index++]!));
+    }
     if (output.position !== size - end.length) throw changed();
     await output.add(end);
     await output.flush();
   };
-  return { size, tag: tag.digest('hex'), changedAtMs: total.changedAtMs, read };
+  return {
+    size,
+    tag: tag.digest('hex'),
+    changedAtMs: total.changedAtMs,
+    read,
+    missing: missing.count > 0 ? missing : null,
+  };
 }
 
-/** Passes on the bytes of one range. Holding headers back lets a first file that nobody can supply fail before anything is sent. */
+/** @returns the CRC of its bytes. */
+async function sendEntry(
+  entry: ZipEntry,
+  output: Output,
+  read: (file: FileNode, send: ByteSink) => Promise<void>,
+): Promise<number> {
+  const { node, size } = entry;
+  let [crc, position] = [0, 0];
+  const send: ByteSink = async (bytes) => {
+    crc = await inOwnTurn(() => crc32(bytes, crc));
+    for (let at = 0; at < bytes.length; ) {
+      const inBlock = position % BLOCK_BYTES_MAX;
+      if (inBlock === 0) await output.add(blockHeader(size - position));
+      const part = bytes.subarray(at, at + BLOCK_BYTES_MAX - inBlock);
+      await output.add(part);
+      at += part.length;
+      position += part.length;
+    }
+  };
+  await output.add(localHeader(entry));
+  if (node.kind === 'file' && size > 0 && output.leftBytes > 0) await read(node, send);
+  await output.add(descriptor(entry, crc));
+  return crc;
+}
+
+/** Passes on the bytes of one range, in large writes. So a failure among the first files comes before anything is sent. */
 class Output {
   position = 0;
   readonly #first: number;
   readonly #end: number;
   readonly #sink: ByteSink;
-  #pending: Uint8Array[] = [];
-  #pendingBytes = 0;
+  readonly #buffer: Buffer;
+  #filled = 0;
 
   constructor(first: number, end: number, sink: ByteSink) {
     this.#first = first;
     this.#end = end;
     this.#sink = sink;
+    this.#buffer = Buffer.allocUnsafeSlow(Math.min(OUTPUT_BYTES, end - first));
   }
 
   get leftBytes(): number {
     return Math.max(0, this.#end - this.position);
   }
 
-  async add(header: Uint8Array): Promise<void> {
-    const part = this.#advance(header);
-    if (part.length > 0) this.#pending.push(part);
-    this.#pendingBytes += part.length;
-    if (this.#pendingBytes >= PENDING_BYTES_MAX) await this.flush();
-  }
-
-  async send(bytes: Uint8Array): Promise<void> {
-    const part = this.#advance(bytes);
-    await this.flush();
-    if (part.length > 0) await this.#sink(part);
+  async add(bytes: Uint8Array): Promise<void> {
+    let rest = bytes.subarray(Math.max(0, this.#first - this.position), this.leftBytes);
+    this.position += bytes.length;
+    while (rest.length > 0) {
+      const part = rest.subarray(0, this.#buffer.length - this.#filled);
+      this.#buffer.set(part, this.#filled);
+      this.#filled += part.length;
+      rest = rest.subarray(part.length);
+      if (this.#filled === this.#buffer.length) await this.flush();
+    }
   }
 
   async flush(): Promise<void> {
-    this.#pendingBytes = 0;
-    if (this.#pending.length > 0) await this.#sink(Buffer.concat(this.#pending.splice(0)));
-  }
-
-  #advance(bytes: Uint8Array): Uint8Array {
-    const part = bytes.subarray(Math.max(0, this.#first - this.position), this.leftBytes);
-    this.position += bytes.length;
-    return part;
+    if (this.#filled > 0) await this.#sink(this.#buffer.subarray(0, this.#filled));
+    this.#filled = 0;
   }
 }
 
-async function* entriesOf({ tree, directory, name }: ZipSource, signal: AbortSignal): AsyncGenerator<Entry> {
-  let offset = 0;
-  async function* walk(node: TreeNode, path: string): AsyncGenerator<Entry> {
-    const isFile = node.kind === 'file';
-    const entry = { node, name: Buffer.from(isFile ? path : `${path}/`), size: isFile ? node.size : 0, offset };
+async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSignal): AsyncGenerator<ZipEntry> {
+  let [offset, visitCount] = [0, 0];
+  const entryOf = (node: TreeNode, name: string): ZipEntry => {
+    const entry = { node, name, size: node.kind === 'file' ? node.size : 0, offset };
     offset = endOf(entry);
-    yield entry;
-    if (isFile) return;
-    for await (const children of pagesOf(tree, node.path, signal)) {
-      for (const child of children) yield* walk(child, `${path}/${child.path.slice(child.path.lastIndexOf('/') + 1)}`);
+    return entry;
+  };
+  async function* walk(directory: TreeNode, prefix: string): AsyncGenerator<ZipEntry> {
+    yield entryOf(directory, prefix);
+    for await (const children of pagesOf(source.tree, directory.path, signal)) {
+      for (const child of children) {
+        if (++visitCount >= ZIP_ENTRIES_MAX) throw tooMany();
+        if (visitCount % ENTRIES_PER_TURN_CHECK === 0) await inOwnTurn(() => {});
+        if (!isIncluded(child, visitCount)) continue;
+        const name = prefix + withoutBidi(child.path.slice(child.path.lastIndexOf('/') + 1));
+        if (child.kind === 'file') yield entryOf(child, name);
+        else yield* walk(child, `${name}/`);
+      }
     }
   }
   // A colon could make the first name a drive on Windows.
-  yield* walk(directory, name.replaceAll(':', '_'));
+  yield* walk(source.directory, `${withoutBidi(source.name).replaceAll(':', '_')}/`);
 }
 
-function endOf(entry: Entry): number {
-  return entry.offset + localHeader(entry).length + entry.size + descriptor(entry, 0).length;
-}
-
-/** Little-endian fields, each as its size in bytes and its value. */
-function pack(...fields: readonly (readonly [size: 1 | 2 | 4 | 8, value: number])[]): Buffer {
-  const bytes = Buffer.alloc(fields.reduce((sum, [size]) => sum + size, 0));
-  let at = 0;
-  for (const [size, value] of fields) {
-    at = size === 8 ? bytes.writeBigUInt64LE(BigInt(value), at) : bytes.writeUIntLE(value, at, size);
+async function* runsOf(entries: AsyncIterable<ZipEntry>): AsyncGenerator<readonly ZipEntry[]> {
+  let [run, bytes] = [[] as ZipEntry[], 0];
+  for await (const entry of entries) {
+    // The names must fit one request to the trackers.
+    if (isSmall(entry.node)) bytes += entry.size + 3 * Buffer.byteLength(entry.node.file_name);
+    if (run.push(entry) < RUN.entriesMax && bytes < RUN.bytesMax) continue;
+    yield run;
+    [run, bytes] = [[], 0];
   }
-  return bytes;
+  yield run;
 }
 
-/** §4.3.7, from the version needed to the modification date. MS-DOS times have no zone and range from 1980 to 2107. */
-function commonFields({ node, size, offset }: Entry): Buffer {
-  const at = new Date(Math.min(Math.max(node.changed_at, Date.UTC(1980, 0)), Date.UTC(2107, 0)));
-  const time = (at.getUTCHours() << 11) | (at.getUTCMinutes() << 5) | (at.getUTCSeconds() >> 1);
-  const date = ((at.getUTCFullYear() - 1980) << 9) | ((at.getUTCMonth() + 1) << 5) | at.getUTCDate();
-  const version = Math.max(size, offset) >= U32_MAX ? 45 : 20;
-  return pack([2, version], [2, IS_UTF8 | (size > 0 ? HAS_DESCRIPTOR : 0)], [2, 0], [2, time], [2, date]);
+function isSmall(node: TreeNode): node is FileNode {
+  return node.kind === 'file' && node.size > 0 && node.size <= RUN.fileBytesMax;
 }
 
-/** The extra fields: Info-ZIP's Unix time, and these ZIP64 values (§4.5.3). */
-function extraFields({ node }: Entry, large: readonly number[]): Buffer {
-  const time = pack([2, 0x5455], [2, 5], [1, 1], [4, Math.min(Math.floor(node.changed_at / 1_000), 2 ** 31 - 1)]);
-  if (large.length === 0) return time;
-  return Buffer.concat([pack([2, 1], [2, 8 * large.length], ...large.map((value) => [8, value] as const)), time]);
+/** Direction marks are percent-encoded: a `?` is no valid name on Windows, and could give two files one name. */
+function withoutBidi(name: string): string {
+  return name.replaceAll(/\p{Cf}/gu, (sign) => (maskBidi(sign) === sign ? sign : encodeURIComponent(sign)));
 }
 
-function localHeader(entry: Entry): Buffer {
-  const { name, size } = entry;
-  const isLarge = size >= U32_MAX;
-  const extra = extraFields(entry, isLarge ? [0, 0] : []);
-  const sizes = pack(
-    [4, 0],
-    [4, isLarge ? U32_MAX : 0],
-    [4, isLarge ? U32_MAX : 0],
-    [2, name.length],
-    [2, extra.length],
-  );
-  return Buffer.concat([pack([4, 0x0403_4b50]), commonFields(entry), sizes, name, extra]);
+function tooMany(): MtError {
+  const message = `This directory has more than ${ZIP_ENTRIES_MAX} files, which is too many for one download`;
+  return new MtError('TOO_LARGE', message, 'Download the directories in it one by one.');
 }
 
-/** §4.3.9. */
-function descriptor({ size }: Entry, crc: number): Buffer {
-  const width = size >= U32_MAX ? 8 : 4;
-  return size === 0 ? pack() : pack([4, 0x0807_4b50], [4, crc], [width, size], [width, size]);
-}
-
-/** §4.3.12. */
-function centralRecord(entry: Entry, crc: number): Buffer {
-  const { node, name, size, offset } = entry;
-  const extra = extraFields(
-    entry,
-    [size, size, offset].filter((value) => value >= U32_MAX),
-  );
-  const mode = node.kind === 'directory' ? 0o40755 : node.executable ? 0o100755 : 0o100644;
-  const short = Math.min(size, U32_MAX);
-  const sizes = pack([4, crc], [4, short], [4, short], [2, name.length], [2, extra.length], [2, 0], [2, 0], [2, 0]);
-  const place = pack([2, node.kind === 'directory' ? 0x10 : 0], [2, mode], [4, Math.min(offset, U32_MAX)]);
-  return Buffer.concat([pack([4, 0x0201_4b50], [2, MADE_BY]), commonFields(entry), sizes, place, name, extra]);
-}
-
-/** §4.3.14 to §4.3.16. */
-function endRecords(total: { count: number; entryBytes: number; directoryBytes: number }): Buffer {
-  const { count, entryBytes, directoryBytes } = total;
-  const [few, start] = [Math.min(count, U16_MAX), Math.min(entryBytes, U32_MAX)];
-  const end = pack([4, 0x0605_4b50], [2, 0], [2, 0], [2, few], [2, few], [4, directoryBytes], [4, start], [2, 0]);
-  if (count < U16_MAX && entryBytes < U32_MAX) return end;
-  return Buffer.concat([
-    pack([4, 0x0606_4b50], [8, 44], [2, MADE_BY], [2, 45], [4, 0], [4, 0]),
-    pack([8, count], [8, count], [8, directoryBytes], [8, entryBytes]),
-    pack([4, 0x0706_4b50], [4, 0], [8, entryBytes + directoryBytes], [4, 1]),
-    end,
-  ]);
-}
-
-/** A link into a directory that was shared as one item is left out while nobody has that. */
+/** A link into a bundle may be left out of a listing while nobody has that bundle. */
 function changed(): MtError {
   return new MtError('NO_SEEDERS', 'A part of this directory is no longer available');
 }

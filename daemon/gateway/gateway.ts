@@ -6,6 +6,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { certificateProblems } from '../../codec/auth/certificate-problems.ts';
 import { isLoopback } from '../../codec/auth/tracker-info.ts';
 import { GATEWAY_PEER_PORT_DEFAULT, GATEWAY_PORT_DEFAULT } from '../../codec/control/gateway-options.ts';
 import { toMtError } from '../../codec/errors.ts';
@@ -13,6 +14,7 @@ import { formatAddress } from '../../codec/ids.ts';
 import { Copies } from '../copies/copies.ts';
 import { loadIdentity } from '../process/data-dir.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
+import { askForProof } from '../proof/asker.ts';
 import { Bundles } from '../reader/bundles.ts';
 import { Reader } from '../reader/reader.ts';
 import { SliceCache } from '../reader/slice-cache.ts';
@@ -28,12 +30,13 @@ import { HttpServer } from './http/server.ts';
 import { PeerPort } from './peers/peer-port.ts';
 import { Presence } from './peers/presence.ts';
 import type { GatewayArguments } from './process/arguments.ts';
-import { certificateFor, readCertificate } from './process/certificate.ts';
+import { type Certificate, certificateFor, hostNamedBy, readCertificate } from './process/certificate.ts';
 import { gatewayFiles, openDataDir } from './process/data-dir.ts';
 import { emptyAfterPurges } from './process/purges.ts';
 import { howToRecord, recordUrl } from './process/record-url.ts';
 import { Drain } from './spool/drain.ts';
-import { Spool } from './spool/spool.ts';
+import { Spool, type Upload } from './spool/spool.ts';
+import { recordStranded } from './spool/stranded.ts';
 
 /** The gateway says that it is ready once links can be made, or after this long without trackers. */
 const ANNOUNCE_MS_MAX = 8_000;
@@ -62,6 +65,12 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
   const identity = await loadIdentity(files.identity);
   const host = publicHostOf(args);
   const certificate = await certificateFor(args, host, files.certificate);
+  const name = certificate && args.url === null ? hostNamedBy(certificate, host) : host;
+  const warnAbout = ({ parsed }: Certificate): void => {
+    for (const problem of certificateProblems(parsed, name, Date.now()))
+      log.warn(`browsers will refuse the certificate: it ${problem}`);
+  };
+  if (certificate) warnAbout(certificate);
 
   const settings = new SettingsStore(dataDir.db);
   const trackers = { trust: new ClusterTrust(settings, keyFingerprints, false), settings, addresses };
@@ -78,16 +87,17 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
   });
   await peers.open();
   const presence = new Presence({ client, peers, log });
-  const drain = new Drain({ spool, client, peers, presence, log });
+  const onStranded = (uploads: readonly Upload[]) => recordStranded(args.dataDir, uploads);
+  const drain = new Drain({ spool, client, peers, presence, askForProof, log, onStranded });
   const cache = new SliceCache({ directory: files.cache, sizeBytesMax: args.cacheBytes, log, isOptional: true });
   const reader = new Reader(cache);
-  const downloads = new Downloads(reader, new Bundles(reader));
+  const downloads = new Downloads(reader, new Bundles(reader), spool);
   const browsers = new Browsers({ client, trackers, peers, log });
   const links = new Links({ client, peers, log });
 
   const server = new HttpServer({ certificate, proxies: args.proxies, log });
   const port = await server.listen(args.listen?.host ?? null, args.listen?.port ?? GATEWAY_PORT_DEFAULT);
-  const url = args.url ?? new URL(`${certificate ? 'https' : 'http'}://${formatAddress({ host, port })}`).origin;
+  const url = args.url ?? new URL(`${certificate ? 'https' : 'http'}://${formatAddress({ host: name, port })}`).origin;
   server.serve(makeRouter({ url, browsers, links, downloads, spool, peers, presence, client, log }));
 
   const closing = new AbortController();
@@ -100,9 +110,12 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
     announced: Promise.race([announcing, sleep(ANNOUNCE_MS_MAX, null, { ref: false })]),
     reloadCertificate: () => {
       try {
-        if (args.tls) server.setCertificate(readCertificate(args.tls));
+        if (!args.tls) return;
+        const renewed = readCertificate(args.tls);
+        server.setCertificate(renewed);
+        warnAbout(renewed);
       } catch (error) {
-        log.error({ why: toMtError(error).message }, 'the certificate cannot be read, so the old one stays');
+        log.error({ why: toMtError(error).message }, 'the certificate cannot be used, so the old one stays');
       }
     },
     close: async () => {

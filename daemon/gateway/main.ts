@@ -9,6 +9,7 @@ import { startGateway } from './gateway.ts';
 import { monitorGateway } from './metrics.ts';
 import { type GatewayArguments, parseArguments } from './process/arguments.ts';
 import { setAtLogin } from './process/at-login.ts';
+import { describeStranded, runStranded } from './stranded-command.ts';
 
 /** A hanging disk must not block the exit. */
 const STOP_MS_MAX = 5_000;
@@ -18,6 +19,10 @@ const words = process.argv.slice(3);
 
 async function main(): Promise<void> {
   const args = parseArguments(words, process.env);
+  if (args.stranded) {
+    const result = await runStranded(args.dataDir, args.stranded);
+    return void process.stdout.write(`${args.json ? JSON.stringify(result) : describeStranded(result)}\n`);
+  }
   if (args.atLogin === null) return await run(args);
   const text = setAtLogin(args, process.env);
   process.stdout.write(`${args.json ? JSON.stringify({ at_login: args.atLogin }) : text}\n`);

@@ -1,14 +1,15 @@
 // A group at one revision, or as it is at each call, as a `FileTree` (codec/content/file-tree.ts). A bundle is a directory. A link is what it leads to,
 // and does not exist if it dangles, leaves the root, or leads to a directory that contains it, since a tree with a cycle has no end.
 import { posix } from 'node:path';
-import type {
-  ByteRange,
-  ByteSink,
-  FileNode,
-  FileTree,
-  ListCursor,
-  TreeNode,
-  TreePage,
+import {
+  type ByteRange,
+  type ByteSink,
+  contentGone,
+  type FileNode,
+  type FileTree,
+  type ListCursor,
+  type TreeNode,
+  type TreePage,
 } from '../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, parentOf, pathProblem } from '../../codec/group-path.ts';
@@ -16,13 +17,15 @@ import { printable } from '../../codec/ids.ts';
 import type { PathRow } from '../../codec/tracker/path-rpc.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
 import { hexOf } from '../system/hex.ts';
-import type { BundleEntry, Bundles } from './bundles.ts';
+import type { BundleEntry, BundleIndex, Bundles } from './bundles.ts';
 import type { ContentRef, ReadAccess, Wait } from './ports.ts';
 import type { Reader } from './reader.ts';
 
 /** The links that one path may lead through, as in Linux. */
 const LINKS_MAX = 40;
 const LINKS_AT_ONCE = 16;
+/** About as many as a page of the trackers has. */
+const BUNDLE_PAGE_NODES = 1_000;
 
 export interface GroupTreeOptions {
   readonly reader: Reader;
@@ -93,15 +96,21 @@ export class GroupTree implements FileTree {
   }
 
   async list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
-    const { access, bundles, groupId } = this.#options;
+    const { access, groupId } = this.#options;
     const walk = this.#walk(signal, cursor?.revision ?? this.#options.revision);
     const place = await this.#resolveTyped(path, walk);
     if (!place || (await this.#nodeAt(place, path, walk.wait))?.kind !== 'directory') return this.#notFound(path);
     const { row, inner } = place;
     const pathOf = (child: { path: string }) => join(path, posix.basename(child.path));
     if (row.kind === 'bundle') {
-      const { children } = await bundles.indexOf(access, this.#contentOf(row), walk.wait);
-      return { nodes: (children.get(inner) ?? []).map((child) => this.#node(row, pathOf(child), child)), next: null };
+      const index = await this.#indexOf(row, walk.wait);
+      const children = index.children.get(inner) ?? [];
+      const first = (cursor && index.entries.get(join(inner, posix.basename(cursor.from)))?.rank) ?? 0;
+      const next = children[first + BUNDLE_PAGE_NODES];
+      return {
+        nodes: children.slice(first, first + BUNDLE_PAGE_NODES).map((child) => this.#node(row, pathOf(child), child)),
+        next: next ? { revision: walk.revision!, from: next.path } : null,
+      };
     }
     const at = { groupId, path: row.path, revision: walk.revision };
     const { entries, next } = await access.paths.listDirectory(at, cursor?.from ?? null, walk.wait);
@@ -120,7 +129,13 @@ export class GroupTree implements FileTree {
     const { reader, access, groupId, timeoutMs } = this.#options;
     if (first + length > file.size) throw new MtError('INVALID_ARGUMENT', `The range is outside "${file.path}"`);
     const ref = { groupId, fileName: file.file_name, hash: file.hash };
-    await reader.read(access, ref, { first: file.offset + first, length }, sink, { signal, timeoutMs });
+    const wait = { signal, timeoutMs };
+    if (file.availability === 'gone') throw contentGone(file.path);
+    // The cache may have only the beginning, and a failure before the first byte can still be explained.
+    if (file.availability === 'offline' && length > 1) {
+      await reader.read(access, ref, { first: file.offset + first + length - 1, length: 1 }, async () => {}, wait);
+    }
+    await reader.read(access, ref, { first: file.offset + first, length }, sink, wait);
   }
 
   #walk(signal: AbortSignal, revision: number | null): Walk {
@@ -157,33 +172,47 @@ export class GroupTree implements FileTree {
     return place && !links.some((passed) => isBelow(passed, place.row.path)) ? { ...place, links } : null;
   }
 
-  /** A link into a bundle that is unavailable is left out, so that its directory can still be listed. */
+  /**
+   * A link into a bundle that is unavailable is left out, so that its directory can still be listed. A detailed listing, from which
+   * copies are made, shows it as a directory that cannot be opened.
+   */
   async #linkedNode(link: PathRow, { links }: Place, path: string, walk: Walk): Promise<TreeNode | null> {
     const target = await this.#follow(link, links, walk);
     try {
       return target && (await this.#nodeAt(target, path, walk.wait));
     } catch (error) {
-      if (isMtError(error, 'NO_SEEDERS')) return null;
-      throw error;
+      if (!isMtError(error, 'NO_SEEDERS', 'PATH_NOT_FOUND')) throw error;
+      if (target?.row.availability === undefined) return null;
+      const availability = error.code === 'NO_SEEDERS' ? 'offline' : 'gone';
+      return { kind: 'directory', path, changed_at: link.changed_at, availability };
     }
   }
 
   async #nodeAt({ row, inner }: Place, path: string, wait: Wait): Promise<TreeNode | null> {
     if (inner === '') return this.#node(row, path);
-    if (row.kind !== 'bundle') return null;
-    const { access, bundles } = this.#options;
-    const entry = (await bundles.indexOf(access, this.#contentOf(row), wait)).entries.get(inner);
+    // The trackers may no longer know that a content that is gone was a bundle.
+    if (row.kind !== 'bundle' && row.availability !== 'gone') return null;
+    const entry = (await this.#indexOf(row, wait)).entries.get(inner);
     return entry ? this.#node(row, path, entry) : null;
+  }
+
+  async #indexOf(bundle: PathRow, wait: Wait): Promise<BundleIndex> {
+    const { access, bundles } = this.#options;
+    if (availabilityOf(bundle) === 'gone') throw contentGone(bundle.path);
+    return await bundles.indexOf(access, this.#contentOf(bundle), wait);
   }
 
   /** @param inner the entry of the bundle `row`, if the node is inside it. */
   #node(row: PathRow, path: string, inner?: BundleEntry): TreeNode {
     const { changed_at, thinned = false } = row;
-    if (inner ? inner.kind === 'directory' : row.kind !== 'file') return { kind: 'directory', path, changed_at };
+    const availability = availabilityOf(row);
+    const common = { path, changed_at, ...(availability && { availability }) };
+    if (inner ? inner.kind === 'directory' : row.kind !== 'file') return { kind: 'directory', ...common };
     const { fileName: file_name, hash } = this.#contentOf(row);
     const [size, offset] = [inner?.size ?? row.size, inner?.offset ?? 0];
     const executable = inner ? inner.kind === 'executable' : row.executable === true;
-    return { kind: 'file', path, changed_at, size, executable, file_name, hash, offset, thinned };
+    const sha1 = !inner && row.sha1 && { sha1: hexOf(row.sha1) };
+    return { kind: 'file', size, executable, file_name, hash, offset, thinned, ...common, ...sha1 };
   }
 
   #contentOf({ path, source, hash }: PathRow): ContentRef {
@@ -195,6 +224,11 @@ export class GroupTree implements FileTree {
     const message = `${groupId} has no file "${printable(path)}"${when}`;
     throw new MtError('NO_SUCH_FILE', message, `See its files with: mt list_files ${groupId}`);
   }
+}
+
+/** The version that was asked for is gone if an older one stands in for it. */
+function availabilityOf({ availability, thinned }: PathRow): PathRow['availability'] {
+  return availability && thinned ? 'gone' : availability;
 }
 
 function join(directory: string, path: string): string {

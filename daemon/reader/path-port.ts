@@ -4,8 +4,9 @@ import type { TrackerClient } from '../trackers/client.ts';
 import { ofVersion } from '../trackers/tracker-port.ts';
 import type { GroupPath, PathPort } from './ports.ts';
 
-export function makePathPort(client: Pick<TrackerClient, 'read'>): PathPort {
-  const ofPath = ({ groupId, path, revision }: GroupPath) => ({ group_id: groupId, path, revision });
+/** @param asked `detailed` is as in codec/tracker/path-rpc.ts. */
+export function makePathPort(client: Pick<TrackerClient, 'read'>, asked: { readonly detailed?: true } = {}): PathPort {
+  const ofPath = ({ groupId, path, revision }: GroupPath) => ({ group_id: groupId, path, revision, ...asked });
   return {
     findEntry: (at, wait) => client.read('find_entry', ofPath(at), wait),
     listDirectory: (at, from, wait) => client.read('list_directory', { ...ofPath(at), from }, wait),

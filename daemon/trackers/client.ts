@@ -17,7 +17,7 @@ import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
 import { explained, requireTeams, type TrackerLink } from './dial-tracker.ts';
 import { isRetryable, outcomeUnknown } from './errors.ts';
-import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withShape } from './listing.ts';
+import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withoutDetails, withShape } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
 import { withLocalSuggestion } from './suggestions.ts';
 import type { ClusterTrust } from './trust.ts';
@@ -141,7 +141,8 @@ export class TrackerClient {
         if (!attempts.uncertain) settings.onSend?.();
         const full = { request, ...session, ...params } as unknown as Params<TrackerApi, M>;
         requireTeams(link, full);
-        return link.rpc.call(method, full, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
+        const shaped = withoutDetails(method, full, link.rpc.version);
+        return link.rpc.call(method, shaped, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
       });
     } catch (error) {
       if (isMtError(error, 'CLIENT_EXPIRED') && own) {

@@ -28,14 +28,21 @@ export function withShape<P extends object>(method: keyof typeof trackerApi, par
     const { own: _own, ...older } = params as P & { own?: boolean };
     return older as P;
   }
-  if ('detailed' in params && version < DETAILS_PROTOCOL) {
-    const { detailed: _detailed, ...older } = params;
-    return older as P;
-  }
-  if (!('columns' in trackerApi[method].params.entries)) return params;
+  if (!('columns' in trackerApi[method].params.entries)) return withoutDetails(method, params, version);
   const { manifest_hashes, ...older } = params as P & { manifest_hashes?: boolean };
   const known = (version < PACKED_SINCE ? older : params) as P;
   return version > 1 ? { ...known, columns: true } : known;
+}
+
+/** The optional parameter of each method that a tracker before DETAILS_PROTOCOL would refuse. */
+const DETAILS: Partial<Record<keyof TrackerApi, string>> = {
+  ...{ find_entry: 'detailed', list_directory: 'detailed', link_find_entry: 'detailed' },
+  ...{ link_list_directory: 'detailed', upload: 'as_of', link_upload: 'mtime_ms' },
+};
+
+export function withoutDetails<P extends object>(method: keyof TrackerApi, params: P, version: number): P {
+  if (version >= DETAILS_PROTOCOL || !DETAILS[method]) return params;
+  return Object.fromEntries(Object.entries(params).filter(([name]) => name !== DETAILS[method])) as P;
 }
 
 /** A request is written at the end of the current turn of the event loop. Two turns later it has surely left. */

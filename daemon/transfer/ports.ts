@@ -136,7 +136,7 @@ export interface TrackerPort {
   locateBatch(
     groupId: string,
     items: readonly { readonly fileName: string; readonly manifestHash: Uint8Array }[],
-    options: { signal: AbortSignal },
+    options: { signal: AbortSignal; timeoutMs?: number },
   ): Promise<LocatedBatch>;
   /** The encoded manifest, not yet checked against its hash. */
   getManifest(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<Uint8Array>;

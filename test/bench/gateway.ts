@@ -1,5 +1,6 @@
-// npm run bench:gateway -- [--only link,crowd,upload] [--mib 1024] [--rounds 3] [--seconds 30] [--upload-mib 5120]: a link's download
-// beside nginx, a crowd of visitors, and a large upload, with TLS between real programs on loopback. Needs curl and nginx.
+// npm run bench:gateway -- [--only link,crowd,zip,item,form,upload] [--mib 1024] [--rounds 3] [--seconds 30] [--upload-mib 5120] [--files 40000]:
+// a link's download beside nginx, a crowd of visitors, archives and a form of small files, and a large upload, with TLS between real programs
+// on loopback. Needs curl and nginx.
 import { fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
@@ -7,7 +8,8 @@ import { devNull, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Gateway, linkTo, MIB, type Visitor } from '../harness/gateway.ts';
+import { Folder, manyFiles } from '../harness/folders.ts';
+import { formOf, Gateway, linkTo, MIB, type Visitor } from '../harness/gateway.ts';
 import { until } from '../harness/until.ts';
 import { World } from '../harness/world.ts';
 import { median } from './side-by-side.ts';
@@ -15,7 +17,8 @@ import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
 
 const { values } = parseArgs({
   options: {
-    only: { type: 'string', default: 'link,crowd,upload' },
+    only: { type: 'string', default: 'link,crowd,zip,item,form,upload' },
+    files: { type: 'string', default: '40000' },
     mib: { type: 'string', default: '1024' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '30' },
@@ -26,6 +29,8 @@ const SIZE = Number(values.mib) * MIB;
 const only = values.only.split(',');
 const VISITORS = 100;
 const SLOW_BYTES_PER_S = 10_000;
+const FILES = Number(values.files);
+const SLOW_ARCHIVES = 17;
 
 const world = new World({ trackerCount: 1 });
 const print = (name: string, figures: string): void => console.log(`| ${name} | ${figures} |`);
@@ -132,6 +137,47 @@ async function crowd(link: string): Promise<string> {
   return `${got.filter(Boolean).length} served, ${rate.toFixed(0)} MB/s together`;
 }
 
+/** A synced directory with a quarter of the files. */
+async function archive(): Promise<void> {
+  const [folder, count] = [new Folder(kim, 'small'), FILES / 4];
+  await kim.ok('create_group', 'small', '--team');
+  folder.write(manyFiles('files', count, 'x'.repeat(1_000)));
+  await folder.sync();
+  await folder.ok('wait');
+  const link = await linkTo(folder, 'files');
+  await whileListing(`a ZIP archive of ${count} files of 1 KB`, async () => {
+    const pids = [gateway.program.pid, world.trackers.get(1)!.pid, kim.program.pid];
+    const before = pids.map(cpuSeconds);
+    const seconds = await curl(link.bytes);
+    const each = pids.map((pid, at) => (((cpuSeconds(pid) - before[at]!) * 1_000) / count).toFixed(2));
+    return `${seconds.toFixed(1)} s; CPU ms for each file in gateway, tracker and holder: ${each.join(' + ')}`;
+  });
+}
+
+/** The clients read nothing after the headers. */
+async function slowArchives(): Promise<void> {
+  const source = new Folder(kim, 'lab', kim.path('source'));
+  source.write(manyFiles('item', FILES, 'x'.repeat(300)));
+  await source.upload(source.path('item'));
+  const link = await linkTo(lab, 'item');
+  await whileListing(`${SLOW_ARCHIVES} stalled ZIP archives of an item with ${FILES} files`, async () => {
+    const idleMiB = peakMiB(gateway.program.pid);
+    const stalled = await Promise.all(Array.from({ length: SLOW_ARCHIVES }, () => gateway.visitor().stall(link.bytes)));
+    await sleep(3_000);
+    for (const response of stalled) response.destroy();
+    return `from ${idleMiB} MiB`;
+  });
+}
+
+async function form(): Promise<void> {
+  const link = await linkTo(lab, '/', '--upload');
+  const sent = formOf(Array.from({ length: 25_000 }, (_, at) => [`${at}.txt`, `text ${at}`] as const));
+  await whileListing('a form with 25,000 files, to a link that takes 1,000', async () => {
+    const { status, text } = await gateway.visitor().send(link.page, sent);
+    return `${text.split('has arrived').length - 1} arrived, then ${status}`;
+  });
+}
+
 /** No computer is online to fetch it. */
 async function upload(inbox: string): Promise<void> {
   await kim.program.stop();
@@ -153,6 +199,9 @@ try {
   const [link, inbox] = [await linkTo(lab, 'large.bin'), await linkTo(lab, '/', '--upload', '--max-size', '1T')];
   if (only.includes('link')) await download(path, link.bytes);
   if (only.includes('crowd')) await whileListing(`${VISITORS} visitors`, () => crowd(link.bytes));
+  if (only.includes('zip')) await archive();
+  if (only.includes('item')) await slowArchives();
+  if (only.includes('form')) await form();
   if (only.includes('upload')) await upload(inbox.bytes);
   console.log(`Load average: ${loadavg()[0]!.toFixed(1)}`);
 } finally {

@@ -103,6 +103,11 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       count(gateway.AT_ONCE.linkUploads.total),
       `${gateway.AT_ONCE.linkUploads.each} for one link; members have ${gateway.AT_ONCE.memberUploads.total} more`,
     ],
+    [
+      'password checks of one address at once',
+      count(gateway.AT_ONCE.queuedPasswords.each),
+      `${gateway.AT_ONCE.passwords.each} run, and the others wait`,
+    ],
     ["a request's headers", `${size(gateway.HEADER_BYTES_MAX)} in ${time(gateway.TIMES.headersMs)}`, ''],
     [
       'slowest upload',

@@ -127,6 +127,13 @@ export function basic(user: string, password: string) {
   return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` };
 }
 
+/** @param parts each file's name and text. */
+export function formOf(parts: readonly (readonly [string, string])[]) {
+  const head = (name: string) => `--edge\r\nContent-Disposition: form-data; name="files"; filename="${name}"\r\n\r\n`;
+  const body = `${parts.map(([name, text]) => `${head(name)}${text}\r\n`).join('')}--edge--\r\n`;
+  return { method: 'POST', headers: { 'content-type': 'multipart/form-data; boundary=edge' }, body };
+}
+
 export interface Sent {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string | number | undefined>>;

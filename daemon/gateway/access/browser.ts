@@ -31,7 +31,7 @@ export class Browser {
     this.client = client;
     this.#peers = peers;
     this.#fetcher = peers.fetcherFor(client.identity, makeTrackerPort(client, log));
-    this.access = { fetching: this.#fetcher.fetching, paths: makePathPort(client) };
+    this.access = { fetching: this.#fetcher.fetching, paths: makePathPort(client, { detailed: true }) };
     this.#timer = every(HEARTBEAT_MS, () => void this.#beat());
     void this.#beat();
   }

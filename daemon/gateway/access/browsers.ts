@@ -13,7 +13,7 @@ import { idSchema, passwordSchema, requireId } from '../../../codec/ids.ts';
 import { TrackerClient, type TrackerClientOptions } from '../../trackers/client.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import { Browser } from './browser.ts';
-import { PASSWORD_WAIT, VerifiedPasswords } from './passwords.ts';
+import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';
 import { Pool } from './pool.ts';
 
 /** Each has a connection to a tracker. */
@@ -44,7 +44,7 @@ export interface Login {
 
 export class Browsers {
   /** Of WebDAV clients. */
-  readonly passwords = new VerifiedPasswords<Credential>();
+  readonly passwords = new CheckedPasswords<Credential>();
   readonly #parts: BrowsersParts;
   readonly #pool = new Pool<Browser>(ACTIVE_MAX);
 

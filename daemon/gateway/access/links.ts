@@ -7,12 +7,13 @@ import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
 import type { LinkPass, LinkView } from '../../../codec/tracker/gateway-rpc.ts';
+import { DETAILS_PROTOCOL } from '../../../codec/tracker/path-rpc.ts';
 import type { PathPort, ReadAccess } from '../../reader/ports.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
 import type { TrackerPort, VersionRef } from '../../transfer/ports.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
-import { PASSWORD_WAIT, VerifiedPasswords } from './passwords.ts';
+import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';
 import { Pool } from './pool.ts';
 
 const ACTIVE_MAX = 512;
@@ -22,7 +23,7 @@ const HOLDERS_MS = 2_000;
 type Proof = NonNullable<LinkPass['proof']>;
 
 export class Links {
-  readonly passwords = new VerifiedPasswords<Proof>();
+  readonly passwords = new CheckedPasswords<Proof>();
   readonly #parts: { readonly client: TrackerClient; readonly peers: PeerPort; readonly log: Logger };
   readonly #pool = new Pool<{ readonly access: ReadAccess; close(): void }>(ACTIVE_MAX);
 
@@ -65,9 +66,10 @@ export class Links {
   #pathsOf(pass: LinkPass): PathPort {
     const { client } = this.#parts;
     return {
-      findEntry: ({ path, revision }, wait) => client.read('link_find_entry', { pass, path, revision }, wait),
+      findEntry: ({ path, revision }, wait) =>
+        client.read('link_find_entry', { pass, path, revision, detailed: true }, wait),
       listDirectory: ({ path, revision }, from, wait) =>
-        client.read('link_list_directory', { pass, path, revision, from }, wait),
+        client.read('link_list_directory', { pass, path, revision, from, detailed: true }, wait),
       listHolders: async () => [],
     };
   }
@@ -83,6 +85,16 @@ export class Links {
     return {
       ...peers.trackers,
       locateFile,
+      locateBatch: async (_groupId, files, wait) => {
+        if ((client.link?.version ?? 0) < DETAILS_PROTOCOL) {
+          throw new MtError('PROTOCOL_VERSION', 'The tracker locates no batches for a link');
+        }
+        const items = files.map(({ fileName, manifestHash }) => ({
+          file_name: fileName,
+          manifest_hash: Uint8Array.from(manifestHash),
+        }));
+        return await client.read('link_locate_batch', { pass, items }, wait);
+      },
       getManifest: async (file, wait) => (await client.read('link_get_manifest', contentOf(file), wait)).manifest,
       callPeer: async (file, { fingerprint, ticket, call }, wait) => {
         const params = {

@@ -1,4 +1,5 @@
 // Read-only WebDAV for members, at /dav/<group>/…, with Basic authentication. /dav/ itself lists the member's groups.
+// Windows needs `OPTIONS /` to claim WebDAV, and GNOME then mounts `/`, so that lists `dav`.
 import * as v from 'valibot';
 import type { FileTree } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -20,20 +21,17 @@ export async function serveDav(context: RouteContext, exchange: Exchange): Promi
   try {
     if (!credentials) throw new MtError('NOT_LOGGED_IN', 'Log in with your user name and password');
     const { user: userId, password } = credentials;
-    const logIn = async () => {
-      await guard.chargeStranger(exchange);
-      return await guard.passwords.use(visitor, () =>
-        browsers.logIn('webdav', { userId, password, visitor, name: 'WebDAV' }),
-      );
-    };
+    const sent = { subject: userId, visitor, password };
+    const logIn = () =>
+      guard.passwords.use(visitor, () => browsers.logIn('webdav', { userId, password, visitor, name: 'WebDAV' }));
     const attempt = async () => {
-      const credential = await browsers.passwords.check(userId.slice(0, 65), visitor, password, logIn);
-      await browsers.use(credential, (browser) => serve(context, exchange, browser));
+      if (!browsers.passwords.isVerified(sent)) await guard.chargeStranger(exchange);
+      await browsers.use(await browsers.passwords.check(sent, logIn), (browser) => serve(context, exchange, browser));
     };
     // The session has ended, perhaps with a change of the password.
     await attempt().catch((error: unknown) => {
       if (!isMtError(error, 'NOT_LOGGED_IN') || response.headersSent) throw error;
-      browsers.passwords.forget(userId, visitor);
+      browsers.passwords.forget(sent);
       return attempt();
     });
   } catch (error) {
@@ -49,28 +47,33 @@ async function serve({ downloads, log }: RouteContext, exchange: Exchange, brows
   if (groupId !== '' && !v.is(idSchema, groupId)) throw new MtError('NO_SUCH_GROUP', 'There is no such group');
   const wait = { signal, timeoutMs: TIMES.trackersMs };
   // Before the body is read, so that the request can be repeated after a new login.
+  const isTop = pathOf(exchange) === '/';
+  const groups = groupId === '' ? await browser.client.listAll('list_groups', {}, wait) : [];
+  const groupIds = groups.flatMap(({ group_id, standing }) =>
+    standing === 'owner' || standing === 'member' ? group_id : [],
+  );
   const tree =
     groupId === ''
-      ? treeOfGroups(await browser.client.listAll('list_groups', {}, wait))
+      ? treeOfDirectories(isTop ? ['dav'] : groupIds)
       : await browser.access.paths
           .findEntry({ groupId, path: '', revision: null }, wait)
           .then(() => downloads.counted(downloads.treeOf({ access: browser.access, groupId, revision: null })));
   exchange.welcome();
   if (request.method === 'PROPFIND') exchange.askForBody();
   const onError = (error: MtError) => logFailure(log, error);
-  const share = { tree, base: groupId === '' ? '/dav' : `/dav/${groupId}`, explain: forMember, onError };
+  const base = isTop ? '' : groupId === '' ? '/dav' : `/dav/${groupId}`;
+  const share = { tree, base, explain: forMember, onError };
   await downloads.inSlot(exchange, { kind: 'member', id: browser.userId }, () => serveWebDav(request, response, share));
 }
 
-function treeOfGroups(groups: readonly { group_id: string; standing: string }[]): FileTree {
+function treeOfDirectories(names: readonly string[]): FileTree {
   const directory = (path: string) => ({ kind: 'directory', path, changed_at: 0 }) as const;
-  const own = groups.filter(({ standing }) => standing === 'owner' || standing === 'member');
   const none = async (): Promise<never> => {
     throw new MtError('NO_SUCH_FILE', 'There is nothing at this address');
   };
   return {
     find: async (path) => (path === '' ? directory('') : none()),
-    list: async () => ({ nodes: own.map(({ group_id }) => directory(group_id)), next: null }),
+    list: async () => ({ nodes: names.map(directory), next: null }),
     read: none,
   };
 }

@@ -11,13 +11,16 @@ import {
 import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../../codec/http/file-types.ts';
 import { activePdfError, readInertPdf } from '../../../codec/http/pdf-scripts.ts';
 import { cutConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
-import { zipOf } from '../../../codec/http/zip.ts';
+import { type Archive, zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { Bundles } from '../../reader/bundles.ts';
 import { GroupTree, type GroupTreeOptions } from '../../reader/group-tree.ts';
 import type { Reader } from '../../reader/reader.ts';
+import type { Spool } from '../spool/spool.ts';
+import { requireAsAsked } from './archives.ts';
 import { type Exchange, whileAllowed } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
+import { SmallFiles } from './small-files.ts';
 
 /** A PDF is checked for scripts in memory, one at a time. */
 const PDF_BYTES_MAX = 16 * 1024 * 1024;
@@ -38,6 +41,8 @@ export interface Download {
   readonly node: TreeNode;
   /** Without `.zip`. */
   readonly name: string;
+  /** Throws unless a whole archive is the one that its address names. */
+  readonly requireUnchanged?: (archive: Archive) => Promise<void>;
   /** Called with the position that the response has reached. */
   readonly onProgress?: (sentBytes: number, sizeBytes: number) => void;
 }
@@ -46,6 +51,7 @@ export class Downloads {
   sentBytes = 0;
   readonly #reader: Reader;
   readonly #bundles: Bundles;
+  readonly #spool: Spool;
   readonly #slots = { link: new Slots(AT_ONCE.linkDownloads), member: new Slots(AT_ONCE.memberDownloads) };
   readonly #resumed = new Slots(AT_ONCE.resumedArchives);
   readonly #running = new Map<Exchange, { readonly by: Downloader; readonly ended: Promise<unknown> }>();
@@ -53,7 +59,8 @@ export class Downloads {
   readonly #pdfs = new Map<string, boolean>();
   #pdfTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(reader: Reader, bundles: Bundles) {
+  constructor(reader: Reader, bundles: Bundles, spool: Spool) {
+    this.#spool = spool;
     this.#reader = reader;
     this.#bundles = bundles;
   }
@@ -122,21 +129,25 @@ export class Downloads {
   }
 
   /** The reader checks the right to each file. Between files, and for the central directory, nothing would. */
-  async #sendArchive(exchange: Exchange, { from, node, name, onProgress }: Download): Promise<void> {
-    const top = { groupId: from.groupId, path: from.root ?? '', revision: from.revision };
-    const check = (signal: AbortSignal) => from.access.paths.findEntry(top, { signal, timeoutMs: TIMES.recheckMs });
-    const { revision } = await from.access.paths.findEntry(top, {
-      signal: exchange.signal,
-      timeoutMs: TIMES.trackersMs,
-    });
+  async #sendArchive(exchange: Exchange, download: Download): Promise<void> {
+    const { from, node, name, requireUnchanged, onProgress } = download;
+    const { access, groupId } = from;
+    const top = { groupId, path: from.root ?? '', revision: from.revision };
+    const check = (signal: AbortSignal) => access.paths.findEntry(top, { signal, timeoutMs: TIMES.recheckMs });
+    const { revision } = await access.paths.findEntry(top, { signal: exchange.signal, timeoutMs: TIMES.trackersMs });
+    const tree = this.treeOf({ ...from, revision });
+    const isSpooled = (hash: string) => this.#spool.fileCount > 0 && this.#spool.withContent(groupId, hash).length > 0;
+    const small = new SmallFiles({ reader: this.#reader, access, groupId, isSpooled });
     const send = () =>
       whileAllowed(exchange, check, async (signal) => {
-        const archive = await zipOf({ tree: this.treeOf({ ...from, revision }), directory: node, name }, signal);
-        describe(exchange, 'application/zip', attachment(`${name}.zip`));
+        const archive = await zipOf({ tree, directory: node, name, prefetch: (...all) => small.fetch(...all) }, signal);
+        requireAsAsked(archive, exchange.request.url!);
+        if (!archive.missing) await requireUnchanged?.(archive);
+        describe(exchange, 'application/zip', attachment(`${name}${archive.missing ? ' (incomplete)' : ''}.zip`));
         await this.#sendFile(exchange, archive, onProgress);
       });
     const isResumed = /^bytes=(?!0-)/.test(exchange.request.headers.range ?? '');
-    await (isResumed ? this.#resumed.use(exchange.visitor, send) : send());
+    await (isResumed ? this.#resumed.use(exchange.visitor, send) : send()).finally(() => small.close());
   }
 
   #sendFile({ request, response }: Exchange, file: Servable, onProgress?: Download['onProgress']): Promise<void> {

@@ -2,16 +2,15 @@
 // sentences here. Nobody gets a message that could name something of the gateway's host.
 import type { Logger } from 'pino';
 import { type ErrorCode, MtError, toMtError } from '../../../codec/errors.ts';
-import { cutConnection, sendText } from '../../../codec/http/send-file.ts';
+import { cutConnection, RETRY_AFTER_S, sendText } from '../../../codec/http/send-file.ts';
 import type { Exchange } from './exchange.ts';
 
 const STATUS_OF: Partial<Record<ErrorCode, number>> = {
   ...{ USAGE: 405, INVALID_ARGUMENT: 400, INVALID_NAME: 400, NOT_LOGGED_IN: 401, BAD_CREDENTIALS: 401 },
   ...{ FORBIDDEN: 403, NOT_MEMBER: 403, NOT_OWNER: 403, NO_SUCH_GROUP: 404, NO_SUCH_FILE: 404, NO_SUCH_LINK: 404 },
   ...{ FILE_EXISTS: 409, VERSION_CONFLICT: 409, TOO_LARGE: 413, LOCKED: 423, OVERLOADED: 429, TOO_MANY_ATTEMPTS: 429 },
-  ...{ INTERNAL: 500, DISK_FULL: 507 },
+  ...{ PATH_NOT_FOUND: 410, INTERNAL: 500, DISK_FULL: 507 },
 };
-const RETRY_AFTER_S = 5;
 
 const NO_TRACKERS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   ...(['NO_QUORUM', 'TRACKER_UNREACHABLE', 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION', 'TIMEOUT', 'CLOSED'] as const),
@@ -56,6 +55,8 @@ export function forVisitor(thrown: unknown): MtError {
     case 'NO_SEEDERS':
     case 'INTEGRITY':
       return new MtError(code, 'No computer that has this file is online', 'Try again later, or tell its sender.');
+    case 'PATH_NOT_FOUND':
+      return new MtError(code, 'No computer has this version of the file any more', 'Ask its sender for a new link.');
     case 'NO_SUCH_FILE':
       return new MtError(code, 'This link has no such file');
     case 'NO_SUCH_LINK':
@@ -94,7 +95,9 @@ export function refuse(
   if (response.headersSent) return response.writableEnded ? undefined : cutConnection(response);
   const status = statusOf(error);
   if (status === 429 || status === 503) response.setHeader('retry-after', RETRY_AFTER_S);
-  response.removeHeader('content-disposition');
+  // RFC 9110 §15.5.2. A browser asks for no password for a scheme that it does not know.
+  if (status === 401 && !response.hasHeader('www-authenticate')) response.setHeader('www-authenticate', 'Cookie');
+  for (const name of ['content-disposition', 'content-location']) response.removeHeader(name);
   send(status);
 }
 

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
+import { countSchema } from '../../../codec/ids.ts';
 import { isRetryable } from '../../trackers/errors.ts';
 import { PublicError } from './errors.ts';
 import { BODY_BYTES_MAX, TIMES } from './limits.ts';
@@ -22,6 +23,18 @@ export interface Exchange {
   welcome(): void;
   /** Sends `100 Continue` if the client waits for that. */
   askForBody(): void;
+}
+
+/** A whole number in a query. */
+export const numberSchema = v.pipe(v.string(), v.regex(/^\d{1,15}$/), v.transform(Number), countSchema);
+
+/** Answers OPTIONS itself. @param methods those of the address. @throws MtError USAGE with the message, for any other method. */
+export function isToBeServed({ request, response }: Exchange, methods: readonly string[], message: string): boolean {
+  if (methods.includes(request.method!)) return true;
+  response.setHeader('allow', [...methods, 'OPTIONS'].join(', '));
+  if (request.method !== 'OPTIONS') throw new PublicError('USAGE', message);
+  response.writeHead(204).end();
+  return false;
 }
 
 export function pathOf({ request }: Exchange): string {
@@ -56,8 +69,11 @@ export function contentLengthOf({ request: { headers } }: Exchange): number | nu
   return headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;
 }
 
-/** RFC 9110 §14.5: a part of a file must not be stored as the whole. @throws MtError INVALID_ARGUMENT */
+/** RFC 9110 §14.5: a part of a file must not be stored as the whole, nor its compressed form (§8.4). @throws MtError INVALID_ARGUMENT */
 export function requireWholeBody({ request: { headers } }: Exchange): void {
+  if ((headers['content-encoding'] ?? 'identity').toLowerCase() !== 'identity') {
+    throw new PublicError('INVALID_ARGUMENT', 'An upload cannot be encoded', 'Send it without Content-Encoding.');
+  }
   if (headers['content-range'] === undefined) return;
   throw new PublicError(
     'INVALID_ARGUMENT',

@@ -4,11 +4,11 @@ import { TLSSocket } from 'node:tls';
 import { MtError } from '../../../codec/errors.ts';
 import { TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import type { Exchange } from './exchange.ts';
-import { ADDRESSES_MAX, AT_ONCE, Slots, STRANGER_REQUESTS, tooBusy, WRONG_LINKS } from './limits.ts';
+import { ADDRESSES_MAX, AT_ONCE, Queue, STRANGER_REQUESTS, tooBusy, WRONG_LINKS } from './limits.ts';
 
 export class Guard {
   /** By address. */
-  readonly passwords = new Slots(AT_ONCE.passwords);
+  readonly passwords = new Queue({ running: AT_ONCE.passwords, admitted: AT_ONCE.queuedPasswords });
   readonly #url: string;
   readonly #strangers = new TokenBuckets(STRANGER_REQUESTS, ADDRESSES_MAX);
   readonly #wrongLinks = new TokenBuckets(WRONG_LINKS, ADDRESSES_MAX);

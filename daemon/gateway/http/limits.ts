@@ -47,6 +47,8 @@ export const AT_ONCE = {
   requests: { total: 1_024, each: 384 },
   /** Each is 60 ms of scrypt at a tracker. */
   passwords: { total: 32, each: 4 },
+  /** With those that wait for their turn. */
+  queuedPasswords: { total: 512, each: 96 },
   /** Each takes about 1.5 MiB. `each` is for one link, or one user. */
   linkDownloads: { total: 160, each: 128 },
   memberDownloads: { total: 128, each: 100 },
@@ -58,12 +60,17 @@ export const AT_ONCE = {
   questions: { total: 256, each: 48 },
 } as const;
 
+interface SlotLimits {
+  readonly total: number;
+  readonly each: number;
+}
+
 export class Slots {
-  readonly #limits: { readonly total: number; readonly each: number };
+  readonly #limits: SlotLimits;
   readonly #taken = new Map<string, number>();
   #count = 0;
 
-  constructor(limits: { readonly total: number; readonly each: number }) {
+  constructor(limits: SlotLimits) {
     this.#limits = limits;
   }
 
@@ -90,6 +97,29 @@ export class Slots {
       if (left > 0) this.#taken.set(key, left);
       else this.#taken.delete(key);
     }
+  }
+}
+
+/** Slots for which work waits. */
+export class Queue {
+  readonly #running: Slots;
+  readonly #admitted: Slots;
+  #freed = Promise.withResolvers<void>();
+
+  constructor(limits: { readonly running: SlotLimits; readonly admitted: SlotLimits }) {
+    this.#running = new Slots(limits.running);
+    this.#admitted = new Slots(limits.admitted);
+  }
+
+  /** @throws MtError OVERLOADED if the queue is full. */
+  use<R>(key: string, work: () => Promise<R>): Promise<R> {
+    return this.#admitted.use(key, async () => {
+      while (this.#running.reached(key)) await this.#freed.promise;
+      return await this.#running.use(key, work).finally(() => {
+        this.#freed.resolve();
+        this.#freed = Promise.withResolvers();
+      });
+    });
   }
 }
 

@@ -1,9 +1,11 @@
 // The pages of links. They work without scripts, and name the link's own files and its maker, and nothing else of the group.
 import { posix } from 'node:path';
 import type { FileNode, TreeNode } from '../../../codec/content/file-tree.ts';
+import { sendBody } from '../../../codec/http/send-file.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
+import type { IncompleteArchive } from './archives.ts';
 import type { Exchange } from './exchange.ts';
 
 /** Text that is markup. Every other value in a template is escaped. */
@@ -35,15 +37,25 @@ interface Place {
   readonly top: string;
   /** Below that; '' for itself. */
   readonly path: string;
+  /** The address of its bytes, in the version that the page shows. */
+  readonly urlOf: (node: TreeNode) => string;
 }
 
 export function sendPage({ response }: Exchange, status: number, page: Markup): Promise<void> {
-  response.writeHead(status, { 'content-type': 'text/html; charset=utf-8' }).end(page.text);
+  sendBody(response, status, 'text/html; charset=utf-8', page.text);
   return new Promise((resolve) => (response.closed ? resolve() : response.once('close', resolve)));
 }
 
 export function errorPage(sentence: string): Markup {
   return page('Not available', html`<h1>Not available</h1><p>${sentence}</p>`);
+}
+
+export function incompletePage(sentence: string, { missing: { count, paths }, restUrl }: IncompleteArchive): Markup {
+  return page(
+    'Not available',
+    html`<h1>Not available</h1><p>${sentence}</p><ul class="files">${paths.map((path) => html`<li>${path}</li>`)}</ul>
+${count > paths.length && html`<p class="quiet">and ${count - paths.length} more</p>`}<a class="button" href="${restUrl}">Download the other files</a>`,
+  );
 }
 
 export function passwordPage(word: string, problem: string | null): Markup {
@@ -60,33 +72,34 @@ export function filePage(place: Place, file: FileNode): Markup {
   return page(
     name,
     html`<h1>${name}</h1><p>${formatSize(file.size)}</p>${about(place.link)}
-<a class="button" href="${hrefOf('d', place, place.path)}">Download</a>`,
+<a class="button" href="${place.urlOf(file)}">Download</a>`,
   );
 }
 
 export function directoryPage(
   place: Place,
+  directory: TreeNode,
   { nodes, next }: { nodes: readonly TreeNode[]; next: string | null },
 ): Markup {
   const { link, top, path } = place;
   const names = path === '' ? [] : path.split('/');
   const above = [top, ...names]
     .slice(0, -1)
-    .map((name, depth) => html`<a href="${hrefOf('s', place, names.slice(0, depth).join('/'))}">${name}</a>`);
+    .map((name, depth) => html`<a href="${hrefOf(place, names.slice(0, depth).join('/'))}">${name}</a>`);
   const rows = nodes
     .toSorted((a, b) => Number(a.kind === 'file') - Number(b.kind === 'file'))
     .map((node) =>
       node.kind === 'file'
-        ? html`<li><a href="${hrefOf('d', place, node.path)}">${posix.basename(node.path)}</a> <span class="quiet">${formatSize(node.size)}</span></li>`
-        : html`<li><a href="${hrefOf('s', place, node.path)}">${posix.basename(node.path)}/</a></li>`,
+        ? html`<li><a href="${place.urlOf(node)}">${posix.basename(node.path)}</a> <span class="quiet">${formatSize(node.size)}</span></li>`
+        : html`<li><a href="${hrefOf(place, node.path)}">${posix.basename(node.path)}/</a></li>`,
     );
   return page(
     names.at(-1) ?? top,
     html`${above.length > 0 && html`<nav class="breadcrumb" aria-label="Path">${above}</nav>`}<h1>${names.at(-1) ?? top}</h1>${about(link)}
 ${link.is_partial && html`<p class="problem">This link is old. Files that have changed since it was made may be missing.</p>`}
-<a class="button" href="${hrefOf('d', place, path)}">Download all as ZIP</a>
+<a class="button" href="${place.urlOf(directory)}">Download all as ZIP</a>
 ${rows.length > 0 ? html`<ul class="files">${rows}</ul>` : html`<p class="quiet">There are no files here.</p>`}
-${next !== null && html`<a href="${hrefOf('s', place, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,
+${next !== null && html`<a href="${hrefOf(place, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,
   );
 }
 
@@ -94,9 +107,13 @@ ${next !== null && html`<a href="${hrefOf('s', place, path)}?from=${encodeURICom
 export function uploadPage(
   link: LinkView,
   word: string,
-  sent: { arrived: readonly string[]; problem: string | null } | null,
+  sent: { files: readonly { name: string; problem: string | null }[]; problem: string | null } | null,
 ): Markup {
   const { files, bytes } = link.room!;
+  const answers = sent?.files.map(
+    ({ name, problem }) =>
+      html`<li><span>${name}</span> <span class="${problem ? 'problem' : 'quiet'}">${problem ?? 'has arrived'}</span></li>`,
+  );
   const title = `Send files to ${link.user_id}`;
   const room = html`<p class="quiet" id="room">There is room for ${files} ${files === 1 ? 'file' : 'files'} and ${formatSize(bytes)}.</p>`;
   return page(
@@ -104,8 +121,8 @@ export function uploadPage(
     html`<h1>${title}</h1><p class="quiet">Other visitors cannot see them. The link works until ${dayOf(link.expires_at)}.</p>${sent === null && room}
 <form method="post" action="/s/${word}" enctype="multipart/form-data" data-put="/d/${word}">
 <label>Files<input type="file" name="files" multiple required></label><button type="submit">Upload</button></form>
-<ul class="files" id="sent" aria-live="polite">${sent?.arrived.map((name) => html`<li><span>${name}</span> <span class="quiet">has arrived</span></li>`) ?? null}</ul>
-${sent?.problem ? html`<p class="problem" role="alert">${sent.problem}</p>` : null}<script type="module" src="/link.js"></script>`,
+<ul class="files" id="sent" aria-live="polite">${answers ?? null}</ul>
+${sent?.problem ? html`<p class="problem" role="alert">${sent.problem} Only the files that are listed above as arrived were stored.</p>` : null}<script type="module" src="/link.js"></script>`,
   );
 }
 
@@ -118,8 +135,8 @@ function dayOf(unixMs: number): string {
   return `${new Date(unixMs).toISOString().slice(0, 16).replace('T', '\u00a0')}\u00a0UTC`;
 }
 
-function hrefOf(kind: 's' | 'd', { word }: Place, path: string): string {
-  return [`/${kind}/${word}`, ...(path === '' ? [] : path.split('/').map(encodeURIComponent))].join('/');
+function hrefOf({ word }: Place, path: string): string {
+  return [`/s/${word}`, ...(path === '' ? [] : path.split('/').map(encodeURIComponent))].join('/');
 }
 
 function page(title: string, body: Markup): Markup {

@@ -1,34 +1,24 @@
-// The routes of links. /s/<secret>/<path> is a page, and /d/<secret>/<path> its bytes. The trackers are asked at every request, so a wrong,
-// expired and revoked link look the same.
-import { posix } from 'node:path';
+// The routes of links (link-address.ts). The trackers are asked at every request, so a wrong, expired and revoked link look the same.
 import { parseLinkSecret } from '../../../codec/auth/link-secret.ts';
-import type { TreeNode } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
-import { pathOfUrl } from '../../../codec/http/webdav.ts';
-import type { LinkPass, LinkView } from '../../../codec/tracker/gateway-rpc.ts';
-import type { ReadAccess } from '../../reader/ports.ts';
+import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import { hexOf } from '../../system/hex.ts';
+import { IncompleteArchive } from './archives.ts';
 import type { RouteContext } from './context.ts';
-import type { TreeChoice } from './downloads.ts';
 import { askForPassword, forVisitor, logFailure, PublicError, refuse, sentenceOf, statusOf } from './errors.ts';
-import { basicCredentialsOf, cookieOf, type Exchange, pathOf, queryOf, readBody, setCookie } from './exchange.ts';
+import { basicCredentialsOf, cookieOf, type Exchange, isToBeServed, pathOf, readBody, setCookie } from './exchange.ts';
 import { TIMES } from './limits.ts';
-import { directoryPage, errorPage, filePage, passwordPage, sendPage, uploadPage } from './link-pages.ts';
+import { LINK_PREFIXES, type LinkAddress, linkAddressOf } from './link-address.ts';
+import { serveContent } from './link-content.ts';
+import { errorPage, incompletePage, passwordPage, sendPage, uploadPage } from './link-pages.ts';
 import { LinkUploads } from './link-uploads.ts';
+import type { Visit } from './link-visit.ts';
 
-/** The proof of a link's password, for that link's two paths, until the browser closes. */
+/** The proof of a link's password, for that link's paths, until the browser closes. */
 const COOKIE = '__Secure-link';
-const LISTED_MAX = 1_000;
 
-/** A request for a link that the trackers have just accepted. */
-export interface Visit {
-  readonly exchange: Exchange;
-  readonly pass: LinkPass;
-  readonly link: LinkView;
-  /** The secret, as in the address. */
-  readonly word: string;
-}
+type Secret = LinkPass['secret'];
 
 export class LinkRoutes {
   readonly #context: RouteContext;
@@ -40,73 +30,79 @@ export class LinkRoutes {
   }
 
   async serve(exchange: Exchange): Promise<void> {
-    const { guard, log } = this.#context;
-    const [, kind, word = ''] = pathOf(exchange).split('/');
-    const isPage = kind === 's';
+    const { guard, log, url } = this.#context;
+    const { request, response } = exchange;
+    const address = linkAddressOf(pathOf(exchange));
     try {
-      await this.#open(exchange, word, isPage).catch((error: unknown) => {
-        if (isMtError(error, 'NO_SUCH_LINK') && !exchange.response.headersSent) guard.chargeWrongLink(exchange);
+      await this.#open(exchange, address).catch((error: unknown) => {
+        if (isMtError(error, 'NO_SUCH_LINK') && !response.headersSent) guard.chargeWrongLink(exchange);
         throw error;
       });
     } catch (thrown) {
       logFailure(log, thrown);
       const error = forVisitor(thrown);
-      if (error.code === 'BAD_CREDENTIALS' && !exchange.response.headersSent) askForPassword(exchange);
-      const wantsPage = isPage || exchange.request.headers.accept?.includes('text/html');
-      refuse(
-        exchange,
-        error,
-        wantsPage ? (status) => sendPage(exchange, status, errorPage(sentenceOf(error))) : undefined,
-      );
+      if (error.code === 'BAD_CREDENTIALS' && !response.headersSent) askForPassword(exchange);
+      const wantsPage =
+        (address.prefix === 's' && request.method !== 'PUT') || request.headers.accept?.includes('text/html');
+      const incomplete = error instanceof IncompleteArchive ? error : null;
+      const sentence = sentenceOf(error);
+      refuse(exchange, error, (status) => {
+        if (!wantsPage) return sendText(response, status, sentence + (incomplete?.detailsAt(url) ?? ''));
+        void sendPage(exchange, status, incomplete ? incompletePage(sentence, incomplete) : errorPage(sentence));
+      });
     }
   }
 
-  async #open(exchange: Exchange, word: string, isPage: boolean): Promise<void> {
-    const { links, guard } = this.#context;
-    const { request, visitor, signal } = exchange;
-    const secret = parseLinkSecret(word);
+  async #open(exchange: Exchange, address: LinkAddress): Promise<void> {
+    const { links, guard, downloads } = this.#context;
+    const { request, signal } = exchange;
+    const secret = parseLinkSecret(address.word);
     const cookie = /^[0-9a-f]{64}$/.exec(cookieOf(exchange, COOKIE) ?? '')?.[0];
     let pass = secret && { secret, proof: cookie ? Uint8Array.from(Buffer.from(cookie, 'hex')) : null };
     const credentials = basicCredentialsOf(exchange);
-    const wait = { signal, timeoutMs: TIMES.trackersMs };
-    if (secret && credentials && !cookie) {
-      const unlock = async () => {
-        await guard.chargeStranger(exchange);
-        return await guard.passwords.use(visitor, () => links.unlock(secret, credentials.password, visitor));
-      };
-      pass = { secret, proof: await links.passwords.check(word, visitor, credentials.password, unlock) };
-    }
+    if (secret && credentials && !cookie)
+      pass = { secret, proof: await this.#unlock(exchange, secret, credentials.password) };
     if (!pass || !links.isActive(pass)) await guard.chargeStranger(exchange);
     if (!pass) throw new MtError('NO_SUCH_LINK', 'This is no link');
-    const link = await links.open(pass, wait);
-    const isChange = request.method !== 'GET' && request.method !== 'HEAD';
-    if (isChange) {
+    const link = await links.open(pass, { signal, timeoutMs: TIMES.trackersMs });
+    if (request.method !== 'GET' && request.method !== 'HEAD') {
       try {
         guard.requireOwnOrigin(exchange, true);
       } catch (error) {
         throw new PublicError('FORBIDDEN', toMtError(error).message);
       }
     }
-    if (link === null && !isPage) throw new MtError('BAD_CREDENTIALS', 'This link needs its password');
-    if (link === null) return await this.#askForPassword(exchange, pass.secret, word);
+    if (link === null) return await this.#askForPassword(exchange, pass.secret, address);
     exchange.welcome();
-    const visit = { exchange, pass, link, word };
-    await links.use(pass, (access) => {
-      if (link.mode === 'upload') return this.#serveUploads(visit, isPage);
-      if (isChange) throw new PublicError('USAGE', 'This link takes no uploads');
-      return this.#serveContent(visit, access, isPage);
+    const visit = { exchange, address, pass, link };
+    await links.use(pass, async (access) => {
+      if (link.mode === 'upload') return await this.#serveUploads(visit);
+      if (isToBeServed(exchange, ['GET', 'HEAD'], 'This link takes no uploads'))
+        await serveContent(downloads, visit, access);
     });
   }
 
-  /** The page shows nothing of the link until then. */
-  async #askForPassword(exchange: Exchange, secret: LinkPass['secret'], word: string): Promise<void> {
+  async #unlock(exchange: Exchange, secret: Secret, password: string): Promise<NonNullable<LinkPass['proof']>> {
     const { links, guard } = this.#context;
-    const { request, response, visitor } = exchange;
+    const { visitor } = exchange;
+    const attempt = { subject: hexOf(secret), visitor, password };
+    if (!links.passwords.isVerified(attempt)) await guard.chargeStranger(exchange);
+    return await links.passwords.check(attempt, () =>
+      guard.passwords.use(visitor, () => links.unlock(secret, password, visitor)),
+    );
+  }
+
+  /** The page shows nothing of the link until then. */
+  async #askForPassword(exchange: Exchange, secret: Secret, { prefix, word }: LinkAddress): Promise<void> {
+    const { request, response } = exchange;
+    if (prefix !== 's' || !['GET', 'HEAD', 'POST'].includes(request.method!)) {
+      throw new MtError('BAD_CREDENTIALS', 'This link needs its password');
+    }
     if (request.method !== 'POST') return sendPage(exchange, 200, passwordPage(word, null));
     const password = new URLSearchParams(await readBody(exchange)).get('password') ?? '';
     try {
-      const proof = await guard.passwords.use(visitor, () => links.unlock(secret, password, visitor));
-      for (const path of [`/s/${word}`, `/d/${word}`]) setCookie(exchange, `${COOKIE}=${hexOf(proof)}`, path, null);
+      const cookie = `${COOKIE}=${hexOf(await this.#unlock(exchange, secret, password))}`;
+      for (const one of LINK_PREFIXES) setCookie(exchange, cookie, `/${one}/${word}`, null);
       response.writeHead(303, { location: `/s/${word}` }).end();
     } catch (error) {
       if (!isMtError(error, 'BAD_CREDENTIALS', 'TOO_MANY_ATTEMPTS')) throw error;
@@ -116,59 +112,27 @@ export class LinkRoutes {
     }
   }
 
-  async #serveUploads(visit: Visit, isPage: boolean): Promise<void> {
-    const { exchange, link, word } = visit;
+  async #serveUploads(visit: Visit): Promise<void> {
+    const { exchange, link, address } = visit;
+    const { prefix, word, rest } = address;
     const { method } = exchange.request;
-    const rest = pathOf(exchange).slice(`/d/${word}/`.length);
-    if (method === 'PUT' && !isPage) {
-      await this.#uploads.put(visit, rest);
+    const isForm = prefix === 's' && rest === '';
+    if (prefix === 'f' || (!isForm && (method === 'GET' || method === 'HEAD'))) {
+      throw new PublicError('NO_SUCH_FILE', 'This link takes files, and shows none');
+    }
+    const howToPut = "To upload with PUT, end the address with a slash and the file's name";
+    if (!isToBeServed(exchange, isForm ? ['GET', 'HEAD', 'POST'] : ['PUT'], howToPut)) return;
+    if (method === 'PUT') {
+      if (rest === '') throw new PublicError('INVALID_NAME', howToPut);
+      await this.#uploads.put(visit);
       return sendText(exchange.response, 201, 'The file has arrived.');
     }
-    if (rest !== '' || !isPage) throw new PublicError('NO_SUCH_FILE', 'This link takes files, and shows none');
     if (method !== 'POST') return sendPage(exchange, 200, uploadPage(link, word, null));
-    const { arrived, error } = await this.#uploads.post(visit);
+    const { files, error } = await this.#uploads.post(visit);
     const problem = error ? forVisitor(error) : null;
-    sendPage(
-      exchange,
-      problem ? statusOf(problem) : 200,
-      uploadPage(link, word, { arrived, problem: problem && sentenceOf(problem) }),
-    );
-  }
-
-  async #serveContent(visit: Visit, access: ReadAccess, isPage: boolean): Promise<void> {
-    const { downloads } = this.#context;
-    const { exchange, link, word } = visit;
-    const from = { access, groupId: link.group_id, revision: link.revision, root: link.path };
-    const path = pathOfUrl(exchange.request, `/s/${word}`);
-    const node = await downloads.treeOf(from).find(path, exchange.signal);
-    const top = posix.basename(link.path) || link.group_id;
-    const name = posix.basename(path) || top;
-    const by = { kind: 'link', id: link.link_id } as const;
-    if (!isPage) return await downloads.send(exchange, { by, from, node, name });
-    const place = { link, word, top, path };
-    if (node.kind === 'file') return sendPage(exchange, 200, filePage(place, node));
-    await downloads.inSlot(exchange, by, async () => {
-      await sendPage(exchange, 200, directoryPage(place, await this.#list(exchange, from, path)));
-    });
-  }
-
-  /** One page of a directory, from the name in the query on. A cursor has the group's own path, so only its last name is shown. */
-  async #list(exchange: Exchange, from: TreeChoice, path: string): Promise<{ nodes: TreeNode[]; next: string | null }> {
-    const first = (queryOf(exchange).get('from') ?? '').slice(0, 255).replaceAll('/', '').toWellFormed();
-    const cursor = first === '' ? null : { revision: from.revision ?? Number.MAX_SAFE_INTEGER, from: first };
-    const page = await this.#context.downloads.treeOf(from).list(path, cursor, exchange.signal);
-    // A directory that was shared as one item comes whole, whatever the cursor.
-    const isWhole = page.nodes.length > LISTED_MAX && page.next === null;
-    const start = isWhole
-      ? Math.max(
-          0,
-          page.nodes.findIndex((node) => posix.basename(node.path) === first),
-        )
-      : 0;
-    const next = (isWhole ? page.nodes[start + LISTED_MAX]?.path : page.next?.from) ?? null;
-    return {
-      nodes: isWhole ? page.nodes.slice(start, start + LISTED_MAX) : page.nodes,
-      next: next && posix.basename(next),
-    };
+    const refusal = problem ?? files.find((file) => file.refusal)?.refusal;
+    const answers = files.map(({ name, refusal }) => ({ name, problem: refusal && sentenceOf(refusal) }));
+    const page = uploadPage(link, word, { files: answers, problem: problem && sentenceOf(problem) });
+    sendPage(exchange, refusal ? statusOf(refusal) : 200, page);
   }
 }

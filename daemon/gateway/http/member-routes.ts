@@ -3,53 +3,33 @@
 import * as v from 'valibot';
 import { versionTagOf } from '../../../codec/content/file-tree.ts';
 import { type ControlApi, controlApi, type DownloadRow } from '../../../codec/control/control-api.ts';
-import {
-  type PageSession,
-  pageLoginSchema,
-  type UploadCheck,
-  uploadCheckSchema,
-} from '../../../codec/control/page-api.ts';
+import { type DownloadCheck, type PageSession, pageLoginSchema } from '../../../codec/control/page-api.ts';
 import { pathTextSchema } from '../../../codec/entry-order.ts';
 import { isMtError, MtError, notLoggedIn } from '../../../codec/errors.ts';
-import { fileNameOfPath, groupPathSchema } from '../../../codec/group-path.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { sendText } from '../../../codec/http/send-file.ts';
+import { zipOf } from '../../../codec/http/zip.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
 import { BROWSER_LIFE_MS } from '../../../codec/limits.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { Browser } from '../access/browser.ts';
+import { IncompleteArchive, restUrlOf } from './archives.ts';
 import { browserNameOf } from './browser-name.ts';
 import type { RouteContext } from './context.ts';
-import { forMember, logFailure, refuse } from './errors.ts';
-import {
-  bodyOf,
-  checked,
-  contentLengthOf,
-  cookieOf,
-  type Exchange,
-  pathOf,
-  queryOf,
-  readJson,
-  requireWholeBody,
-  setCookie,
-  whileAllowed,
-} from './exchange.ts';
+import { forMember, logFailure, refuse, sentenceOf } from './errors.ts';
+import { checked, cookieOf, type Exchange, numberSchema, pathOf, queryOf, readJson, setCookie } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
-import { findListed, ignored, ignoreRulesOf, type MemberMethod, memberHandlers, readSettings } from './member-api.ts';
+import { type MemberMethod, memberHandlers } from './member-api.ts';
+import { MemberUploads } from './member-uploads.ts';
 
 /** With this prefix, browsers accept the cookie only from this very host, over TLS. */
 const COOKIE = '__Host-session';
 /** The page sees a finished download once or twice. */
 const FINISHED_MS = 2_500;
 
-const numberSchema = v.pipe(v.string(), v.regex(/^\d{1,15}$/), v.transform(Number), countSchema);
 const ofEntry = { group_id: idSchema, path: pathTextSchema };
 const downloadSchema = v.object({ ...ofEntry, version: v.optional(numberSchema) });
 const contentSchema = v.object({ ...ofEntry, tag: v.string() });
-const uploadSchema = v.object({
-  group_id: idSchema,
-  path: groupPathSchema,
-  expect: numberSchema,
-  mtime_ms: numberSchema,
-});
 
 /** @returns the result of a question, or nothing if it has sent the response itself. */
 type Route = (exchange: Exchange, browser: Browser) => Promise<object | undefined>;
@@ -57,7 +37,7 @@ type Route = (exchange: Exchange, browser: Browser) => Promise<object | undefine
 export class MemberRoutes {
   readonly #context: RouteContext;
   readonly #questions = new Slots(AT_ONCE.questions);
-  readonly #uploads = new Slots(AT_ONCE.memberUploads);
+  readonly #uploads: MemberUploads;
   readonly #routes: ReadonlyMap<string, Route> = new Map<string, Route>([
     ['GET /api/session', async (_, browser) => this.#sessionOf(browser)],
     ['POST /api/logout', (exchange, browser) => this.#logOut(exchange, browser)],
@@ -65,20 +45,18 @@ export class MemberRoutes {
     ['GET /api/content', (exchange, browser) => this.#sendPreview(exchange, browser)],
     ['POST /api/download', (exchange, browser) => this.#checkDownload(exchange, browser)],
     ['GET /api/download', (exchange, browser) => this.#download(exchange, browser)],
-    [
-      'POST /api/upload',
-      async (exchange, browser) => this.#checkUpload(exchange, browser, await readJson(exchange, uploadCheckSchema)),
-    ],
-    ['PUT /api/upload', (exchange, browser) => this.#upload(exchange, browser)],
+    ['POST /api/upload', (exchange, browser) => this.#uploads.check(exchange, browser)],
+    ['PUT /api/upload', (exchange, browser) => this.#uploads.put(exchange, browser)],
   ]);
 
   constructor(context: RouteContext) {
     this.#context = context;
+    this.#uploads = new MemberUploads(context);
   }
 
   async serve(exchange: Exchange): Promise<void> {
-    const { browsers, guard, log } = this.#context;
-    const { method } = exchange.request;
+    const { browsers, guard, log, url } = this.#context;
+    const method = exchange.request.method === 'HEAD' ? 'GET' : exchange.request.method;
     const name = `${method} ${pathOf(exchange)}`;
     const credential = browsers.readCookie(cookieOf(exchange, COOKIE));
     if (!credential || !browsers.isActive(credential) || name === 'POST /api/login')
@@ -95,6 +73,11 @@ export class MemberRoutes {
       const isLoggedOut = isMtError(thrown, 'NOT_LOGGED_IN');
       if (isLoggedOut && credential) await guard.chargeStranger(exchange);
       if (isLoggedOut && name === 'GET /api/session') return answer(exchange, 200, { result: this.#sessionOf(null) });
+      if (thrown instanceof IncompleteArchive) {
+        return refuse(exchange, thrown, (status) =>
+          sendText(exchange.response, status, sentenceOf(thrown) + thrown.detailsAt(url)),
+        );
+      }
       if (method === 'GET' || isMtError(thrown, 'USAGE')) throw thrown;
       logFailure(log, thrown);
       // A browser reports every other status on its console.
@@ -109,6 +92,13 @@ export class MemberRoutes {
     const handlers = memberHandlers(client);
     const method = /^\/api\/ask\/(\w+)$/.exec(pathOf(exchange))?.[1] as MemberMethod;
     if (exchange.request.method !== 'POST' || !Object.hasOwn(handlers, method)) {
+      const routes = [
+        ...this.#routes.keys(),
+        'POST /api/login',
+        ...Object.keys(handlers).map((one) => `POST /api/ask/${one}`),
+      ];
+      const methods = routes.flatMap((route) => (route.split(' ')[1] === pathOf(exchange) ? route.split(' ')[0]! : []));
+      exchange.response.setHeader('allow', methods.join(', ').replace('GET', 'GET, HEAD'));
       throw new MtError('USAGE', 'The gateway does not offer this', 'Reload the page.');
     }
     const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: TIMES.trackersMs };
@@ -163,8 +153,8 @@ export class MemberRoutes {
     });
   }
 
-  async #checkDownload(exchange: Exchange, browser: Browser): Promise<object> {
-    const { wanted, node } = await this.#probe(exchange, browser);
+  async #checkDownload(exchange: Exchange, browser: Browser): Promise<DownloadCheck> {
+    const { wanted, tree, node } = await this.#probe(exchange, browser);
     const { group_id, path, version } = wanted;
     if (version !== undefined && node.kind !== 'file') {
       throw new MtError(
@@ -173,9 +163,13 @@ export class MemberRoutes {
         'Restore it first.',
       );
     }
-    return {
-      url: `/api/download?${new URLSearchParams({ group_id, path, ...(version && { version: String(version) }) })}`,
-    };
+    const url = `/api/download?${new URLSearchParams({ group_id, path, ...(version && { version: String(version) }) })}`;
+    if (node.kind === 'file') return { url };
+    const source = { tree, directory: node, name: nameOf(wanted) };
+    const archive = await this.#questions.use(browser.userId, () => zipOf(source, exchange.signal));
+    if (!archive.missing) return { url };
+    const { count, paths, isGone } = archive.missing;
+    return { url, missing: { count, paths, is_gone: isGone, rest_url: restUrlOf(archive, url) } };
   }
 
   async #grantPreview(exchange: Exchange, browser: Browser): Promise<object> {
@@ -217,18 +211,17 @@ export class MemberRoutes {
       });
       browser.downloads.add(row);
     };
-    const name = path.slice(path.lastIndexOf('/') + 1) || group_id;
     try {
       await this.#context.downloads.send(exchange, {
         by: { kind: 'member', id: browser.userId },
         from,
         node,
-        name,
+        name: nameOf(wanted),
         onProgress,
       });
       row.state = 'complete';
     } catch (error) {
-      // A directory's download has not been probed, and its browser shows no reason.
+      // A browser shows no reason.
       if (!exchange.signal.aborted)
         browser.downloads.add(Object.assign(row, { state: 'failed', reason: forMember(error).message }));
       throw error;
@@ -236,63 +229,10 @@ export class MemberRoutes {
       setTimeout(() => browser.downloads.delete(row), row.state === 'downloading' ? 0 : FINISHED_MS).unref();
     }
   }
+}
 
-  async #checkUpload(
-    { signal }: Exchange,
-    { client }: Browser,
-    upload: v.InferOutput<typeof uploadCheckSchema>,
-  ): Promise<UploadCheck> {
-    const { group_id, path, size } = upload;
-    const wait = { signal, timeoutMs: TIMES.trackersMs };
-    const [settings, entry] = await Promise.all([
-      readSettings(client, group_id, wait),
-      findListed(client, group_id, path, wait),
-    ]);
-    if (settings.reader) throw new MtError('FORBIDDEN', `You are a reader of ${group_id}, and cannot change it`);
-    this.#context.spool.requireRoom(size);
-    const existing = entry && {
-      is_file: entry.kind === 'file',
-      revision: entry.revision,
-      editor: entry.editor,
-      changed_at: entry.changed_at,
-    };
-    return { ignored: ignoreRulesOf(settings).ignoredBy(path, false), existing: existing ?? null };
-  }
-
-  /** What is checked before the body is read, the trackers check again when the file is published. */
-  async #upload(exchange: Exchange, browser: Browser): Promise<object> {
-    const { spool, peers, client: own, log } = this.#context;
-    const { client, userId } = browser;
-    requireWholeBody(exchange);
-    const put = checked(Object.fromEntries(queryOf(exchange)), uploadSchema);
-    const { group_id, path, expect } = put;
-    const sizeBytes = contentLengthOf(exchange);
-    const { ignored: rule, existing } = await this.#checkUpload(exchange, browser, {
-      group_id,
-      path,
-      size: sizeBytes ?? 0,
-    });
-    exchange.welcome();
-    if (rule !== null) throw ignored(path, rule);
-    if (existing && !existing.is_file) throw new MtError('FILE_EXISTS', `"${path}" exists already, and is not a file`);
-    if ((existing?.revision ?? 0) !== expect) {
-      throw new MtError('VERSION_CONFLICT', `"${path}" has changed in the group`, 'Add the file again.');
-    }
-    const publish = (manifest: Uint8Array<ArrayBuffer>) =>
-      client.command('upload', {
-        ...put,
-        manifest,
-        holder: { fingerprint: own.identity.fingerprint, address: peers.addresses.main },
-      });
-    const check = (signal: AbortSignal) => findListed(client, group_id, path, { signal, timeoutMs: TIMES.recheckMs });
-    const size = await this.#uploads.use(userId, () =>
-      whileAllowed(exchange, check, (signal) =>
-        spool.accept({ userId, groupId: group_id, path, sizeBytes, body: () => bodyOf(exchange), publish, signal }),
-      ),
-    );
-    log.info({ user: userId, group: group_id, size }, 'a member uploaded a file');
-    return {};
-  }
+function nameOf({ group_id, path }: { group_id: string; path: string }): string {
+  return path.slice(path.lastIndexOf('/') + 1) || group_id;
 }
 
 function answer({ response }: Exchange, status: number, line: object): void {

@@ -3,8 +3,8 @@
 //
 //   /, /page.js …    the page's files               /s/<secret>/…    a link's page       link-routes.ts
 //   /healthz         the process lives              /d/<secret>/…    its bytes, uploads
-//   /api/…           the page's questions and       /dav/…           WebDAV              dav-routes.ts
-//                    transfers   member-routes.ts
+//   /api/…           the page's questions and       /f/<secret>/…    one version's bytes
+//                    transfers   member-routes.ts   /dav/…           WebDAV              dav-routes.ts
 
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -14,7 +14,7 @@ import { readOwnFile } from '../../../codec/system/own-files.ts';
 import type { RouteContext } from './context.ts';
 import { serveDav } from './dav-routes.ts';
 import { forMember, logFailure, refuse } from './errors.ts';
-import { type Exchange, pathOf } from './exchange.ts';
+import { type Exchange, isToBeServed, pathOf } from './exchange.ts';
 import { Guard } from './guard.ts';
 import { AT_ONCE, Slots } from './limits.ts';
 import { LinkRoutes } from './link-routes.ts';
@@ -43,14 +43,13 @@ export function makeRouter(parts: Omit<RouteContext, 'guard'>): (exchange: Excha
       throw new MtError('FORBIDDEN', 'The gateway answers only over HTTPS', `Open it at ${parts.url}`);
     }
     if (path.startsWith('/api/')) return await members.serve(exchange);
-    if (/^\/[sd]\//.test(path)) return await links.serve(exchange);
-    if (/^\/dav(\/|$)/.test(path) || (path === '/' && request.method === 'OPTIONS'))
+    if (/^\/[sdf]\//.test(path)) return await links.serve(exchange);
+    if (/^\/dav(\/|$)/.test(path) || (path === '/' && ['OPTIONS', 'PROPFIND'].includes(request.method!)))
       return await serveDav(context, exchange);
     await guard.chargeStranger(exchange);
     const file = files.get(path);
     if (!file && path !== '/healthz') throw new MtError('NO_SUCH_FILE', 'There is nothing at this address');
-    if (request.method !== 'GET' && request.method !== 'HEAD')
-      throw new MtError('USAGE', 'This address only answers GET');
+    if (!isToBeServed(exchange, ['GET', 'HEAD'], 'This address only answers GET')) return;
     if (!file) return sendText(response, 200, 'ok');
     response.writeHead(200, { 'content-type': file.type, 'content-length': file.body.length }).end(file.body);
   };

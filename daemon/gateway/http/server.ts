@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
-import { type AddressInfo, isIP, type Socket } from 'node:net';
+import { type AddressInfo, isIP, Socket } from 'node:net';
 import type { Logger } from 'pino';
 import { closeSignal, cutConnection, noteTransport } from '../../../codec/http/send-file.ts';
 import { formatAddress, plainHost } from '../../../codec/ids.ts';
@@ -94,6 +94,8 @@ export class HttpServer {
       const connection = this.#connections.get(nameOf(request.socket));
       // A client may send its next request a moment before the last response is over. Nobody needs a longer pipeline.
       if (!connection || ++connection.requestCount > 2) return void request.socket.destroy();
+      // RFC 9112 §3.2.2: a request may name the whole address.
+      request.url = request.url!.replace(/^https?:\/\/[^/?]*\/?/i, '/');
       const begin = () => void answer(this.#exchangeOf(request, response, connection, expectsContinue));
       if (response.socket) begin();
       else response.once('socket', () => process.nextTick(begin));
@@ -153,7 +155,11 @@ export class HttpServer {
       ...{ readBytes: socket.bytesRead, readSinceMs: nowMs, writtenBytes: 0, writtenSinceMs: nowMs },
     };
     this.#watched.add(watched);
+    // Node closes the connection of a client that asked for that, as nginx does, once the answer is written. Further bytes of a refused
+    // body would then cause a reset, which overtakes the answer. So only this side ends, until `#cutStalled` has lingered (RFC 9112 §9.6).
+    socket.destroySoon = () => (request.complete ? Socket.prototype.destroySoon.call(socket) : void socket.end());
     response.once('close', () => {
+      request.resume();
       connection.requestCount--;
       watched.answeredAtMs = performance.now();
       if (request.complete) this.#watched.delete(watched);
@@ -196,7 +202,8 @@ export class HttpServer {
         Object.assign(watched, { writtenBytes: bytesWritten, writtenSinceMs: nowMs });
       }
       const isAnswered = watched.answeredAtMs <= nowMs;
-      if (connection.socket.destroyed || (isAnswered && request.complete)) this.#watched.delete(watched);
+      const isReusable = isAnswered && request.complete && !request.socket.writableEnded;
+      if (connection.socket.destroyed || isReusable) this.#watched.delete(watched);
       // The rest of a refused body is discarded for a moment, because a reset would overtake the answer.
       else if (nowMs - watched.answeredAtMs > TIMES.lingerMs) connection.socket.destroy();
       else if (nowMs - watched.readSinceMs > TIMES.bodyWindowMs) request.socket.destroy();

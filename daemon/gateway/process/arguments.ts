@@ -34,8 +34,16 @@ export interface GatewayArguments {
   readonly json: boolean;
   /** Install or remove the autostart entry, instead of running. */
   readonly atLogin: boolean | null;
+  /** Deal with the stranded uploads, instead of running. */
+  readonly stranded: StrandedArguments | null;
   /** The words that start this gateway again from any directory. */
   readonly restartArgs: readonly string[];
+}
+
+export interface StrandedArguments {
+  readonly copyTo: string | null;
+  /** Ids, or `all`. */
+  readonly discard: readonly string[];
 }
 
 type Name = keyof typeof GATEWAY_OPTIONS;
@@ -52,7 +60,8 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   const [certFile, keyFile] = [settings.get('cert'), settings.get('key')];
   if ((certFile === undefined) !== (keyFile === undefined)) throw usage('--cert and --key go together');
   const atLogin = (flags['at-login'] as boolean | undefined) ?? null;
-  const trackerInfoFile = settings.get('tracker-info') ?? (atLogin === false ? '' : usualTrackerInfo(env));
+  const stranded = strandedOf(flags);
+  const trackerInfoFile = settings.get('tracker-info') ?? (atLogin === false || stranded ? '' : usualTrackerInfo(env));
   const told = NAMES.filter((name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)));
   return {
     listen: read('listen', parseAddress),
@@ -69,6 +78,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
     json: flags.json === true,
     atLogin,
+    stranded,
     restartArgs: [
       ...(flags.config === undefined ? [] : ['--config', settings.file!]),
       ...(settings.from('tracker-info') === 'file' ? [] : ['--tracker-info', trackerInfoFile]),
@@ -79,6 +89,17 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
 
 export function defaultDataDir(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'gateway');
+}
+
+function strandedOf(flags: ReturnType<typeof parse>): StrandedArguments | null {
+  const [copyTo, discard] = [flags['copy-to'], flags.discard] as (string | undefined)[];
+  if (flags.stranded !== true) {
+    if (copyTo === undefined && discard === undefined) return null;
+    throw usage('--copy-to and --discard need --stranded');
+  }
+  if (flags['at-login'] !== undefined) throw usage('--stranded and --at-login do not go together');
+  if (copyTo === '') throw usage('--copy-to needs a directory');
+  return { copyTo: copyTo ?? null, discard: discard?.trim().split(/[\s,]+/) ?? [] };
 }
 
 /** That of this user's daemon, else of this user's tracker. */
@@ -107,16 +128,20 @@ function parseProxies(option: string, text: string): string[] {
 
 function parse(argv: readonly string[]): Record<string, string | boolean | undefined> {
   // The flags that every command of `mt` has are accepted, and only --json has an effect.
-  const texts = [...NAMES, 'config', 'socket', 'timeout'].map((name) => [name, { type: 'string' }]);
-  const switches = ['json', 'at-login', 'quiet', 'full', 'input'].map((name) => [name, { type: 'boolean' }]);
+  const texts = [...NAMES, 'config', 'copy-to', 'socket', 'timeout'].map((name) => [name, { type: 'string' }]);
+  const switches = ['json', 'at-login', 'stranded', 'quiet', 'full', 'input'].map((name) => [
+    name,
+    { type: 'boolean' },
+  ]);
+  const repeated = { type: 'string', multiple: true } as const;
   try {
     const { values } = parseArgs({
       args: joinUnits(argv, (option) => /(cache|spool)$/.test(option)),
       allowNegative: true,
-      options: { ...Object.fromEntries([...texts, ...switches]), 'trust-proxy': { type: 'string', multiple: true } },
+      options: { ...Object.fromEntries([...texts, ...switches]), 'trust-proxy': repeated, discard: repeated },
     });
-    const { 'trust-proxy': proxies, ...others } = values as Record<string, unknown>;
-    return { ...others, 'trust-proxy': (proxies as string[] | undefined)?.join() };
+    const entries = Object.entries(values as Record<string, string | string[] | boolean>);
+    return Object.fromEntries(entries.map(([name, value]) => [name, Array.isArray(value) ? value.join() : value]));
   } catch (error) {
     throw usage((error as Error).message);
   }

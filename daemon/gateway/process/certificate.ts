@@ -1,8 +1,8 @@
 // The certificate that browsers see: the operator's files, or a self-signed one that is kept, so that its fingerprint stays the same.
-import { X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
+import { isForHost } from '../../../codec/auth/certificate-problems.ts';
 import { makeServerCertificate } from '../../../codec/auth/identity.ts';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -17,6 +17,8 @@ const RENEWAL_MS = 60 * 24 * 3_600_000;
 export interface Certificate {
   readonly cert: string;
   readonly key: string;
+  /** The first of the chain. */
+  readonly parsed: X509Certificate;
   /** SHA-256, as browsers show it. */
   readonly fingerprint: string;
 }
@@ -42,11 +44,25 @@ export function readCertificate({ certFile, keyFile }: { certFile: string; keyFi
   }) as [string, string];
   try {
     createSecureContext({ cert, key });
-    return { cert, key, fingerprint: new X509Certificate(cert).fingerprint256 };
+    const parsed = new X509Certificate(cert);
+    // OpenSSL compares the two only if they have the same algorithm.
+    if (!parsed.checkPrivateKey(createPrivateKey(key))) throw new Error('The key belongs to another certificate');
+    return { cert, key, parsed, fingerprint: parsed.fingerprint256 };
   } catch (cause) {
     const message = `${certFile} and ${keyFile} are not a certificate and its key`;
-    throw new MtError('INVALID_ARGUMENT', message, 'Both must be PEM, and the key must have no password.', { cause });
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      message,
+      'Both must be PEM and belong together, and the key must have no password.',
+      { cause },
+    );
   }
+}
+
+/** The host for the gateway's address: its own if the certificate is for that, and otherwise the certificate's first name. */
+export function hostNamedBy({ parsed }: Certificate, ownHost: string): string {
+  if (isForHost(parsed, ownHost)) return ownHost;
+  return /(?:^|, )DNS:([\w.-]+)(?:,|$)/.exec(parsed.subjectAltName ?? '')?.[1] ?? ownHost;
 }
 
 /** @param path has both the key and the certificate. @param host what people type. */
@@ -54,9 +70,7 @@ async function selfSignedCertificate(path: string, host: string): Promise<Certif
   const files = { certFile: path, keyFile: path };
   if (existsSync(path)) {
     const kept = readCertificate(files);
-    const parsed = new X509Certificate(kept.cert);
-    const isForHost = (isIP(host) ? parsed.checkIP(host) : parsed.checkHost(host)) !== undefined;
-    if (isForHost && parsed.validToDate.getTime() > Date.now() + RENEWAL_MS) return kept;
+    if (isForHost(kept.parsed, host) && kept.parsed.validToDate.getTime() > Date.now() + RENEWAL_MS) return kept;
   }
   replaceFileSync(path, await makeServerCertificate(host, Date.now()), { isDurable: true });
   return readCertificate(files);

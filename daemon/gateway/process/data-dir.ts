@@ -34,6 +34,7 @@ export function gatewayFiles(dataDir: string) {
     certificate: join(dataDir, 'self-signed.pem'),
     cache: join(dataDir, 'cache'),
     spool: join(dataDir, 'spool'),
+    stranded: join(dataDir, 'stranded.json'),
   };
 }
 

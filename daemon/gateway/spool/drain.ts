@@ -7,9 +7,10 @@ import { NO_CONTENT_HASH, PROOF_FILE_NAME, SPOOLED_CHECKED_MAX } from '../../../
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import { type DestroyReason, destroyReason } from '../../folder/core/retention.ts';
-import { askForProof } from '../../proof/asker.ts';
+import type { askForProof } from '../../proof/asker.ts';
 import { gatherProof, type Proof } from '../../proof/gather.ts';
 import { unlessAborted } from '../../reader/read-ahead.ts';
+import { isDiskFull } from '../../system/disk-error.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import type { Presence } from '../peers/presence.ts';
@@ -28,7 +29,10 @@ interface DrainParts {
   readonly client: TrackerClient;
   readonly peers: PeerPort;
   readonly presence: Presence;
+  readonly askForProof: typeof askForProof;
   readonly log: Logger;
+  /** Called after the first pass, and after each that has changed them. */
+  readonly onStranded: (uploads: readonly Upload[]) => void;
 }
 
 export class Drain {
@@ -37,7 +41,9 @@ export class Drain {
   readonly #running: Promise<void>;
   /** The published uploads that the trackers do not know or refuse to speak of; and those of them that the running pass has met. */
   #stranded = new Set<string>();
-  #strandedNow = new Set<string>();
+  #strandedNow = new Map<string, Upload>();
+  /** The ids that `onStranded` was last given. */
+  #reported: string | null = null;
 
   constructor(parts: DrainParts) {
     this.#parts = parts;
@@ -73,7 +79,7 @@ export class Drain {
   /** @param users who have a spool here. */
   async #pass(users: readonly string[]): Promise<void> {
     const { spool } = this.#parts;
-    this.#strandedNow = new Set();
+    this.#strandedNow = new Map();
     const next = (after?: Upload) => spool.list(after, SPOOLED_CHECKED_MAX);
     for (let page = next(); page.length > 0; page = next(page.at(-1))) {
       const settled = page.filter((upload) => !spool.isUnderWay(upload));
@@ -84,7 +90,14 @@ export class Drain {
         );
       }
     }
-    this.#stranded = this.#strandedNow;
+    this.#stranded = new Set(this.#strandedNow.keys());
+    const ids = [...this.#stranded].join();
+    try {
+      if (ids !== this.#reported) this.#parts.onStranded([...this.#strandedNow.values()]);
+      this.#reported = ids;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+    }
   }
 
   async #settle(of: OfSpool, uploads: readonly Upload[]): Promise<void> {
@@ -143,7 +156,7 @@ export class Drain {
   }
 
   async #prove(of: OfSpool, hashes: readonly string[], checked: Checked, peers: PeerPort): Promise<Proof> {
-    const { client } = this.#parts;
+    const { client, askForProof } = this.#parts;
     const { index, contents, ticket } = checked;
     const holders = checked.holders.map((holder) => ({
       ...holder,
@@ -205,7 +218,7 @@ export class Drain {
     const { spool, log } = this.#parts;
     const { id, user_id: user, group_id: group, path } = upload;
     if (!upload.is_published) return;
-    this.#strandedNow.add(id);
+    this.#strandedNow.set(id, upload);
     if (this.#stranded.has(id)) return;
     log.warn({ user, group, path, file: spool.fileOf(upload), why }, 'an upload is stranded in the spool');
     this.#stranded.add(id);

@@ -17,7 +17,7 @@ const fileOf = (path: string) => ({
   kind: 'file',
   path,
   size: TEXTS[path].length,
-  changed_at: 2 ** 53 - 1,
+  changed_at: path === 'digits' ? 1e12 : 2 ** 53 - 1,
   hash: 'a'.repeat(64),
   offset: 0,
 });
@@ -93,6 +93,14 @@ test('ranges and conditions follow RFC 9110', async () => {
     [{ range: 'bytes=2-4', 'if-range': ETAG }, 206, '234', 'bytes 2-4/10'],
     [{ range: 'bytes=2-4', 'if-range': '"older"' }, 200, '0123456789'],
     [{ 'if-match': '"older"' }, 412, ''],
+    [{ 'if-unmodified-since': 'Sat, 08 Sep 2001 01:46:40 GMT' }, 412, ''],
+    [{ 'if-unmodified-since': 'Sun Sep  9 01:46:39 2001' }, 412, ''],
+    [{ 'if-unmodified-since': 'Sunday, 09-Sep-01 01:46:40 GMT' }, 200, '0123456789'],
+    [{ 'if-unmodified-since': '1' }, 200, '0123456789'],
+    [{ 'if-unmodified-since': 'Sat, 08 Sep 2001 01:46:40 GMT', 'if-match': ETAG }, 200, '0123456789'],
+    [{ 'if-modified-since': 'Sun, 09 Sep 2001 01:46:40 GMT' }, 304, ''],
+    [{ 'if-modified-since': 'Sun, 09 Sep 2001 01:46:40 GMT', 'if-none-match': '"older"' }, 200, '0123456789'],
+    [{ 'if-modified-since': 'Mon, 10 Sep 2001 01:46:40 GMT' }, 200, '0123456789'],
     [{ 'if-none-match': `"older", W/${ETAG}` }, 304, ''],
   ]) {
     const answer = await send('GET', '/digits', headers);
@@ -102,8 +110,10 @@ test('ranges and conditions follow RFC 9110', async () => {
       JSON.stringify(headers),
     );
   }
-  const [empty, head] = [await send('GET', '/empty', { range: 'bytes=0-' }), await send('HEAD', '/offline')];
+  const [empty, head] = [await send('GET', '/empty', { range: 'bytes=0-' }), await send('HEAD', '/breaks')];
   assert.equal([empty.status, empty.text, head.status, head.headers['content-length']], [200, '', 200, '2']);
+  assert.ok(Date.parse(head.headers['last-modified']) <= Date.now());
+  assert.is((await send('HEAD', '/offline')).status, 503);
 });
 
 test('any name survives a listing, and its content is never rendered', async () => {
@@ -114,7 +124,7 @@ test('any name survives a listing, and its content is never rendered', async () 
     [207, ['', ...Object.keys(TEXTS)].map((name) => `/dav/${name}`)],
   );
   assert.ok(textsOf(text, 'displayname').includes(ODD.replace('\uffff', '\ufffd')));
-  assert.is(textsOf(text, 'getlastmodified')[1], 'Fri, 31 Dec 9999 00:00:00 GMT');
+  assert.is(textsOf(text, 'getlastmodified')[2], 'Fri, 31 Dec 9999 00:00:00 GMT');
   const { headers, text: content } = await send('GET', `/${encodeURIComponent(ODD.normalize('NFD'))}`);
   assert.equal(
     [content, headers['content-type'], headers['content-disposition'], headers['x-content-type-options']],
@@ -146,6 +156,7 @@ test('bad requests get a status of their own, and nothing writes', async () => {
     assert.is((await send('PROPFIND', '/', { depth: '1' }, body)).status, status, body.slice(0, 80));
   }
   assert.is((await send('PROPFIND', '/', { depth: 'infinity' })).status, 403);
+  assert.is((await send('PROPFIND', '/', { depth: '2' })).status, 400);
   for (const method of ['PUT', 'DELETE', 'MKCOL', 'MOVE', 'COPY', 'LOCK', 'PROPPATCH', 'POST']) {
     assert.is((await send(method, '/digits')).status, 405, method);
   }

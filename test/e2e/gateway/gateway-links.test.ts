@@ -4,18 +4,11 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../../harness/files.ts';
 import { contentOf, expectEverywhere, manyFiles, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
-import { basic, Gateway, linkTo, MIB, replyTo, runTool, type Visitor, whyNo } from '../../harness/gateway.ts';
+import { basic, formOf, Gateway, linkTo, MIB, replyTo, runTool, type Visitor, whyNo } from '../../harness/gateway.ts';
 import { until } from '../../harness/until.ts';
 
 async function visitorOf({ world }: Scene): Promise<Visitor> {
   return (await Gateway.of(world)).visitor();
-}
-
-/** @param parts each file's name and text. */
-function formOf(parts: readonly (readonly [string, string])[]) {
-  const head = (name: string) => `--edge\r\nContent-Disposition: form-data; name="files"; filename="${name}"\r\n\r\n`;
-  const body = `${parts.map(([name, text]) => `${head(name)}${text}\r\n`).join('')}--edge--\r\n`;
-  return { method: 'POST', headers: { 'content-type': 'multipart/form-data; boundary=edge' }, body };
 }
 
 runSideBySide('links', [

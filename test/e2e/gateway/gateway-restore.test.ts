@@ -44,10 +44,34 @@ test(
       'lab member.txt ann',
       'lab visitor.txt bob',
     ]);
-    for (const { file, path } of warnings) {
-      copyFileSync(file, a.path(path));
-      rmSync(file, { force: true });
-    }
+    const stranded = async (...args: string[]) => {
+      const program = world.spawn('mt gateway --stranded', BINS.mt, [
+        'gateway',
+        '--stranded',
+        '--data-dir',
+        gateway.dataDir,
+        ...args,
+      ]);
+      return { code: (await program.exit()).code, text: program.stdout };
+    };
+    await until('the command lists them', async () =>
+      /lab\/member\.txt\n.*lab\/visitor\.txt\n/.test((await stranded()).text),
+    );
+    const rescued = new Folder(ann, 'lab', join(world.dir, 'rescued'));
+    rescued.write({ lab: 'a file is in the way' });
+    assert.is.not((await stranded('--copy-to', rescued.root, '--discard', 'all')).code, 0);
+    assert.equal([(await stranded('--discard', 'f'.repeat(24))).code, gateway.filesIn('spool').length], [6, 2]);
+    rescued.remove('lab');
+    rescued.write({ 'lab/visitor.txt': 'another file' });
+    await stranded('--copy-to', rescued.root);
+    const rows = JSON.parse((await stranded('--copy-to', rescued.root, '--discard', 'all', '--json')).text).stranded;
+    assert.equal(rescued.content(), {
+      'lab/member.txt': 'member',
+      [`lab/visitor (${rows[1].id}).txt`]: 'visitor',
+      'lab/visitor.txt': 'another file',
+    });
+    assert.is((await stranded()).text, 'No upload is stranded.\n');
+    for (const { copied_to, path } of rows) copyFileSync(copied_to, a.path(path));
     await settle(a);
     for (const name of ['before', 'member', 'visitor'])
       assert.is((await bob.mt('cat', 'lab', `${name}.txt`, '--timeout', '60')).stdout, name);

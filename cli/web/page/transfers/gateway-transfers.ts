@@ -1,5 +1,6 @@
 // Uploads to a gateway and downloads from it, which the browser does itself.
-import type { UploadCheck } from '../../../../codec/control/page-api.ts';
+import type { DownloadCheck, UploadCheck } from '../../../../codec/control/page-api.ts';
+import { maskBidi } from '../../../../codec/text/bidi.ts';
 import { childOf, lastNameOf } from '../../../render/paths.ts';
 import { AnswerError, request, STOPPED, UNREACHABLE } from '../api/server.ts';
 import { attempt, tell } from '../widgets/notices.tsx';
@@ -9,32 +10,47 @@ import type { Dropped } from './dropped.ts';
 import { put } from './put.ts';
 import type { Progress } from './underway.tsx';
 
+const MISSING_SHOWN_MAX = 10;
+
+/** Shared by the files of one drop. `as_of` is set by the first, and is the revision at which `directory` was meant. */
+export interface Destination {
+  readonly group_id: string;
+  readonly directory: string;
+  as_of?: number | undefined;
+}
+
 /** A directory comes as a ZIP archive. */
 export function save(group_id: string, path: string, version: number | null = null): Promise<boolean> {
   return attempt(async () => {
     const body = JSON.stringify({ group_id, path, ...(version !== null && { version }) });
-    const { url } = await request<{ url: string }>('POST', '/download', { body });
-    Object.assign(document.createElement('a'), { href: url, download: '' }).click();
+    const { url, missing } = await request<DownloadCheck>('POST', '/download', { body });
+    if (missing && !(await wantsRest(missing))) return;
+    Object.assign(document.createElement('a'), { href: missing?.rest_url ?? url, download: '' }).click();
   });
 }
 
+async function wantsRest({ count, paths, is_gone }: NonNullable<DownloadCheck['missing']>): Promise<boolean> {
+  const why = is_gone ? 'No computer has these any more:' : 'No computer that has these is online:';
+  const named = paths.slice(0, MISSING_SHOWN_MAX).map(maskBidi);
+  const lines = [why, ...named, ...(count > named.length ? [`and ${count - named.length} more`] : [])];
+  const wanted = 'Download the other files';
+  return (await choose('Some files are missing', lines.join('\n'), ['Go back', wanted])) === wanted;
+}
+
 /** @returns false if nothing was added. @throws AnswerError */
-export async function upload(
-  group_id: string,
-  directory: string,
-  { name, files }: Dropped,
-  progress: Progress,
-): Promise<boolean> {
+export async function upload(destination: Destination, { name, files }: Dropped, progress: Progress): Promise<boolean> {
+  const { group_id, directory } = destination;
   const { signal, report } = progress;
   const size = files.reduce((sum, { content }) => sum + content.size, 0);
   let [sentBytes, addedCount] = [0, 0];
   if (files.length === 0) throw new AnswerError({ code: 'EMPTY', message: `${name} has no files in it` });
   for (const { path, content } of files) {
-    const target = await chooseTarget(group_id, childOf(directory, path.normalize()), content.size, signal);
+    const target = await chooseTarget(destination, childOf(directory, path.normalize()), content.size, signal);
     if (target === 'stop') break;
     if (target !== 'ignored') {
       const mtime_ms = String(Math.max(0, Math.floor(content.lastModified)));
       const query = new URLSearchParams({ group_id, path: target.path, expect: String(target.expect), mtime_ms });
+      if (destination.as_of !== undefined) query.set('as_of', String(destination.as_of));
       const answer = await put(
         `/api/upload?${query}`,
         content,
@@ -51,10 +67,14 @@ export async function upload(
 }
 
 /** A file is replaced only in the version about which the user was asked. */
-async function chooseTarget(group_id: string, wanted: string, size: number, signal: AbortSignal) {
+async function chooseTarget(destination: Destination, wanted: string, size: number, signal: AbortSignal) {
   const check = (path: string) =>
-    request<UploadCheck>('POST', '/upload', { body: JSON.stringify({ group_id, path, size }), signal });
-  const { ignored, existing } = await check(wanted);
+    request<UploadCheck>('POST', '/upload', {
+      body: JSON.stringify({ group_id: destination.group_id, path, size, as_of: destination.as_of }),
+      signal,
+    });
+  const { ignored, existing, as_of } = await check(wanted);
+  destination.as_of ??= as_of ?? undefined;
   if (ignored !== null) {
     tell(`${lastNameOf(wanted)} was left out, since the group ignores ${ignored}`);
     return 'ignored';

@@ -1,4 +1,4 @@
-// Sends a file with progress, which `fetch` does not report.
+// Sends a file with its date, and with progress, which `fetch` does not report.
 
 /** @returns null if the connection failed or the signal aborted. */
 export function put(
@@ -17,6 +17,7 @@ export function put(
     };
     signal?.addEventListener('abort', abort);
     request.open('PUT', url);
+    request.setRequestHeader('x-oc-mtime', (Math.max(0, file.lastModified) / 1_000).toFixed(3));
     request.send(file);
   });
 }

@@ -114,9 +114,10 @@ export function useDrop(target: DropTarget, onShared: () => void) {
 }
 
 export async function sendAll(target: DropTarget, dropped: readonly Dropped[]): Promise<void> {
+  const destination = { group_id: target.groupId, directory: target.directory ?? '' };
   for (const one of dropped) {
     await shareInBackground(one.name, (progress) =>
-      isGateway ? upload(target.groupId, target.directory ?? '', one, progress) : sendDropped(target, one, progress),
+      isGateway ? upload(destination, one, progress) : sendDropped(target, one, progress),
     );
   }
 }

@@ -1,0 +1,55 @@
+// Whether a directory's ZIP archive may be sent: it must be whole, or be the very rest that a refusal has offered.
+import type { Archive, Missing } from '../../../codec/http/zip.ts';
+import { maskBidi } from '../../../codec/text/bidi.ts';
+import { PublicError } from './errors.ts';
+
+/** The query parameter that asks for an archive without its missing files. Its value names those bytes, so it can be resumed. */
+const REST_PARAMETER = 'rest';
+
+export class IncompleteArchive extends PublicError {
+  readonly missing: Missing;
+  /** The address of the archive without them. */
+  readonly restUrl: string;
+
+  constructor(missing: Missing, restUrl: string) {
+    const [lacks, files] = missing.count === 1 ? ['one file', 'this file'] : [`${missing.count} files`, 'these files'];
+    const start = `The archive would lack ${lacks}.`;
+    if (missing.isGone) super('PATH_NOT_FOUND', `${start} No computer has ${files} any more`);
+    else super('NO_SEEDERS', `${start} No computer that has ${files} is online`, 'Try again later.');
+    this.missing = missing;
+    this.restUrl = restUrl;
+  }
+
+  /** For a client that shows text. @param origin the gateway's. */
+  detailsAt(origin: string): string {
+    const { count, paths } = this.missing;
+    const lines = [...paths.map(maskBidi), ...(count > paths.length ? [`and ${count - paths.length} more`] : [])];
+    return `${lines.map((line) => `\n  ${line}`).join('')}\nThe other files: ${origin}${this.restUrl}`;
+  }
+}
+
+/** @param url the path and query that ask for the archive. @throws IncompleteArchive; `versionReplaced` if the rest is another by now. */
+export function requireAsAsked(archive: Archive, url: string): void {
+  const asked = parametersOf(url).get(REST_PARAMETER);
+  if (asked === wordOf(archive) || (asked === null && !archive.missing)) return;
+  throw archive.missing ? new IncompleteArchive(archive.missing, restUrlOf(archive, url)) : versionReplaced();
+}
+
+export function restUrlOf(archive: Archive, url: string): string {
+  const parameters = parametersOf(url);
+  parameters.set(REST_PARAMETER, wordOf(archive));
+  return `${url.split('?', 1)[0]}?${parameters}`;
+}
+
+export function versionReplaced(): PublicError {
+  const advice = 'Open the link or the page again, and download it from the start.';
+  return new PublicError('PATH_NOT_FOUND', 'This has changed since its address was made', advice);
+}
+
+function wordOf({ tag }: Archive): string {
+  return tag.slice(0, 24);
+}
+
+function parametersOf(url: string): URLSearchParams {
+  return new URLSearchParams(/\?.*/.exec(url)?.[0]);
+}

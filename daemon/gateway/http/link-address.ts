@@ -1,0 +1,48 @@
+// Reads the three addresses of a link: /s/<secret>/<path> is a page, /d/<secret>/<path> its bytes as they are now, and /f/<secret>/… the
+// bytes of one version (codec/http/version-address.ts).
+import { MtError } from '../../../codec/errors.ts';
+import { pathOfUrl } from '../../../codec/http/webdav.ts';
+
+export const LINK_PREFIXES = ['s', 'd', 'f'] as const;
+/** The end of the sentence around an address, which mail programs take for a part of it. */
+const PUNCTUATION = /(?:[.,;:!?)\]>'"*]|%(?:22|27|29|3E|5D)){1,8}$/i;
+
+export interface LinkAddress {
+  readonly prefix: (typeof LINK_PREFIXES)[number];
+  /** The secret, as in the address. */
+  readonly word: string;
+  /** What follows its slash, still encoded. */
+  readonly rest: string;
+}
+
+/** What a request for content names. */
+export interface Wanted {
+  /** Below the link's top. */
+  readonly path: string;
+  /** Of /f/: the version's word, and the last name in the address. */
+  readonly version: { readonly word: string; readonly name: string } | null;
+}
+
+/** @param path begins with one of the prefixes. */
+export function linkAddressOf(path: string): LinkAddress {
+  const [, prefix, word = '', ...below] = path.split('/');
+  const rest = below.join('/');
+  const clean = { word: withoutPunctuation(word), rest: withoutPunctuation(rest) === '' ? '' : rest };
+  return { prefix: prefix as LinkAddress['prefix'], ...clean };
+}
+
+/** @throws MtError NO_SUCH_FILE */
+export function wantedAt({ prefix, rest }: LinkAddress): Wanted {
+  if (prefix !== 'f') return { path: pathOfUrl({ url: rest }, ''), version: null };
+  const [, word, below] = /^([\w-]+)\/(.+)$/.exec(rest) ?? [];
+  if (!word || !below) throw new MtError('NO_SUCH_FILE', 'This is no address of a version');
+  const url = word.startsWith('r') ? withoutPunctuation(below).replace(/\.zip$/, '') : below;
+  // The first name is the link's top, which a live link may have changed since.
+  const names = pathOfUrl({ url }, '').split('/');
+  if (names[0] === '') throw new MtError('NO_SUCH_FILE', 'This is no address of a version');
+  return { path: names.slice(1).join('/'), version: { word, name: names.at(-1)! } };
+}
+
+function withoutPunctuation(text: string): string {
+  return text.replace(PUNCTUATION, '');
+}

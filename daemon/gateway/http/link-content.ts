@@ -1,0 +1,76 @@
+// What a link shows: the pages of its files and directories, and their bytes.
+import { posix } from 'node:path';
+import { contentGone, type TreeNode } from '../../../codec/content/file-tree.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { versionUrlOf, versionWordOf } from '../../../codec/http/version-address.ts';
+import { type Archive, zipOf } from '../../../codec/http/zip.ts';
+import type { ReadAccess } from '../../reader/ports.ts';
+import { versionReplaced } from './archives.ts';
+import type { Downloads, TreeChoice } from './downloads.ts';
+import { type Exchange, queryOf } from './exchange.ts';
+import { TIMES } from './limits.ts';
+import { wantedAt } from './link-address.ts';
+import { directoryPage, filePage, sendPage } from './link-pages.ts';
+import type { Visit } from './link-visit.ts';
+
+export async function serveContent(downloads: Downloads, visit: Visit, access: ReadAccess): Promise<void> {
+  const { exchange, link, address } = visit;
+  const { signal, response } = exchange;
+  const { path, version } = wantedAt(address);
+  const root = { groupId: link.group_id, path: link.path, revision: null };
+  const revision =
+    link.revision ?? (await access.paths.findEntry(root, { signal, timeoutMs: TIMES.trackersMs })).revision;
+  const from = { access, groupId: link.group_id, revision, root: link.path };
+  const node = await downloads.treeOf(from).find(path, signal);
+  const top = posix.basename(link.path) || link.group_id;
+  const by = { kind: 'link', id: link.link_id } as const;
+  const urlOf = (one: TreeNode) =>
+    versionUrlOf(
+      `/d/${address.word}`,
+      one.path === '' ? top : `${top}/${one.path}`,
+      one.kind === 'file' ? one : { revision },
+    );
+
+  if (address.prefix === 's') {
+    const place = { link, word: address.word, top, path, urlOf };
+    if (node.availability === 'gone') throw contentGone(path);
+    if (node.kind === 'file') return await sendPage(exchange, 200, filePage(place, node));
+    return await downloads.inSlot(exchange, by, async () => {
+      await sendPage(exchange, 200, directoryPage(place, node, await listed(downloads, exchange, from, path)));
+    });
+  }
+  const name = (node.kind === 'directory' && version?.name) || posix.basename(path) || top;
+  const download = { by, from, node, name };
+  if (!version) {
+    if (!exchange.request.url!.includes('?')) response.setHeader('content-location', urlOf(node));
+    return await downloads.send(exchange, download);
+  }
+  if (node.kind === 'file') {
+    if (version.word !== versionWordOf(node)) throw versionReplaced();
+    return await downloads.send(exchange, download);
+  }
+  const asked = Number(/^r(\d{1,15})$/.exec(version.word)?.[1] ?? Number.NaN);
+  if (Number.isNaN(asked)) throw versionReplaced();
+  if (link.revision !== null || asked === revision) return await downloads.send(exchange, download);
+  // The earlier state is only compared, and never sent: a visitor must not find what was removed by trying revisions.
+  const requireUnchanged = async ({ tag }: Archive): Promise<void> => {
+    try {
+      const then = await access.paths.findEntry({ ...root, revision: asked }, { signal, timeoutMs: TIMES.trackersMs });
+      const tree = downloads.treeOf({ ...from, revision: asked });
+      const directory = await tree.find(path, signal);
+      if (then.revision === asked && (await zipOf({ tree, directory, name }, signal)).tag === tag) return;
+    } catch (error) {
+      if (!isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_LINK', 'PATH_NOT_FOUND')) throw error;
+    }
+    throw versionReplaced();
+  };
+  await downloads.send(exchange, { ...download, requireUnchanged });
+}
+
+/** One page of a directory, from the name in the query on. A cursor has the group's own path, so only its last name is shown. */
+async function listed(downloads: Downloads, exchange: Exchange, from: TreeChoice, path: string) {
+  const first = (queryOf(exchange).get('from') ?? '').slice(0, 255).replaceAll('/', '').toWellFormed();
+  const cursor = first === '' ? null : { revision: from.revision!, from: first };
+  const { nodes, next } = await downloads.treeOf(from).list(path, cursor, exchange.signal);
+  return { nodes, next: next && posix.basename(next.from) };
+}

@@ -1,0 +1,89 @@
+// Fetches the small files of one ZIP archive together. Through the reader, each would cost its own ticket and connection, or in a bundle the
+// hash of a whole piece. Whatever does not arrive here is left to the reader, which tries again and explains a failure.
+import type { FileNode } from '../../../codec/content/file-tree.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { BatchLinks } from '../../fetch/batch/batch-links.ts';
+import { Round } from '../../fetch/batch/round.ts';
+import type { ReadAccess } from '../../reader/ports.ts';
+import type { Reader } from '../../reader/reader.ts';
+import { TIMES } from './limits.ts';
+
+type Fetched = Map<FileNode, Uint8Array>;
+
+interface SmallFilesParts {
+  readonly reader: Reader;
+  readonly access: ReadAccess;
+  readonly groupId: string;
+  /** Such a content is read from the disk. */
+  readonly isSpooled: (hash: string) => boolean;
+}
+
+export class SmallFiles {
+  readonly #parts: SmallFilesParts;
+  readonly #links: BatchLinks;
+
+  constructor(parts: SmallFilesParts) {
+    this.#parts = parts;
+    this.#links = new BatchLinks(parts.access.fetching);
+  }
+
+  /** As `ZipSource.prefetch`. */
+  async fetch(files: readonly FileNode[], signal: AbortSignal): Promise<Fetched> {
+    const fetched: Fetched = new Map();
+    const whole = files.filter(({ offset, hash }) => offset === 0 && !this.#parts.isSpooled(hash));
+    try {
+      if (whole.length > 0) await this.#fetchBatch(whole, fetched, signal);
+      for (const adjacent of adjacentInBundles(files)) await this.#readAdjacent(adjacent, fetched, signal);
+    } catch (error) {
+      if (signal.aborted || !isMtError(error)) throw error;
+    }
+    return fetched;
+  }
+
+  close(): void {
+    this.#links.closeAll(new MtError('CANCELLED', 'The download has ended'));
+  }
+
+  async #fetchBatch(files: readonly FileNode[], fetched: Fetched, signal: AbortSignal): Promise<void> {
+    const { access, groupId } = this.#parts;
+    const { trackers, identity } = access.fetching.ports;
+    const contents = [...Map.groupBy(files, ({ hash }) => hash).values()];
+    const items = contents.map((twins, index) => {
+      const { file_name: fileName, hash, size: sizeBytes } = twins[0]!;
+      return { index, fileName, hash, sizeBytes, basis: null, manifestHash: Buffer.from(hash, 'hex') };
+    });
+    const located = await trackers.locateBatch(groupId, items, { signal, timeoutMs: TIMES.trackersMs });
+    await new Round({
+      ...{ groupId, items, located, signal, links: this.#links, ownFingerprint: identity.fingerprint },
+      onContent: ({ index }, bytes) => {
+        const copy = new Uint8Array(bytes);
+        for (const file of contents[index]!) fetched.set(file, copy);
+      },
+    }).run();
+  }
+
+  async #readAdjacent(files: readonly FileNode[], fetched: Fetched, signal: AbortSignal): Promise<void> {
+    const { reader, access, groupId } = this.#parts;
+    const [{ file_name: fileName, hash, offset: first }, last] = [files[0]!, files.at(-1)!];
+    const bytes = new Uint8Array(last.offset + last.size - first);
+    let filled = 0;
+    const keep = async (part: Uint8Array) => {
+      bytes.set(part, filled);
+      filled += part.length;
+    };
+    const wait = { signal, timeoutMs: TIMES.trackersMs };
+    await reader.read(access, { groupId, fileName, hash }, { first, length: bytes.length }, keep, wait);
+    for (const file of files) fetched.set(file, bytes.subarray(file.offset - first, file.offset - first + file.size));
+  }
+}
+
+/** The files that are in bundles, in groups whose bytes follow each other. */
+function adjacentInBundles(files: readonly FileNode[]): FileNode[][] {
+  const groups: FileNode[][] = [];
+  for (const file of files.filter(({ offset }) => offset > 0)) {
+    const last = groups.at(-1)?.at(-1);
+    if (last?.hash === file.hash && last.offset + last.size === file.offset) groups.at(-1)!.push(file);
+    else groups.push([file]);
+  }
+  return groups;
+}

@@ -1,0 +1,101 @@
+// Stranded uploads: acknowledged ones that the trackers no longer list for this gateway. The drain records them in a file, so that
+// `mt gateway --stranded` needs neither the trackers nor the database, and works whether or not the gateway runs.
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync, readFileSync } from 'node:fs';
+import { copyFile, lstat, mkdir, rename, rm } from 'node:fs/promises';
+import { dirname, join, parse, resolve } from 'node:path';
+import * as v from 'valibot';
+import { MtError } from '../../../codec/errors.ts';
+import { groupPathSchema } from '../../../codec/group-path.ts';
+import { countSchema, idSchema } from '../../../codec/ids.ts';
+import { replaceFileSync, syncDirectorySync, syncFileSync } from '../../../codec/system/durable.ts';
+import { fileError } from '../../../codec/system/file-error.ts';
+import { TEMPORARY_PREFIX } from '../../folder/rules/ignore.ts';
+import { gatewayFiles } from '../process/data-dir.ts';
+import type { Upload } from './spool.ts';
+
+const strandedSchema = v.object({
+  id: v.pipe(v.string(), v.regex(/^[0-9a-f]{24}$/)),
+  user_id: idSchema,
+  group_id: idSchema,
+  path: groupPathSchema,
+  size: countSchema,
+  /** Unix ms. */
+  stored_at: countSchema,
+});
+export type Stranded = v.InferOutput<typeof strandedSchema>;
+
+export function recordStranded(dataDir: string, uploads: readonly Upload[]): void {
+  const rows = uploads.map(
+    ({ id, user_id, group_id, path, size_bytes: size, stored_at }): Stranded => ({
+      id,
+      user_id,
+      group_id,
+      path,
+      size,
+      stored_at,
+    }),
+  );
+  replaceFileSync(gatewayFiles(dataDir).stranded, JSON.stringify(rows), { isDurable: true });
+}
+
+/** Oldest first. @throws MtError PATH_NOT_FOUND, PERMISSION */
+export function listStranded(dataDir: string): Stranded[] {
+  const file = gatewayFiles(dataDir).stranded;
+  try {
+    const rows = v.parse(v.array(strandedSchema), JSON.parse(readFileSync(file, 'utf8')));
+    return rows.filter((one) => existsSync(fileOf(dataDir, one))).sort((a, b) => a.stored_at - b.stored_at);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== 'ENOENT') throw fileError(cause, `${file} cannot be read`);
+    throw new MtError(
+      'PATH_NOT_FOUND',
+      `No gateway has compared a spool in ${dataDir} with the trackers yet`,
+      'Start the gateway first, or name its directory with --data-dir.',
+    );
+  }
+}
+
+/** Copies it durably to `<directory>/<group>/<path>`. If another file is there, the copy's name gets the upload's id. @returns its path. */
+export async function copyStranded(dataDir: string, upload: Stranded, directory: string): Promise<string> {
+  const [source, wanted] = [fileOf(dataDir, upload), resolve(directory, upload.group_id, upload.path)];
+  const { dir, name, ext } = parse(wanted);
+  const temporary = join(dir, TEMPORARY_PREFIX + upload.id);
+  try {
+    const firstMade = await mkdir(dir, { recursive: true });
+    for (const path of [wanted, join(dir, `${[...name].slice(0, 50).join('')} (${upload.id})${ext.slice(0, 9)}`)]) {
+      const there = await lstat(path).catch(() => null);
+      if (there && !(there.isFile() && (await sha256Of(path)) === (await sha256Of(source)))) continue;
+      if (!there) await copyFile(source, temporary);
+      syncFileSync(there ? path : temporary);
+      if (!there) await rename(temporary, path);
+      for (let made = path; made.length >= (firstMade ?? path).length; made = dirname(made))
+        syncDirectorySync(dirname(made));
+      return path;
+    }
+  } catch (cause) {
+    await rm(temporary, { force: true }).catch(() => {});
+    throw fileError(cause, `The upload ${upload.id} cannot be copied to ${wanted}`);
+  }
+  throw new MtError(
+    'FILE_EXISTS',
+    `Other files have the names for the upload ${upload.id} in ${dir}`,
+    'Copy to an empty directory.',
+  );
+}
+
+/** The gateway frees its room when it finds the file missing. */
+export async function discardStranded(dataDir: string, upload: Stranded): Promise<void> {
+  await rm(fileOf(dataDir, upload), { force: true }).catch((cause: unknown) => {
+    throw fileError(cause, `The upload ${upload.id} cannot be deleted`);
+  });
+}
+
+function fileOf(dataDir: string, { id }: Stranded): string {
+  return join(gatewayFiles(dataDir).spool, id);
+}
+
+async function sha256Of(path: string): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(path)) hash.update(chunk);
+  return hash.digest('hex');
+}

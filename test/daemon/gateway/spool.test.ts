@@ -1,0 +1,133 @@
+// What the spool acknowledges, and what it deletes. The spool, its database and its drain are real; the test plays the trackers.
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { mock } from 'node:test';
+import { pino } from 'pino';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { MtError } from '../../../codec/errors.ts';
+import { HAS_DIRECTORY_SYNC } from '../../../codec/system/durable.ts';
+import { gatewayFiles, openDataDir } from '../../../daemon/gateway/process/data-dir.ts';
+import { Drain } from '../../../daemon/gateway/spool/drain.ts';
+import { type Incoming, Spool } from '../../../daemon/gateway/spool/spool.ts';
+
+const test = suite('daemon/gateway spool');
+const log = pino({ enabled: false });
+
+interface Fixture {
+  readonly spool: Spool;
+  /** The texts of the spool's files. */
+  stored(): string[];
+  accept(text: string, publish?: Incoming['publish']): Promise<unknown>;
+}
+
+function withSpool(body: (fixture: Fixture) => Promise<void>) {
+  return async () => {
+    const root = mkdtempSync(join(tmpdir(), 'mt-spool-'));
+    const [dataDir, directory] = [openDataDir(root), gatewayFiles(root).spool];
+    const spool = new Spool({ db: dataDir.db, directory, sizeBytesMax: 2 ** 24, log });
+    const stored = () =>
+      readdirSync(directory, { recursive: true, withFileTypes: true })
+        .flatMap((entry) => (entry.isFile() ? readFileSync(join(entry.parentPath, entry.name), 'utf8') : []))
+        .sort();
+    const accept: Fixture['accept'] = (text, publish = async () => {}) => {
+      const body = async function* () {
+        yield Buffer.from(text);
+      };
+      const { signal } = new AbortController();
+      const incoming = { userId: 'ann', groupId: 'g', path: text, sizeBytes: null, body, publish, signal };
+      return spool.accept(incoming).catch(({ code }) => code);
+    };
+    try {
+      await body({ spool, stored, accept });
+    } finally {
+      mock.reset();
+      await spool.close();
+      dataDir.close();
+      rmSync(root, { recursive: true });
+    }
+  };
+}
+
+/** One pass of the drain, in which a member's computer answers `isConfirmed`, and `release` stands for the log. */
+async function drainOnce(spool: Spool, isConfirmed: boolean, release: () => Promise<{ kept: number[] }>) {
+  const passed = Promise.withResolvers<void>();
+  let beatCount = 0;
+  const nextAnswer = async () => {
+    if (beatCount++ === 0) return { spools: [] };
+    passed.resolve();
+    return await new Promise(() => {});
+  };
+  const read = async (_method: string, { hashes }: { hashes: Uint8Array[] }) => ({
+    index: 1,
+    contents: hashes.map(() => ({ retired_at: null, pinned: false, purged: false, copies: 1, paths: ['file'] })),
+    holders: [{ peer: { user_id: 'bob', fingerprint: 'f' }, items: [...hashes.keys()] }],
+    ticket: new Uint8Array(),
+  });
+  const drain = new Drain({
+    ...{ spool, log, presence: { nextAnswer }, onStranded: () => {} },
+    client: { read, command: release, clock: { surelyMs: Date.now } },
+    peers: { fetcherFor: () => ({ close: () => {} }) },
+    askForProof: async (_fetching, _group, _holder, copies) => copies.map(() => isConfirmed),
+  });
+  await passed.promise;
+  await drain.close();
+}
+
+test(
+  'an upload is published only after its bytes and its name are flushed',
+  withSpool(async ({ stored, accept }) => {
+    const probe = await open(import.meta.filename);
+    const handles = Object.getPrototypeOf(probe);
+    await probe.close();
+    const { sync } = handles;
+    let [events, failing] = [[] as string[], ''];
+    mock.method(handles, 'sync', async function (this: typeof probe) {
+      const stats = await this.stat();
+      const what = stats.isFile() ? `${stats.size} bytes` : 'directory';
+      if (what === failing) throw Object.assign(new Error('The disk has failed'), { code: 'EIO' });
+      await sync.call(this);
+      events.push(what);
+    });
+    const publish = async () => void events.push('published');
+    const flushed = ['4 bytes', ...(HAS_DIRECTORY_SYNC ? ['directory'] : [])];
+    await accept('kept', publish);
+    assert.equal(events, [...flushed, 'published']);
+    for (const what of flushed) {
+      [events, failing] = [[], what];
+      assert.equal([await accept('lost', publish), events.includes('published'), stored()], ['EIO', false, ['kept']]);
+    }
+  }),
+);
+
+test(
+  'a refused upload is deleted, and one that may have been published stays',
+  withSpool(async ({ stored, accept }) => {
+    for (const code of ['FORBIDDEN', 'NO_QUORUM', 'OUTCOME_UNKNOWN', 'CANCELLED', 'CLOSED', 'INTERNAL'] as const) {
+      assert.is(await accept(code, () => Promise.reject(new MtError(code, 'No'))), code);
+    }
+    assert.equal(stored(), ['CANCELLED', 'CLOSED', 'INTERNAL', 'OUTCOME_UNKNOWN']);
+  }),
+);
+
+test(
+  'an upload leaves only after a confirmation that the log has accepted',
+  withSpool(async ({ spool, stored, accept }) => {
+    await accept('plan');
+    const accepted = async () => ({ kept: [] });
+    for (const [why, isConfirmed, release] of [
+      ['nobody confirms', false, accepted],
+      ['the log refuses', true, async () => ({ kept: [0] })],
+      ['the outcome is unknown', true, () => Promise.reject(new MtError('OUTCOME_UNKNOWN', 'No answer'))],
+    ] as const) {
+      await drainOnce(spool, isConfirmed, release);
+      assert.equal(stored(), ['plan'], why);
+    }
+    await drainOnce(spool, true, accepted);
+    assert.equal([stored(), spool.usedBytes], [[], 0]);
+  }),
+);
+
+test.run();
