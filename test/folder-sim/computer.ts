@@ -80,6 +80,10 @@ export class Computer {
     return this.running?.engine;
   }
 
+  get database(): Database.Database {
+    return this.#databases.at(-1)!;
+  }
+
   /** The engine's, which follows the group's moves. */
   get selection(): FolderRecord['selection'] {
     return (this.engine ?? this).record.selection;

@@ -85,6 +85,20 @@ for (const away of AWAYS) {
     assert.equal([listing(bob), bob.computer.selection.skip], ['e/a e/v/mine', ['e/v']]);
   });
 
+  play(`a conflict copy that is not shared stays here when its directory is renamed (${away})`, async (script) => {
+    const { sim, ann, bob } = script;
+    await during(script, [bob, 'online'], ann, 'put d/a');
+    sim.trackers.allowEdits(false);
+    sh(bob, 'put d/a');
+    await sim.rest();
+    ann.write({ 'd/a': 'newer' });
+    await sim.rest();
+    sim.trackers.allowEdits(true);
+    await during(script, [bob, away], bob, 'mv d e');
+    assert.is(listing(ann), 'e/a');
+    assert.match(listing(bob), /^e\/a e\/a \(bob .*\)$/);
+  });
+
   // Bob has freed d/a, and skips d/b.
   for (const [commands, expected, skip] of [
     ['rm d/a; rm d/b | put d/a; put d/b', 'd/a', ['d/b']],

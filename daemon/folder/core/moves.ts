@@ -28,7 +28,7 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
 }
 
-function isUnsettled({ local }: Row): boolean {
+export function isUnsettled({ local }: Row): boolean {
   return local?.kind === 'unsettled' && local.note === '';
 }
 

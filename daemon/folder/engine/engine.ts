@@ -207,7 +207,7 @@ export class Engine {
   /** Scans one path with its descendants, and reads the change feed, by the end of the next round. */
   refresh(path: string): Promise<void> {
     return this.#turns.change(async () => {
-      this.#parts.scanner.refresh(path);
+      this.#parts.scanner.request(path, true);
       // A round would read only one step of the whole folder.
       if (path === '') await this.#loop.scanPending();
       this.#parts.committer.isFeedCurrent = false;

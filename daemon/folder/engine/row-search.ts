@@ -30,6 +30,7 @@ export async function findRows(
     scope === 'directory' ? 'parent = @parent AND name > @name' : '(parent, name) > (@parent, @name)',
   ].join(' AND ');
   requireOpen(space);
+  trees.expand(scope === 'directory' ? `${text}/` : '');
   const page = db.sql
     .prepare(`SELECT parent, name FROM entries WHERE ${where} ORDER BY parent, name LIMIT ${PAGE_ROWS}`)
     .raw();
@@ -68,6 +69,7 @@ export function filesBelow({ trees, db }: Workspace, directory: string): number 
   const count = (range: string): string =>
     `(SELECT count(*) FROM entries WHERE ${range} AND size IS NOT NULL AND local IS NOT NULL AND behind = 0)`;
   const query = `SELECT ${count('parent = @directory')} + ${count(`parent >= @directory || '/' AND parent < @directory || '0'`)}`;
+  trees.expand(directory);
   trees.flush();
   return db.sql.prepare(query).pluck().get({ directory }) as number;
 }

@@ -8,7 +8,6 @@ import { followed } from '../../core/followed-selection.ts';
 import { anchorPathsOf, withoutDeleted } from '../../core/selection.ts';
 import { isStored } from '../store/row-codec.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import { rowPathOf } from './deferred-move.ts';
 
 /** Call it before the remote tree changes. Anchors that are set already stay. */
 export function anchorSelection({ db, trees, record }: Workspace): void {
@@ -30,11 +29,10 @@ export function moveAnchors({ db }: Workspace, changes: readonly Change[], move?
 }
 
 /** The remote tree is complete again. A deleted entry anchors nothing: its path stays in its directory, unless it was a freed file. */
-export function followAnchors(space: Workspace): void {
-  const { db, trees, record } = space;
+export function followAnchors({ db, trees, record }: Workspace): void {
   const anchors = Object.entries(db.progress.anchors ?? {});
   delete db.progress.anchors;
-  const present = anchors.filter(([id, { to }]) => trees.get(rowPathOf(space, to)).remote?.id === Number(id));
+  const present = anchors.filter(([id, { to }]) => trees.get(to).remote?.id === Number(id));
   const places = new Map(present.map(([, { from, to }]) => [from, to]));
   const anchored = new Set(anchors.map(([, { from }]) => from));
   // A file that was freed before it was published has no anchor.

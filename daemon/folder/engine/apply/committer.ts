@@ -14,7 +14,7 @@ import type { Holdings } from '../workspace/holdings.ts';
 import { ownStateOf } from '../workspace/own-state.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { anchorSelection } from './anchors.ts';
-import { rebase } from './rebase.ts';
+import { recordMove } from './rebase.ts';
 
 export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof'> {
   readonly effects: readonly Effect[];
@@ -219,16 +219,11 @@ export class Committer {
     const isFeedOlder = db.progress.revision < revision;
     if (isFeedOlder && effects.length > 0) anchorSelection(this.#space);
     for (const effect of effects) {
-      const deferred = db.progress.deferredMove;
-      if (deferred?.side === 'disk' && 'from' in effect && effect.from === deferred.from) {
-        deferred.isCommitted = true;
+      if ('from' in effect) {
+        recordMove(this.#space, { from: effect.from, to: effect.path, revision }, isFeedOlder);
         continue;
       }
       if (isFeedOlder) delete db.progress.isRemoteExact;
-      if ('from' in effect) {
-        rebase(this.#space, effect.from, effect.path, isFeedOlder);
-        continue;
-      }
       const { path, base, isNewVersion } = effect;
       const applied = base && isNewVersion ? { ...base, remote: { ...base.remote, began: revision } } : base;
       trees.update(path, {

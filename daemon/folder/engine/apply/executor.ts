@@ -15,7 +15,6 @@ import type { Scanner } from '../scan/scanner.ts';
 import { type Extra, extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
 import { bundleStamp } from '../workspace/bundle-stamp.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import { completeOnDisk } from './deferred-move.ts';
 import type { ExactNames } from './exact-names.ts';
 import type { Fetcher, Staged } from './fetcher.ts';
 import type { Preconditions } from './preconditions.ts';
@@ -270,7 +269,7 @@ export class Executor {
     const { trees, inUse, settings } = this.#space;
     if (inUse.hasOpenDatabaseBelow(from) || settings.data?.some((path) => isBelow(path, from))) return false;
     if (to.split('/').length >= from.split('/').length) return true;
-    for (const { path, local } of trees.below(from))
+    for (const { path, local } of trees.irregularBelow(from))
       if (local?.kind === 'link' && !isInsideLink(to + path.slice(from.length), local.content)) return false;
     return true;
   }
@@ -288,8 +287,7 @@ export class Executor {
     const from = this.#space.diskPath(source.path);
     this.#parts.names.rename(from, this.#space.diskPath(path));
     this.#onEntryChanged(source.path);
-    completeOnDisk(this.#space, source.path, path);
-    moveLocal(trees, source.path, path, (base) => (keepsBase ? base : null));
+    moveLocal(this.#space, source.path, path, keepsBase);
     this.#onEntryChanged(path);
     if (source.local!.kind === 'file') {
       trees.update(path, { local: this.#restamp(path, source.local!) });

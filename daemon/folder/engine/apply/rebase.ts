@@ -1,7 +1,9 @@
-// Updates a folder's rows after a rename: moves a subtree's base and local entries to the new path.
+// Updates a folder's rows after a rename: moves a subtree's base, local or remote entries to the new path.
+import type { DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
 import { type Base, entryMarks, type Row } from '../../core/entries.ts';
-import { isSelected } from '../../core/selection.ts';
+import { isSelected, isSelectedWhole } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
+import { setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /**
@@ -17,7 +19,7 @@ export function adoptMove(space: Workspace, from: string, to: string): void {
  * After a move on the disk and in the group: the bases of `from` and its descendants now belong to `to`, with their entries' marks.
  * @param clearsRemote the remote tree still has the entries at their old paths.
  */
-export function rebase({ trees, record }: Workspace, from: string, to: string, clearsRemote = false): void {
+function rebase({ trees, record }: Workspace, from: string, to: string, clearsRemote = false): void {
   for (const row of subtree(trees, from)) {
     if (!row.base) continue;
     const left = { base: null, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
@@ -29,14 +31,34 @@ export function rebase({ trees, record }: Workspace, from: string, to: string, c
   }
 }
 
-/** After a rename on the disk. @param keep the base of each entry at its new path; null for a conflict copy, which is new to the group. */
-export function moveLocal(trees: Trees, from: string, to: string, keep: (base: Base | null) => Base | null): void {
-  for (const row of subtree(trees, from)) moveRow(trees, row, from, to, keep(row.base));
+/** The trackers have applied this folder's move. @param isFeedOlder the remote tree does not show it yet. */
+export function recordMove(space: Workspace, move: DirectoryMove, isFeedOlder: boolean): void {
+  const { db, trees } = space;
+  const { from, to, revision } = move;
+  if (isFeedOlder && db.progress.isRemoteExact && trees.join(from, to, 'local', revision)) {
+    moveRemoteBelow(space, move);
+    db.progress.ownMove = move;
+  } else if (isFeedOlder) delete db.progress.isRemoteExact;
+  rebase(space, from, to, isFeedOlder);
 }
 
-/** As `moveLocal` with the bases, but without the directory's own row. */
-export function moveLocalBelow(trees: Trees, from: string, to: string): void {
-  for (const row of trees.below(from)) moveRow(trees, row, from, to, row.base);
+/** After the group's move of a directory, whose plain rows have followed. */
+export function moveRemoteBelow(space: Workspace, { from, to, revision }: DirectoryMove): void {
+  for (const { path, remote } of space.trees.irregularBelow(from)) {
+    if (!remote) continue;
+    setRemote(space, to + path.slice(from.length), { ...remote, revision: Math.max(remote.revision, revision) });
+    setRemote(space, path, null);
+  }
+}
+
+/**
+ * After a rename on the disk. The caller has a directory scanned at `to`.
+ * @param keepsBase false for a conflict copy, which is new to the group.
+ */
+export function moveLocal({ trees, policy, record }: Workspace, from: string, to: string, keepsBase: boolean): void {
+  if (keepsBase && trees.join(from, to, 'remote') && !isSelectedWhole(to, record.selection))
+    for (const { path } of trees.below(to)) if (!policy.isSelected(path)) trees.setState(path, 'dirty');
+  for (const row of subtree(trees, from)) moveRow(trees, row, from, to, keepsBase ? row.base : null);
 }
 
 function moveRow(trees: Trees, { path, local, marks }: Row, from: string, to: string, base: Base | null): void {

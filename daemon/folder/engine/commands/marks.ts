@@ -18,7 +18,7 @@ export function stopSharing({ trees, contents }: Workspace, path: string): void 
 /** @returns whether the group does not have the directory. */
 export function share({ space: { trees }, scanner }: Parts, path: string): boolean {
   const row = trees.get(path);
-  scanner.refresh(path);
+  scanner.request(path, true);
   if (!row.marks.stopped) return path !== '' && row.remote === null;
   trees.update(path, { marks: { ...row.marks, stopped: undefined }, state: 'dirty' });
   trees.wake(['ignored']);

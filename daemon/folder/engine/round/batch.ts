@@ -53,10 +53,8 @@ class Batch {
     preconditions.reset();
     space.inUse.reset();
     const stepper = { reconcile: (path: string) => this.#reconcile(path), pause: () => this.#pause() };
-    const { deferredMove } = space.db.progress;
-    if (deferredMove) directoryMoves.runDeferred(deferredMove, stepper);
-    else if (this.#removals || space.fullScan.isRunning || !(await directoryMoves.run(stepper)))
-      await this.#reconcileRows();
+    const isMoveQueued = !this.#removals && !space.fullScan.isRunning && (await directoryMoves.run(stepper));
+    if (!isMoveQueued && !directoryMoves.expandStuck()) await this.#reconcileRows();
     if (guard.admitsCommit()) await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
     if (this.#asked.length > 0) await this.#ask();
@@ -159,8 +157,7 @@ class Batch {
     if (instead) return void this.#apply(row, instead);
     if (!row.remote && step.op !== 'move' && !isAsBundled(row) && this.#awaitsRules(row)) return;
     if (this.#awaitsConfirmation(row, step)) return;
-    const mayBeRenamed =
-      step.op === 'remove' && !row.local && (scanner.hasUnreadRename || this.#strays.has(row.base!.local));
+    const mayBeRenamed = step.op === 'remove' && !row.local && this.#strays.has(row.base!.local);
     const state = mayBeRenamed ? 'waiting' : guard.blocks(step);
     if (state) space.trees.update(row.path, { state, problem: null });
     else publisher.add(row, step);

@@ -5,10 +5,9 @@
 import { parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
-import { hasLeftDisk, remoteMove } from '../../core/moves.ts';
+import { hasLeftDisk, isUnsettled, remoteMove } from '../../core/moves.ts';
 import { reconcile } from '../../core/reconcile.ts';
 import { WAITING } from '../../core/states.ts';
-import type { DeferredMove } from '../store/folder-db.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Guard } from './guard.ts';
 
@@ -52,15 +51,12 @@ export class DirectoryMoves {
     return false;
   }
 
-  /** Renames the directory of the deferred move, or queues that move, unless the reconciler decides on another step. */
-  runDeferred({ side, from, to }: DeferredMove, stepper: Stepper): void {
-    const { trees, policy } = this.#space;
-    const row = trees.get(to);
-    if (row.base || row.state !== 'dirty') return;
-    const step =
-      side === 'disk' ? reconcile(row, trees, policy) : row.remote && remoteMove(row, row.remote, trees, policy);
-    if (step?.op === 'move' && step.from === from) this.#step(row, stepper);
-    if (step?.op === 'rename' && step.from === from) this.#followGroup(row, stepper);
+  /** The rows of a directory that the other side has not followed whole are reconciled one by one. @returns whether there was one. */
+  expandStuck(): boolean {
+    const { trees, fullScan } = this.#space;
+    const isStuck = !fullScan.isRunning && trees.expand('', ({ from }) => isUnsettled(trees.get(from)));
+    if (isStuck) this.#guard.invalidate();
+    return isStuck;
   }
 
   /** Parents first. @param later collects the paths with that outcome, and those below them. */

@@ -1,5 +1,6 @@
 // Keeps the remote tree equal to the group's tree, from the trackers' change feed.
 
+import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../system/hex.ts';
@@ -8,17 +9,15 @@ import { unconfirmed } from '../../core/reconcile.ts';
 import { GroupReplaced } from '../../rules/failures.ts';
 import { keepLostRules } from '../../rules/kept-rules.ts';
 import { anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
-import { completeInGroup, expand, rowPathOf } from '../apply/deferred-move.ts';
-import type { Scanner } from '../scan/scanner.ts';
+import { moveRemoteBelow } from '../apply/rebase.ts';
 import { setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 const PAGES_PER_CHECKPOINT = 20;
 
 /** Reads the feed to its end. The reconciler must not run before this has succeeded once after every commit. */
-export async function readFeed(space: Workspace, scanner: Scanner): Promise<void> {
+export async function readFeed(space: Workspace): Promise<void> {
   const { db, trackers } = space;
-  if (db.progress.deferredMove?.side === 'group') await expand(space, scanner);
   let wantsWholeMove = mayTakeWholeMove(space);
   let since = db.progress.revision;
   let after: string | null = null;
@@ -41,8 +40,11 @@ export async function readFeed(space: Workspace, scanner: Scanner): Promise<void
     const isForgotten = epoch !== null && (isOtherLog || page.joined !== joined);
     const move = isForgotten || page.horizon > needed ? undefined : page.move;
     if (move) anchorSelection(space);
-    const isMoveTaken = move && (completeInGroup(space, move) || deferMove(space, move, page.changes));
-    if (!isMoveTaken && db.progress.deferredMove) await expand(space, scanner);
+    const { ownMove } = db.progress;
+    const isMoveTaken = move && (ownMove ? isDeepStrictEqual(move, ownMove) : takeMove(space, move, page.changes));
+    // The expanded feed names a file that was deleted before the move only by its old path.
+    if (ownMove && !isMoveTaken) await forgetRemote(space, ownMove.to);
+    delete db.progress.ownMove;
     if (move && !isMoveTaken) continue;
     if (isForgotten) await distrustGroup(space, isOtherLog);
     if (page.purged !== undefined) notePurge(space, page.purged, isOtherLog);
@@ -57,11 +59,12 @@ export async function readFeed(space: Workspace, scanner: Scanner): Promise<void
     if (isFirstOfLoad || page.changes.length > 0) anchorSelection(space);
     if (isFirstOfLoad) {
       needed = page.revision;
-      await forgetRemote(space);
+      db.progress.locks = {};
+      await forgetRemote(space, '');
     }
     if (page.settings) adoptSettings(space, page.settings);
     delete db.progress.isRemoteExact;
-    for (const change of page.changes) setRemote(space, rowPathOf(space, change.path), remoteOf(change));
+    for (const change of page.changes) setRemote(space, change.path, remoteOf(change));
     recordLocks(space, page.changes, move);
     moveAnchors(space, page.changes, move);
     after = page.next;
@@ -96,13 +99,15 @@ function mayTakeWholeMove({ db, record, fullScan, isDetached }: Workspace): bool
   return record.isActive && record.mode === 'two-way' && !record.isPaused && !fullScan.isRunning && !isDetached;
 }
 
-/** @returns whether the group's move has become the deferred one. The rows below its old path must all belong to it. */
-function deferMove({ db, trees }: Workspace, move: DirectoryMove, changes: readonly Change[]): boolean {
+/** @returns false if the rows below the old path may not all belong to the group's move. */
+function takeMove(space: Workspace, move: DirectoryMove, changes: readonly Change[]): boolean {
+  const { trees } = space;
   const { state, local, remote } = trees.get(move.from);
-  if (db.progress.deferredMove || state !== 'synced' || local?.kind !== 'directory') return false;
+  if (state !== 'synced' || local?.kind !== 'directory') return false;
   const isSameDirectory = changes.some(({ path, id }) => path === move.to && id === remote?.id);
   if (!isSameDirectory || trees.hasBelow(move.to) || changes.some(({ path }) => isBelow(path, move.from))) return false;
-  db.progress.deferredMove = { ...move, side: 'group' };
+  trees.split({ ...move, side: 'remote' });
+  moveRemoteBelow(space, move);
   return true;
 }
 
@@ -127,10 +132,10 @@ function remoteOf(change: Change): Remote | null {
   return { kind, content, revision, id, began, version, size, mtimeMs: change.mtime_ms, executable, publisher };
 }
 
-/** Before the whole tree is loaded again. The base stays trusted. */
-async function forgetRemote(space: Workspace): Promise<void> {
-  space.db.progress.locks = {};
-  for (const row of space.trees.below('')) {
+/** Before the feed tells everything below this directory again. The base stays trusted. */
+async function forgetRemote(space: Workspace, directory: string): Promise<void> {
+  delete space.db.progress.isRemoteExact;
+  for (const row of space.trees.below(directory)) {
     setRemote(space, row.path, null);
     if (space.clock.isSliceOver()) await space.pause();
   }

@@ -15,9 +15,7 @@ import { FolderCloned, FolderMissing } from '../../rules/failures.ts';
 import { policyOf, rulesOf } from '../../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
 import { type Committer, NO_STEPS } from '../apply/committer.ts';
-import { expand } from '../apply/deferred-move.ts';
 import { resolveLost } from '../apply/lost-versions.ts';
-import type { DeferredMove } from '../store/folder-db.ts';
 import { checkDiskIdentity } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { runBatch } from './batch.ts';
@@ -99,10 +97,9 @@ export class Loop {
       const { fullScanCount } = this.space;
       // A first sync has no base to go by, and an ended folder takes no steps.
       const extent = this.space.db.progress.firstScan === null && this.space.isActive ? 'step' : 'all';
-      await this.#scan(extent, isCurrent && !this.space.record.isPaused);
+      await this.#scan(extent);
       const mayStep = isCurrent && !this.space.record.isPaused && this.space.db.progress.firstScan !== 'restored';
       const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
-      if (this.space.db.progress.deferredMove && (await this.#expandMove()) === 'disk') await this.#scan(extent);
       if (isCurrent && !mayStep && !this.space.purgeBacklog.isClean)
         await this.#withTrackers(() => deletePurged(this.parts));
       if (isCurrent && !mayStep && this.#committer.isReportDue) await this.#withTrackers(() => this.#report());
@@ -117,10 +114,7 @@ export class Loop {
   /** Runs work on the trees and makes it durable. After a failure the engine continues as after a crash. No two calls may overlap. */
   async transact<T>(work: () => Promise<T> | T): Promise<T> {
     try {
-      // A crash or a rollback may have left one.
-      if (this.space.db.progress.deferredMove) await this.#expandMove();
       const result = await work();
-      if (this.space.db.progress.deferredMove) await this.#expandMove();
       await this.space.checkpoint();
       return result;
     } catch (error) {
@@ -153,7 +147,7 @@ export class Loop {
   /** As `scanPending`, with all that a new selection leaves out: no event may have reported a deletion there yet. */
   async scanBeforeSelecting(after: Selection): Promise<void> {
     const { trees, record } = this.space;
-    for (const path of rootsLeftOut(record.selection, after, trees)) this.parts.scanner.refresh(path);
+    for (const path of rootsLeftOut(record.selection, after, trees)) this.parts.scanner.request(path, true);
     await this.scanPending();
   }
 
@@ -309,7 +303,7 @@ export class Loop {
     // The feed comes first, because it tells of a new epoch, in which the intent means nothing.
     while (!committer.isFeedCurrent || space.db.progress.intent) {
       committer.isFeedCurrent = true;
-      await readFeed(space, this.parts.scanner);
+      await readFeed(space);
       if (space.db.progress.intent) await committer.settle();
       // After a gap the token shows whether the trackers still have this folder's last commit. No step may come before that.
       else if (space.db.progress.reported === '' && space.db.progress.token !== 0) await committer.checkToken();
@@ -351,22 +345,14 @@ export class Loop {
     }
   }
 
-  async #expandMove(): Promise<DeferredMove['side']> {
-    const { side } = this.space.db.progress.deferredMove!;
-    await expand(this.space, this.parts.scanner);
-    this.parts.guard.invalidate();
-    return side;
-  }
-
-  /** @param mayDefer a step follows in this round. */
-  async #scan(extent: 'step' | 'all', mayDefer = false): Promise<void> {
+  async #scan(extent: 'step' | 'all'): Promise<void> {
     const { scanner } = this.parts;
     const { fullScan } = this.space;
     const { progress } = this.space.db;
     const { changeCount } = this.space.trees;
     this.parts.bundles.collect();
     const wasRunning = fullScan.isRunning;
-    await scanner.scan(extent, mayDefer);
+    await scanner.scan(extent);
     const isFull = fullScan.isRunning && !fullScan.hasUnread;
     if (isFull) {
       fullScan.end();
@@ -374,7 +360,7 @@ export class Loop {
     }
     if (isFull && wasRunning) this.space.trees.wake(['unsettled', ...WAITING]);
     if (fullScan.isRunning !== wasRunning) this.parts.guard.invalidate();
-    if (!scanner.hasRequests && !scanner.hasUnreadRename) this.space.exclusions.onScanned(isFull);
+    if (!scanner.hasRequests) this.space.exclusions.onScanned(isFull);
     if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
     const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
     if (!isCopying) progress.firstScan = null;
@@ -386,7 +372,6 @@ export class Loop {
     const { fetcher } = this.parts;
     // The remote tree is durable before a step installs any of it, so that a crashed run's files can be recognised.
     if (trees.isRemoteChanged) await space.checkpoint();
-    if (space.db.progress.deferredMove) return await this.#stepDeferred();
     const sourceless = fetcher.collect();
     if (await resolveLost(space, sourceless)) this.parts.guard.invalidate();
     if (!trees.has('dirty') && this.#wokenAt !== trees.changeCount) {
@@ -412,14 +397,6 @@ export class Loop {
         delete space.db.progress.staleIdentities;
     }
     if (isDrained && this.#wokenAt === trees.changeCount && this.#committer.hasUnreported) await this.#report();
-  }
-
-  /** The user's move is complete once the feed has it. */
-  async #stepDeferred(): Promise<void> {
-    const { db, fullScan } = this.space;
-    if (!fullScan.isRunning) await runBatch(this.parts, false);
-    const move = db.progress.deferredMove;
-    if (move?.side === 'disk' && move.isCommitted) await this.#catchUp();
   }
 
   /** Records the revision if the disk has all of it, and deletes the partial transfers that are no longer needed. */

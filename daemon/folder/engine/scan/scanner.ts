@@ -17,7 +17,7 @@ import { Bursts } from './bursts.ts';
 import type { Hasher } from './hasher.ts';
 import { needsListing, resolveNames } from './names.ts';
 import { type ObserverParts, observe, unreadable } from './observer.ts';
-import { type Rename, Renames } from './renames.ts';
+import { formerRowOf } from './renames.ts';
 
 /** Changes between two checkpoints of a long scan, which bounds the database's log. */
 const CHANGES_PER_CHECKPOINT = 20_000;
@@ -30,9 +30,6 @@ export class Scanner {
   readonly #space: Workspace;
   readonly #bundles: Bundles;
   readonly #parts: ObserverParts;
-  readonly #renames: Renames;
-  /** Until the end of this or the next scan, no renamed directory stays unread. */
-  #readsRenames = false;
   /** By path: whether everything below it is to be scanned too. */
   #requests = new Map<string, boolean>();
   /** The directories that the current scan has listed to find single names. */
@@ -47,18 +44,12 @@ export class Scanner {
   constructor(space: Workspace, hasher: Hasher, bundles: Bundles) {
     this.#bundles = bundles;
     this.#space = space;
-    this.#renames = new Renames(space);
     this.debounce = new Debounce(space.clock);
     this.#parts = { space, debounce: this.debounce, hasher, rescan: (path) => this.request(path) };
   }
 
   get hasRequests(): boolean {
     return this.#requests.size > 0 || this.#space.fullScan.isRunning;
-  }
-
-  /** Whether a renamed directory has not been read at its new path. Whatever is missing may be in it. */
-  get hasUnreadRename(): boolean {
-    return this.#renames.unread.size > 0;
   }
 
   /** Whether a scan is to follow at once. The watcher's events wait for `bursts.dueMs`. */
@@ -70,12 +61,6 @@ export class Scanner {
   request(path: string, isDeep = false): void {
     this.#isUrgent = true;
     this.#add(path, isDeep);
-  }
-
-  /** A deep request for a command, which needs the rows at their present paths. */
-  refresh(path: string): void {
-    this.#readsRenames = true;
-    this.request(path, true);
   }
 
   #add(path: string, isDeep: boolean): void {
@@ -91,19 +76,14 @@ export class Scanner {
     if (path !== diskPath) this.#add(join(parentOf(path), lastName(diskPath)), false);
   }
 
-  /**
-   * @param extent how much of a full scan it does. The caller ends that scan once nothing is unread. Only a `step` leaves a renamed
-   * directory unread.
-   * @param mayDefer whether a rename may become the deferred move.
-   */
-  async scan(extent: 'none' | 'step' | 'all', mayDefer = false): Promise<void> {
+  /** @param extent how much of a full scan it does. The caller ends that scan once nothing is unread. */
+  async scan(extent: 'none' | 'step' | 'all'): Promise<void> {
     const { fullScan, clock, trees } = this.#space;
     for (const path of this.debounce.due()) this.request(path);
     const mayWait =
       extent === 'step' && !this.isDue && this.#space.exclusions.gitignores.debounce.nextDueMs > clock.monotonicMs();
     if (mayWait && this.bursts.isCollecting(clock.monotonicMs())) return;
     this.bursts.onScan();
-    this.#readsRenames ||= extent !== 'step';
     this.#readGitignores();
     const requests = this.#requests;
     this.#requests = new Map();
@@ -112,7 +92,6 @@ export class Scanner {
     try {
       const isBeginning = requests.delete('');
       if (isBeginning) fullScan.begin([...requests.keys(), ...this.debounce.paths]);
-      if (isBeginning) this.#renames.unread.clear();
       if (extent !== 'none') await this.#continueFullScan(extent === 'all' || fullScan.isStarving);
       if (isBeginning && !fullScan.hasUnread) return;
       for (const path of [...requests.keys()].sort()) {
@@ -120,57 +99,10 @@ export class Scanner {
         await this.#scanPath(path, requests.get(path)!);
         if (clock.isSliceOver()) await this.#pause();
       }
-      if (this.hasUnreadRename) await this.#resolveRenames(mayDefer && !this.#readsRenames);
     } finally {
-      this.#readsRenames = false;
       this.#listings.clear();
       this.#scannedAncestors.clear();
     }
-  }
-
-  /** Each rename whose old path is no longer debounced becomes the deferred move, waits for its turn to, or is read. */
-  async #resolveRenames(mayDefer: boolean): Promise<void> {
-    const { trees, db, clock } = this.#space;
-    const { unread } = this.#renames;
-    const mayWait = !this.#readsRenames;
-    this.#readsRenames = true;
-    for (const [from, rename] of unread) {
-      if (trees.get(from).local?.kind === 'directory') await this.#scanPath(from, false);
-      const source = trees.get(from);
-      const isMissing = isIdentical(source.local, NO_LOCAL);
-      if (mayWait && isMissing && this.debounce.has(from)) continue;
-      const isGone = isMissing && rename.isQuiet;
-      if (isGone && mayDefer && db.progress.deferredMove) {
-        this.request(rename.to);
-        continue;
-      }
-      unread.delete(from);
-      if (isGone && mayDefer && this.#renames.isReady(from, rename)) {
-        this.#defer(source, rename);
-        continue;
-      }
-      if (isGone) this.#store(source, null, undefined);
-      await this.#scanPath(rename.to, true);
-      if (clock.isSliceOver()) await this.#pause();
-    }
-  }
-
-  #defer(source: Row, { to, found }: Rename): void {
-    const { trees, db } = this.#space;
-    trees.update(source.path, { local: null, marks: marksOfMissing(source), state: 'dirty' });
-    trees.update(to, { local: found, state: 'dirty' });
-    db.progress.deferredMove = { side: 'disk', from: source.path, to, isCommitted: false };
-    this.request(to, true);
-  }
-
-  /** @returns whether the directory that was found at this row stays unread for now. */
-  #holdsRename(row: Row, found: Local): boolean {
-    const from = this.#readsRenames ? undefined : this.#renames.sourceOf(row, found);
-    if (from === undefined) return false;
-    const earlier = this.#renames.unread.get(from);
-    if (earlier && earlier.to !== row.path) this.request(earlier.to, true);
-    this.#renames.unread.set(from, { to: row.path, found, isQuiet: earlier?.isQuiet ?? false });
-    return true;
   }
 
   async #continueFullScan(isToEnd: boolean): Promise<void> {
@@ -298,13 +230,8 @@ export class Scanner {
     let local = spelling === undefined ? null : observe(this.#parts, row, diskPath);
     if (local?.kind === 'bundle') this.#bundles.onSeen(diskPath, local);
     if (local?.kind === 'ignored' && !row.base && this.#isInIgnored(row)) local = null;
-    if (local?.kind === 'directory' && this.#holdsRename(row, local)) local = { ...NO_LOCAL, inode: local.inode };
-    const isVanishing = this.#isVanishing(row, local);
-    // The old path of an unread rename stays unsettled until `#resolveRenames`, but is debounced only once.
-    const rename = this.#renames.unread.get(row.path);
-    const isQuiet = isVanishing && ((!local && rename?.isQuiet) || this.debounce.missing(row.path) === 'quiet');
-    if (rename) rename.isQuiet = isQuiet && local === null;
-    if ((isVanishing && !isQuiet) || rename?.isQuiet) {
+    if (local?.kind === 'directory') this.#followRename(row, local);
+    if (this.#isVanishing(row, local) && this.debounce.missing(row.path) !== 'quiet') {
       local = NO_LOCAL;
     } else if (local?.kind !== 'unsettled') {
       this.debounce.forget(row.path);
@@ -312,6 +239,22 @@ export class Scanner {
     this.#store(row, local, spelling);
     if ((local ?? row.local)?.kind === 'ignored') space.inUse.onIgnoredSeen(row.path, local !== null);
     return local?.kind === 'directory' && (isDeep || !isIdentical(row.local, local));
+  }
+
+  /** The local entries below a renamed directory move before it is read, so that only those that have changed are written. */
+  #followRename(row: Row, found: Local): void {
+    const space = this.#space;
+    const source = formerRowOf(space, row, found);
+    if (!source) return;
+    space.trees.split({ from: source.path, to: row.path, side: 'local', revision: 0 });
+    space.disk.unwatch(space.diskPath(source.path), true);
+    this.#visit(source, undefined, false);
+    // The other entries get rows too, or the scan would miss the plain rows below one that has gone. A base brings its marks later.
+    for (const { path, base, local, marks } of space.trees.irregularBelow(source.path)) {
+      if (!local || local.kind === 'ignored') continue;
+      const own = base ? { spelling: marks.spelling } : { ...marks, incoming: undefined };
+      space.trees.update(row.path + path.slice(source.path.length), { local, marks: own, state: 'dirty' });
+    }
   }
 
   #store(row: Row, local: Local | null, spelling: string | undefined): void {
@@ -382,13 +325,13 @@ export class Scanner {
     if (was === 'directory' || was === 'bundle') disk.unwatch(this.#space.diskPath(row.path));
     const mayHaveChildren = was === 'directory' || was === 'problem' || was === 'unsettled';
     if (!mayHaveChildren || local?.kind === 'unsettled' || local?.kind === 'problem') return;
-    if (trees.hasChildren(row.path)) this.forgetBelow(row.path, local);
+    if (trees.hasChildren(row.path)) this.#forgetBelow(row.path, local);
   }
 
   /** The disk has nothing below this path. @param local what it has at the path. */
-  forgetBelow(path: string, local: Local | null): void {
+  #forgetBelow(path: string, local: Local | null): void {
     const { trees, disk } = this.#space;
-    const below = [...trees.below(path)].reverse();
+    const below = [...(trees.splitOf(path, 'local') ? trees.irregularBelow(path) : trees.below(path))].reverse();
     for (const child of below) {
       if (child.local?.kind === 'directory') disk.unwatch(this.#space.diskPath(child.path));
       this.debounce.forget(child.path);

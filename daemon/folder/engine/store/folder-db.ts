@@ -3,7 +3,7 @@
 
 import Database from 'better-sqlite3';
 import { FULL_SYNC } from '../../../../codec/system/durable.ts';
-import type { Cursor, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
+import type { Cursor, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Sqlite } from '../../../store/store.ts';
 import type { Base } from '../../core/entries.ts';
 import type { OwnSelection } from '../../core/selection.ts';
@@ -22,12 +22,6 @@ export interface Intent {
   readonly next: number;
   readonly effects: readonly Effect[];
 }
-
-/** See deferred-move.ts. `side`: where the directory has moved already. */
-export type DeferredMove = { readonly from: string; readonly to: string } & (
-  | { readonly side: 'group'; readonly revision: number }
-  | { readonly side: 'disk'; isCommitted: boolean }
-);
 
 /** Where the background scrub is. Times are Unix ms. */
 export interface ScrubCursor {
@@ -77,7 +71,8 @@ export interface Progress {
   revisionAtMs?: number | undefined;
   /** The remote tree has nothing of a later revision: no page of the feed, and no effect of a commit. */
   isRemoteExact?: true;
-  deferredMove?: DeferredMove;
+  /** The remote tree is exact but for this folder's move of a directory, which the feed is still to tell. */
+  ownMove?: DirectoryMove;
   settings: GroupSettings | null;
   /** As in `folderReportSchema`. */
   token: number;

@@ -111,12 +111,27 @@ const VERSION_2 = `
   UPDATE progress SET value = json_remove(value, '$.isIgnoring');
 `;
 
+/**
+ * Version 2 had a `deferredMove` for part of a round, during which the rows below a moved directory did not show that. After the group's
+ * move the remote tree is loaded again. After the user's, the old path becomes unsettled, so that the next scan finds its entries missing.
+ */
+export const END_DEFERRED_MOVE = `
+  UPDATE entries SET local = json_array('unsettled', '', '', 0, '', '', 0, ''), state = 'dirty', woken = 1
+    WHERE iif(parent = '', name, parent || '/' || name) =
+      (SELECT value ->> '$.deferredMove.from' FROM progress WHERE value ->> '$.deferredMove.side' = 'disk');
+  UPDATE progress SET value = json_remove(json_set(value, '$.revision', 0), '$.deferredMove', '$.isRemoteExact')
+    WHERE value -> 'deferredMove' IS NOT NULL;
+`;
+
 /** Each takes the database from the version that is its index to the next. */
 const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_1),
   (sql) => {
     sql.exec(VERSION_2);
     restoreIgnoredBases(sql);
+  },
+  (sql) => {
+    sql.exec(END_DEFERRED_MOVE);
   },
 ];
 

@@ -1,7 +1,7 @@
 // The base, local and remote trees of a folder in SQLite. Rows are ordered by directory, then name, so a parent comes before its children.
 
 import type { Statement } from 'better-sqlite3';
-import { parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { heldBy, withheldBy } from '../../core/copies.ts';
 import { emptyRow, hasContent, isIdentical, isSame, type Local, type Row, type TreeView } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
@@ -20,6 +20,7 @@ import {
 } from './row-codec.ts';
 import { RowWriter } from './row-writer.ts';
 import { CHANGED_HERE } from './schema.ts';
+import { halvesOf, IS_PLAIN, isPlain, type Side, type Split, SplitMoves } from './split-moves.ts';
 
 const PAGE_ROWS = 1_000;
 /** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
@@ -48,6 +49,7 @@ export class Trees implements TreeView {
   readonly #statements = new Map<string, Statement<unknown[]>>();
   readonly #onBug: (error: Error) => void;
   readonly #writer: RowWriter;
+  readonly #splits: SplitMoves;
   /** Rows that were read after `wake` had changed them. */
   readonly #woken = new WeakSet<Row>();
   #arrivals: Set<string> | null = null;
@@ -62,6 +64,7 @@ export class Trees implements TreeView {
     this.#db = db;
     this.#contents = contents;
     this.#writer = new RowWriter(db);
+    this.#splits = new SplitMoves(db);
   }
 
   /** The paths at which the disk or the group has a new directory, which may have been moved there. The caller deletes those that were not. */
@@ -75,13 +78,16 @@ export class Trees implements TreeView {
   get(path: string): Row {
     const cached = this.#cache.get(path);
     if (cached) return cached;
-    const row =
-      this.#olderCache.get(path) ?? this.#writer.get(path) ?? this.#read('parent = ? AND name = ?', keyOf(path))[0];
+    const row = this.#olderCache.get(path) ?? this.#splitAt(path)?.half ?? this.#stored(path);
     return this.#remember(row ?? emptyRow(path));
   }
 
   children(path: string): Row[] {
-    return this.#select('parent = ?', path);
+    const rows = this.#select('parent = ?', path);
+    const split = this.#splits.around(path);
+    if (!split || !isBelow(`${path}/`, split.to)) return rows;
+    const plain = this.#read(`parent = ? AND ${IS_PLAIN}`, [split.from + path.slice(split.to.length)]);
+    return [...rows, ...plain.map((stored) => halvesOf(decodeRow(stored), split).arrived)];
   }
 
   /** The empty row of a path that `children` did not list, without another query. */
@@ -90,12 +96,19 @@ export class Trees implements TreeView {
   }
 
   hasChildren(path: string): boolean {
+    if (this.#splits.around(path)) return this.children(path).length > 0;
     return this.#prepare('SELECT 1 FROM entries WHERE parent = ? LIMIT 1').get(path) !== undefined;
   }
 
   /** Unlike `hasChildren`, it also finds a row whose parent has none. */
   hasBelow(path: string): boolean {
+    this.expand(path);
     return this.#prepare(`SELECT 1 FROM entries WHERE ${IS_BELOW} LIMIT 1`).get({ path }) !== undefined;
+  }
+
+  /** The descendants of a path, without those that are plain or that a plain row stands for. Parents come first. */
+  irregularBelow(path: string): Row[] {
+    return this.#select(`${path === '' ? "@path = ''" : IS_BELOW} AND NOT ${IS_PLAIN} ORDER BY parent, name`, { path });
   }
 
   /** The rows below a path whose local entry is a problem. */
@@ -111,6 +124,7 @@ export class Trees implements TreeView {
 
   /** The local files below a directory whose size is a multiple of `bytes`, and the ignored entries, whose size is not known. */
   pathsOfSizeMultiple(directory: string, bytes: number): string[] {
+    this.expand(directory, ({ side }) => side === 'remote');
     const field = (index: number): string => `iif(local = '=', base ->> '$[0][${index}]', local ->> ${index})`;
     const where = `${IS_BELOW} AND ${field(3)} % @bytes = 0 AND ${field(0)} IN ('file', 'ignored')`;
     return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${where}`)
@@ -120,7 +134,12 @@ export class Trees implements TreeView {
 
   withInode(inode: string): Row[] {
     const key = inodeKey(inode);
-    return this.#select(`(inode = ? OR new_inode = ?) LIMIT ${MATCHES_MAX}`, key, key);
+    const rows = this.#select(`(inode = ? OR new_inode = ?) LIMIT ${MATCHES_MAX}`, key, key);
+    if (this.#splits.all.size === 0) return rows;
+    return rows.flatMap((row) => {
+      const arrived = row.local ? undefined : this.#splitAt(row.path)?.arrived;
+      return arrived?.local ? [row, arrived] : row;
+    });
   }
 
   withBaseId(id: number): Row[] {
@@ -179,6 +198,7 @@ export class Trees implements TreeView {
 
   /** The descendants of a path ('' for all rows), read page by page, so that the caller may change them meanwhile. */
   *below(path: string): Generator<Row> {
+    this.expand(path);
     const page = `ORDER BY parent, name LIMIT ${PAGE_ROWS}`;
     // '0' follows '/', so the second range is every parent that begins with the path and a slash.
     const ranges =
@@ -233,22 +253,49 @@ export class Trees implements TreeView {
     this.#claim(source, left);
   }
 
+  /** One side has moved a directory. Its plain rows show that from now on, and the caller changes the others. `to` has no rows below it. */
+  split(split: Split): void {
+    for (const path of [split.from, split.to]) this.expand(path);
+    for (const path of [split.from, split.to]) this.#splits.set(path, split);
+    this.#forgetCache();
+    this.isRemoteChanged ||= split.side === 'remote';
+    this.changeCount++;
+  }
+
+  /** The split move by which this side has left a path. */
+  splitOf(from: string, side: Side): Split | undefined {
+    const split = this.#splits.all.get(from);
+    return split?.from === from && split.side === side ? split : undefined;
+  }
+
   /**
-   * Moves the synced files and directories below `from`, as far as they have no marks, to `to`, which has no rows below it. They stay
-   * synced, and their contents claimed. @param revision the least that their remote entries get.
+   * The other side has followed. The plain rows stay synced at their new paths, and their contents claimed.
+   * @returns false if that side has no such split move. @param revision of the group's move, if that has followed.
    */
-  moveSynced(from: string, to: string, revision: number): void {
+  join(from: string, to: string, side: Side, revision = 0): boolean {
+    const split = this.splitOf(from, side);
+    if (split?.to !== to) return false;
     const move = this.#prepare(
       `UPDATE entries SET parent = @to || substr(parent, length(@path) + 1),
          base = json_set(base, '${BASE_REVISION}', max(base ->> '${BASE_REVISION}', CAST(@revision AS INTEGER)))
-       WHERE ${IS_BELOW} AND state = 'synced' AND local = '=' AND remote = '=' AND marks IS NULL AND problem IS NULL
-         AND base ->> '$[0][0]' IN ('file', 'directory')`,
+       WHERE ${IS_BELOW} AND ${IS_PLAIN}`,
     );
-    this.#db.begin();
-    this.#forgetCache();
+    this.#end(split);
     this.isBaseChanged = true;
     this.changeCount++;
-    move.run({ path: from, to, revision });
+    move.run({ path: from, to, revision: Math.max(revision, split.revision) });
+    return true;
+  }
+
+  /** Writes out the rows of the split moves that reach below a directory. @returns whether there was one. */
+  expand(directory: string, maySkip: (split: Split) => boolean = () => false): boolean {
+    const splits = this.#splits.touching(directory).filter((split) => !maySkip(split));
+    for (const split of splits) {
+      if (!this.#splits.all.has(split.from)) continue;
+      this.#end(split);
+      for (const row of this.below(split.from)) if (isPlain(row)) this.#writeOut(row, split);
+    }
+    return splits.length > 0;
   }
 
   /** For a row that exists and stays in progress. */
@@ -364,6 +411,7 @@ export class Trees implements TreeView {
 
   onRollback(): void {
     this.#writer.clear();
+    this.#splits.reload();
     this.#arrivals = null;
     this.#reviewedDirectory = '';
     this.#forgetCache();
@@ -375,8 +423,37 @@ export class Trees implements TreeView {
     this.#olderCache.clear();
   }
 
+  #end({ from, to }: Split): void {
+    for (const path of [from, to]) this.#splits.delete(path);
+    this.#forgetCache();
+  }
+
+  /** The plain row that stands for the row at this path, and that `half` of it. */
+  #splitAt(path: string): { plain: Row; split: Split; half: Row; arrived: Row } | undefined {
+    const split = this.#splits.around(parentOf(path));
+    if (!split) return undefined;
+    const isOld = isBelow(path, split.from);
+    const plain = this.#stored(isOld ? path : split.from + path.slice(split.to.length));
+    if (!plain || !isPlain(plain)) return undefined;
+    const { left, arrived } = halvesOf(plain, split);
+    return { plain, split, half: isOld ? left : arrived, arrived };
+  }
+
+  #writeOut(plain: Row, split: Split): void {
+    const { left, arrived } = halvesOf(plain, split);
+    this.#writer.put(plain, this.#remember(left));
+    this.#writer.put(null, this.#remember(arrived));
+    if (plain.local!.kind === 'directory') this.#arrivals?.add(arrived.path);
+    this.changeCount++;
+  }
+
   #change(before: Row, change: RowChange): Row {
     const row = { ...before, ...change };
+    const found = this.#splitAt(row.path);
+    if (found) this.#writeOut(found.plain, found.split);
+    // It would pass for a row that has moved.
+    if (this.#splits.all.size > 0 && isPlain(row))
+      this.expand(parentOf(row.path), ({ from }) => !isBelow(row.path, from));
     if (isStored(before) && !isLegalChange(before.state, row.state))
       this.#onBug(new Error(`${row.path} changes from ${before.state} to ${row.state}`));
     const kept = this.#remember(isStored(row) ? row : emptyRow(row.path));
@@ -431,22 +508,32 @@ export class Trees implements TreeView {
 
   #select(where: string, ...values: unknown[]): Row[] {
     this.flush();
-    return this.#read(where, values);
+    return this.#read(where, values).map((stored) => this.#view(stored));
   }
 
-  #read(where: string, values: unknown[]): Row[] {
+  #stored(path: string): Row | undefined {
+    return this.#writer.get(path) ?? this.#read('parent = ? AND name = ?', keyOf(path)).map(this.#decode, this)[0];
+  }
+
+  #read(where: string, values: unknown[]): Stored[] {
     let statement = this.#statements.get(where);
     if (!statement) {
       statement = this.#db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`).raw();
       this.#statements.set(where, statement);
     }
-    return (statement.all(...values) as Stored[]).map((stored) => this.#decode(stored));
+    return statement.all(...values) as Stored[];
   }
 
-  #decode(stored: Stored): Row {
+  #view(stored: Stored): Row {
     const path = stored[0] === '' ? stored[1] : `${stored[0]}/${stored[1]}`;
     const cached = this.#cache.get(path) ?? this.#olderCache.get(path);
     if (cached) return cached;
+    const row = this.#decode(stored);
+    const split = this.#splits.around(stored[0]);
+    return split && isBelow(path, split.from) && isPlain(row) ? halvesOf(row, split).left : row;
+  }
+
+  #decode(stored: Stored): Row {
     const row = decodeRow(stored);
     if (stored[8]) this.#woken.add(row);
     return row;

@@ -119,25 +119,10 @@ export class Exclusions {
     }
   }
 
-  /** Whether a directory's rename takes an ignored entry away from its rule. Only a scan of the new path can retain that entry. */
-  wouldUncover(from: string, to: string): boolean {
-    const { trees, policy } = this.#space;
-    const moved: GitignoreLookup = (directory) =>
-      this.gitignores.current(
-        directory === to || isBelow(directory, to) ? from + directory.slice(to.length) : directory,
-      );
-    // The row of an ignored entry does not tell its kind.
-    const isUncovered = (path: string, isDirectory: boolean): boolean =>
-      policy.ignoredBy(path, isDirectory) !== null &&
-      (this.#rules.hasLocalPathRule ||
-        this.#rules.ignoredBy(to + path.slice(from.length), isDirectory, moved) === null);
-    return trees.ignoredBelow(from).some((path) => isUncovered(path, false) || isUncovered(path, true));
-  }
-
   /** The scanner has found an ignored entry. @param isSynced the group has it as it is. */
   onIgnored(path: string, isDirectory: boolean, isSynced: boolean): void {
     const { trees } = this.#space;
-    // After a new rule or a deferred move, the row of an unchanged entry is still synced.
+    // After a new rule or a directory's move, the row of an unchanged entry is still synced.
     const { state, base } = trees.get(path);
     if (state === 'synced' && base) trees.setState(path, 'dirty');
     if (isDirectory && this.#rules.hasLocalPathRule) this.#keepFormerPaths(path);

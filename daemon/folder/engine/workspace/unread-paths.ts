@@ -38,7 +38,7 @@ export class UnreadPaths {
   keep(root: string, sets: readonly PatternSet[]): void {
     const { trees } = this.#space;
     const rows = root !== '' && this.#isHidden(root) ? [trees.get(root)] : [];
-    if (rows.length === 0) for (const row of trees.below(root)) if (isUnread(row)) rows.push(row);
+    if (rows.length === 0) for (const row of trees.irregularBelow(root)) if (isUnread(row)) rows.push(row);
     for (const { path } of rows) {
       const relevant = sets.map((set) => set.filter(([directory]) => isOnOneBranch(directory, path)));
       const all = [...(this.records.all.get(path) ?? []), ...relevant];

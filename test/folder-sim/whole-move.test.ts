@@ -4,12 +4,13 @@ import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import type { Engine } from '../../daemon/folder/engine/engine.ts';
 import { RowWriter } from '../../daemon/folder/engine/store/row-writer.ts';
+import { END_DEFERRED_MOVE } from '../../daemon/folder/engine/store/schema.ts';
 import { syncFile } from '../../daemon/folder/locks/sync-file.ts';
 import { Prng } from '../sim/prng.ts';
 import { type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
 
-const test = suite('deferred move');
+const test = suite('whole move');
 /** `SEED=n` draws another schedule, and `CASE=text` runs only some cases. */
 const SEED = Number(process.env.SEED ?? 1);
 
@@ -56,6 +57,67 @@ for (const commands of ['mv p q', 'mv p z/y/q', 'mv p q; put q/d0/f0; put q/new'
     }
   });
 }
+
+play('so does a rename while the daemon was stopped', () =>
+  from(files(100), async (script) => {
+    script.ann.computer.kill();
+    sh(script.ann, 'mv p q');
+    script.ann.computer.start();
+    const changeCount = await rowChangesOf(script, 'mkdir z');
+    assert.ok(changeCount < 80, `${changeCount} changes`);
+    assert.equal(script.bob.content(), script.ann.content());
+  }),
+);
+
+play('a file that another member deletes just before the move is gone at its new path', () =>
+  from('put p/a; put p/b; put z/c', async ({ sim, ann, bob }) => {
+    const freeze = () => {
+      ann.computer.isFrozen = ann.computer.engine!.view.rows.get('q').state === 'publishing';
+      if (ann.computer.isFrozen) sim.onStep.delete(freeze);
+    };
+    sim.onStep.add(freeze);
+    sh(ann, 'mv p q');
+    await sim.rest();
+    // With a second move, the feed tells neither as a whole.
+    sh(bob, 'rm p/a; mv z y');
+    await sim.rest();
+    ann.computer.isFrozen = false;
+    await sim.rest();
+    assert.equal([listing(ann), listing(bob)], ['q/b y/c', 'q/b y/c']);
+  }),
+);
+
+play('a subdirectory with a mark leaves the directory that is being renamed', () =>
+  from('put p/a; put p/e\u0301/s/b; put z/c', async ({ sim, ann, bob }) => {
+    sh(ann, 'mv p/e\u0301 z/e; mv p q');
+    await sim.rest();
+    assert.equal([listing(ann), listing(bob)], ['q/a z/c z/e/s/b', 'q/a z/c z/e/s/b']);
+  }),
+);
+
+for (const side of ['disk', 'group'])
+  play(`a move by the ${side} that release 0.4.0 had deferred when it was killed is completed`, () =>
+    from('put p/a; put p/s/b', async ({ sim, ann, bob }) => {
+      const { computer } = side === 'disk' ? ann : bob;
+      computer.kill();
+      sh(ann, 'mv p q');
+      await sim.rest();
+      const { revision } = sim.trackers;
+      computer.database.exec(`
+        UPDATE entries SET ${side === 'disk' ? 'local' : 'remote'} = NULL, state = 'dirty', woken = 1 WHERE name = 'p';
+        UPDATE progress SET value = json_set(value, '$.revision', ${revision},
+          '$.deferredMove', json('${JSON.stringify({ side, from: 'p', to: 'q', revision })}'));
+        ${END_DEFERRED_MOVE}`);
+      computer.start();
+      await sim.rest();
+      sh(ann, 'rm q/a');
+      await sim.rest();
+      assert.equal(
+        [listing(ann), listing(bob), computer.engine!.view.rows.get('p/s/b').local],
+        ['q/s/b', 'q/s/b', null],
+      );
+    }),
+  );
 
 play('the moved rows expect the revision of the move, and locks follow', () =>
   from('put p/a; put p/s/b; put p/c', async ({ sim, ann, bob }) => {
