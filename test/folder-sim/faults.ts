@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { DEFAULT_SETTINGS } from '../../daemon/folder/rules/settings.ts';
 import { isInBundle, uploadBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
+import { editStopped, freeFile, stopShare } from './entry-marks.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
 import { logIn, removePath, retire } from './people.ts';
@@ -124,6 +125,8 @@ export const FAULTS = {
     ]);
     return computer.configure({ selection }) && JSON.stringify(selection);
   },
+  freeFile,
+  stopShare: resurrecting(stopShare),
   pause: (_, computer) =>
     computer.configure({ isPaused: !computer.record.isPaused }) && String(!computer.record.isPaused),
   ignoreHere: resurrecting((sim, computer) => {
@@ -259,6 +262,7 @@ export function heal(sim: Sim): void {
     computer.unplugged = null;
     fs.capacity = Number.POSITIVE_INFINITY;
     for (const [, node] of fs.entries()) if (node.isUnreadable) fs.modify(node, { isUnreadable: false });
+    editStopped(sim, computer);
     const { selection, isPaused, localRules, keep } = DEFAULT_SETTINGS;
     const plain = { selection, isPaused, localRules, keep };
     if (!isDeepStrictEqual(record, { ...record, ...plain })) computer.configure(plain);

@@ -113,8 +113,26 @@ function lastCopiesScenarioOf(seed: number): Scenario {
   return { ...scenario, theme, isAlone: false, hasRules: true, actions: [...planting, ...work] };
 }
 
+/** A million seeds from here on stop sharing and free single files, while users rename and delete them and their directories. */
+const MARKS_FROM_SEED = 9_000_000;
+const MARKS = kinds(
+  'stopShare stopShare freeFile renameDirectory renameDirectory rename remove create kill start rest',
+);
+
+function markScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const scenario = themedScenarioOf(seed);
+  const planting = [...PLANTING, 'rest' as const].map((kind) => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 }));
+  const work = scenario.actions.map((action) => (prng.chance(0.7) ? { ...action, kind: prng.pick(MARKS) } : action));
+  // In half of the seeds the others start late, so that the first computer has the only copies.
+  const stops = [1, 2].map((computer) => ({ kind: 'kill' as const, computer, seed: 1, steps: 0 }));
+  const actions = [...(prng.chance(0.5) ? stops : []), ...planting, ...work];
+  return { ...scenario, theme: `marks ${scenario.theme}`, isAlone: false, actions };
+}
+
 export function scenarioOf(seed: number): Scenario {
   if (seed >= LAST_COPIES_FROM_SEED && seed < LAST_COPIES_FROM_SEED + 1_000_000) return lastCopiesScenarioOf(seed);
+  if (seed >= MARKS_FROM_SEED && seed < MARKS_FROM_SEED + 1_000_000) return markScenarioOf(seed);
   if (seed >= RESTORES_FROM_SEED && seed < RESTORES_FROM_SEED + 1_000_000) return restoreScenarioOf(seed);
   const scenario = themedScenarioOf(seed);
   if (seed < MOVES_FROM_SEED) return scenario;

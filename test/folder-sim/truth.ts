@@ -3,6 +3,7 @@
 import { isSelected } from '../../daemon/folder/core/selection.ts';
 import { stateOfDevice, waitForFolders } from '../../daemon/folder/service/wait.ts';
 import type { Computer } from './computer.ts';
+import { requireFreedFiles } from './entry-marks.ts';
 import { groupPicture, pictureOf, requireCopies } from './invariants.ts';
 import { hashOf } from './ledger.ts';
 import { hasAccess } from './people.ts';
@@ -28,6 +29,7 @@ export async function checkTruth(sim: Sim): Promise<void> {
     if (status === 'up_to_date' && lacking)
       throw new Violation(`invariant 6: ${name} is up_to_date without ${lacking}`);
     if (status === 'up_to_date') sim.purges.requireGone(computer);
+    if (status === 'up_to_date') requireFreedFiles(sim, computer);
     if (status === 'syncing' && troubles.length === 0)
       throw new Violation(`invariant 6: ${name} stays syncing without a reason`);
     const seen = trackers.devices(name).devices.find(({ user_id }) => user_id === name);
