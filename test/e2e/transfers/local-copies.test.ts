@@ -187,7 +187,7 @@ test('a file and a bundle by their own names: in the archive, and in a paused fo
   cy.write({ f: 'one' });
   await settle(await cy.sync(), await ann.sync());
   item.write({ inner: 'two' });
-  await cy.upload(item.root);
+  await cy.upload(item.root, '--replace');
   cy.write({ f: 'two' });
   await settle(cy, ann);
   await people.cy.program.stop();
