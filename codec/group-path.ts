@@ -52,9 +52,9 @@ export function isBelow(path: string, directory: string): boolean {
 
 /**
  * Whether a symbolic link at `path` resolves inside the folder. `..` may only lead the target: after another name it could follow a second
- * link and leave from there.
+ * symlink and leave from there.
  */
-export function isInsideLink(path: string, target: string): boolean {
+export function isInsideSymlink(path: string, target: string): boolean {
   if (target === '' || target.startsWith('/') || /^[a-z]:|[\\\0]/i.test(target) || !target.isWellFormed()) return false;
   if (encoder.encode(target).length > TREE_PATH_BYTES_MAX) return false;
   const names = target.split('/').filter((name) => name !== '' && name !== '.');

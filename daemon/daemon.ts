@@ -36,7 +36,7 @@ import { SettingsStore } from './store/settings-store.ts';
 import { ShareStore } from './store/share-store.ts';
 import { isUnused, openStore, type Sqlite } from './store/store.ts';
 import { TrackerClient } from './trackers/client.ts';
-import type { TrackerLink } from './trackers/dial-tracker.ts';
+import type { TrackerConnection } from './trackers/dial-tracker.ts';
 import { Outbox } from './trackers/outbox.ts';
 import { makeTrackerPort } from './trackers/tracker-port.ts';
 import { ClusterTrust } from './trackers/trust.ts';
@@ -78,7 +78,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       trust,
       settings,
       addresses: trackerInfo.addresses,
-      onLink: (link) => logLink(log, link),
+      onConnection: (connection) => logConnection(log, connection),
     });
     closers.push(() => client.close());
     const outbox = new Outbox({ db, store: new OutboxStore(db), settings, client, log });
@@ -169,9 +169,9 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
   }
 }
 
-function logLink(log: Logger, link: TrackerLink | null): void {
-  if (!link) return log.info('the link to the tracker ended');
-  log.info({ tracker: link.hello.number, address: formatAddress(link.address) }, 'connected to a tracker');
+function logConnection(log: Logger, connection: TrackerConnection | null): void {
+  if (!connection) return log.info('the link to the tracker ended');
+  log.info({ tracker: connection.hello.number, address: formatAddress(connection.address) }, 'connected to a tracker');
 }
 
 /** @param session is created after the data plane listens, because a login carries the listening address. */

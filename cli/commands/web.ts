@@ -61,7 +61,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
 
   /** What the menu entry and a double-click run. */
   async #launch(inBrowser: boolean): Promise<void> {
-    const { linkTo, readKept, startWithDaemon } = await import('../web/always.ts');
+    const { launchUrlOf, readKept, startWithDaemon } = await import('../web/always.ts');
     const { startDaemon } = await import('../client/daemon-process.ts');
     const socket = socketPath(this.globals.socket, process.env);
     // It may be running already, or not be set up yet. The page shows which, and how to go on.
@@ -69,17 +69,17 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     const url = await startWithDaemon(socket);
     // A launcher sends the output to the system's log, and the address contains the page's key.
     if (this.globals.json || process.stdout.isTTY) this.answerWhole({ url }, url);
-    const link = inBrowser ? await linkTo(readKept(socket)!) : null;
-    if (link !== null) openBrowser(link);
+    const launchUrl = inBrowser ? await launchUrlOf(readKept(socket)!) : null;
+    if (launchUrl !== null) openBrowser(launchUrl);
   }
 
   async #show(page: { readonly port: number; readonly key: string }, inBrowser: boolean): Promise<void> {
-    const { linkTo, urlOf } = await import('../web/always.ts');
+    const { launchUrlOf, urlOf } = await import('../web/always.ts');
     const url = urlOf(page);
     this.answerWhole({ url }, url);
     if (!inBrowser || this.globals.json || !process.stdout.isTTY) return;
-    const link = await linkTo(page);
-    if (link !== null) openBrowser(link);
+    const launchUrl = await launchUrlOf(page);
+    if (launchUrl !== null) openBrowser(launchUrl);
   }
 
   async #start(

@@ -143,7 +143,7 @@ export function workingDirectory(): string | null {
 /** @returns the path of `absolute` below one of the roots, with `/`: '' for a root itself, null outside them. */
 export function pathBelow(roots: readonly string[], absolute: string): string | null {
   for (const path of spellingsOf(absolute)) {
-    for (const root of roots.flatMap((one) => [one, withoutLinks(one)])) {
+    for (const root of roots.flatMap((one) => [one, withoutSymlinks(one)])) {
       const names = relative(root, path).split(sep);
       if (names[0] !== '..' && !isAbsolute(names.join(sep))) return names.join('/');
     }
@@ -183,15 +183,15 @@ function isOnDisk(path: string): boolean {
 
 /** The path as typed comes first, because a link inside a folder is an entry of its own. */
 function spellingsOf(path: string): string[] {
-  return [path, join(withoutLinks(dirname(path)), basename(path)), withoutLinks(path)];
+  return [path, join(withoutSymlinks(dirname(path)), basename(path)), withoutSymlinks(path)];
 }
 
 /** Resolves the links in the part of a path that exists. */
-function withoutLinks(path: string): string {
+function withoutSymlinks(path: string): string {
   try {
     return realpathSync(path);
   } catch {
-    return dirname(path) === path ? path : join(withoutLinks(dirname(path)), basename(path));
+    return dirname(path) === path ? path : join(withoutSymlinks(dirname(path)), basename(path));
   }
 }
 

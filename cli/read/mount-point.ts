@@ -10,7 +10,7 @@ import { foldersAround } from '../input/group-paths.ts';
 const LINKS_MAX = 40;
 
 export interface MountPoint {
-  /** Absolute and without links, or a drive letter. */
+  /** Absolute and without symlinks, or a drive letter. */
   readonly path: string;
   /** Removes the directory if it was made for this mount. */
   release(): void;
@@ -27,7 +27,7 @@ export async function prepareMountPoint(
   absolute: string,
   { client, folders }: { client: WebDavClient; folders: readonly FolderRoot[] },
 ): Promise<MountPoint> {
-  const path = client.usesDriveLetters ? absolute : withoutLinks(resolve(absolute), LINKS_MAX);
+  const path = client.usesDriveLetters ? absolute : withoutSymlinks(resolve(absolute), LINKS_MAX);
   await clearStale(path, client);
   if (client.usesDriveLetters) return { path, release: () => {} };
   const [folder] = foldersAround(folders, path);
@@ -88,11 +88,11 @@ function removeIfEmpty(path: string): void {
 }
 
 /** Unlike `realpath`, it works for a path that is missing or is a dead mount. */
-function withoutLinks(path: string, linksLeft: number): string {
+function withoutSymlinks(path: string, symlinksLeft: number): string {
   let place = path;
   try {
     place = join(realpathSync(dirname(path)), basename(path));
-    return linksLeft > 0 ? withoutLinks(resolve(dirname(place), readlinkSync(place)), linksLeft - 1) : place;
+    return symlinksLeft > 0 ? withoutSymlinks(resolve(dirname(place), readlinkSync(place)), symlinksLeft - 1) : place;
   } catch {
     return place;
   }

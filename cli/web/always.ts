@@ -25,7 +25,7 @@ export type KeptPage = v.InferOutput<typeof keptSchema>;
 type Place = Pick<KeptPage, 'port' | 'key'>;
 
 const whoSchema = v.object({ life: v.string(), proof: v.string() });
-const linkSchema = v.object({ result: v.object({ once: v.string() }) });
+const launchSchema = v.object({ result: v.object({ once: v.string() }) });
 const saidSchema = v.union([v.object({ url: v.string() }), v.object({ error: errorWireSchema })]);
 
 export function newKey(): string {
@@ -65,9 +65,9 @@ export async function endPage(page: Place): Promise<void> {
   await post(page, '/close');
 }
 
-/** An address that opens a running page once, without its key (links.ts). @returns null when there is none. */
-export async function linkTo(page: Place): Promise<string | null> {
-  const answer = v.safeParse(linkSchema, await post(page, '/link'));
+/** An address that opens a running page once, without its key (launch-tokens.ts). @returns null when there is none. */
+export async function launchUrlOf(page: Place): Promise<string | null> {
+  const answer = v.safeParse(launchSchema, await post(page, '/link'));
   return answer.success ? `http://127.0.0.1:${page.port}/open?once=${answer.output.result.once}` : null;
 }
 

@@ -44,7 +44,7 @@ export async function listFolder(asked: string): Promise<Folder> {
   return { path, parent: parent === path ? null : parent, entries, more, is_part: beginning !== '' };
 }
 
-/** As sharing it would: with hidden files, and without following links. */
+/** As sharing it would: with hidden files, and without following symlinks. */
 export async function measureFolder(path: string, signal: AbortSignal): Promise<FolderSize> {
   let files = 0;
   let bytes = 0;

@@ -15,12 +15,12 @@ import { startAtLogin } from '../common/at-login.ts';
 import { locate, openDocument } from './content.ts';
 import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
-import type { OneTimeLinks } from './links.ts';
+import type { LaunchTokens } from './launch-tokens.ts';
 import type { Previews } from './previews.ts';
 
 export interface RouteContext {
   readonly daemon: DaemonClient;
-  readonly links: OneTimeLinks;
+  readonly launchTokens: LaunchTokens;
   readonly previews: Previews;
   /** Ends the page's server. */
   readonly onClose: () => void;
@@ -49,7 +49,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
   'POST /at-login': async (_, response, { daemon, signal }) =>
     finish(response, startAtLogin(await daemon.ask('status', {}, { signal }))),
   /** From `mt web`, for the browser that it starts. */
-  'POST /link': async (_, response, { links }) => finish(response, { once: links.make() }),
+  'POST /link': async (_, response, { launchTokens }) => finish(response, { once: launchTokens.make() }),
   /** From `mt daemon stop`. */
   'POST /close': async (_, response, { onClose }) => {
     response.once('finish', onClose);

@@ -10,7 +10,7 @@ import { loadPage, pageHeaders } from '../../codec/http/page-files.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 import { newKey, urlOf } from './always.ts';
-import { OneTimeLinks } from './links.ts';
+import { LaunchTokens } from './launch-tokens.ts';
 import { Previews } from './previews.ts';
 import { type Allowed, hostsOf, refusal } from './request-guard.ts';
 import { pathOf, queryOf, type RouteContext, routeFor } from './routes.ts';
@@ -41,7 +41,7 @@ const HEADERS = pageHeaders({ hasForms: false });
 
 /** The route that proves the server's identity to holders of the key (sign.ts). It needs no authorisation. */
 const WHO = '/who';
-/** The route that redeems a single-use link (links.ts). */
+/** The route that redeems a launch URL (launch-tokens.ts). */
 const OPEN = '/open';
 
 /** @throws MtError ADDRESS_IN_USE, PERMISSION */
@@ -49,7 +49,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
   const { port, host, files, key = newKey() } = options;
   const pages = loadPage((name) => readOwnFile(`web/${name}`, join(files, name)));
   const life = randomBytes(16).toString('hex');
-  const links = new OneTimeLinks();
+  const launchTokens = new LaunchTokens();
   const previews = new Previews();
   let allowed: Allowed = { hosts: new Set(), tokens: [] };
   // Node would end every request after five minutes, and a large file that is dropped takes longer.
@@ -65,14 +65,14 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
     if (page) return void response.writeHead(200, { 'content-type': page.type }).end(page.body);
     if (isPreview) return await previews.serve(path, request, response);
     if (path === OPEN) {
-      const isOpen = links.take(queryOf(request, 'once'), request.socket);
+      const isOpen = launchTokens.take(queryOf(request, 'once'), request.socket);
       return void response.writeHead(302, { location: isOpen ? `/#key=${key}` : '/' }).end();
     }
     if (path === WHO) {
       const proof = await signAsServer(key, chosen, queryOf(request, 'challenge'));
       return void response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ life, proof }));
     }
-    await answer(request, response, { ...options, links, previews });
+    await answer(request, response, { ...options, launchTokens, previews });
   });
   await listen(server, port);
   const { port: chosen } = server.address() as AddressInfo;

@@ -71,7 +71,7 @@ export function mayUse(state: State, groupId: string, actor: Actor): boolean {
 }
 
 /** Whether whoever holds a ticket of this group on that daemon is still logged in there, and a member. A link counts as its maker's login. */
-export function standingOfHolder(
+export function standingOfBearer(
   state: State,
   { user_id, fingerprint, group_id }: Omit<ShareKey, 'file_name'>,
 ): 'valid' | 'logged_out' | 'left' {

@@ -126,19 +126,19 @@ export function openPass(
   const refuse = (why: string) => new MtError('FORBIDDEN', why);
   if (bytes.length > PASS_BYTES_MAX) throw refuse('The pass is too large');
   let pass: Pass;
-  let holder: KeyObject;
+  let bearer: KeyObject;
   try {
     const [body, signature] = decodeCbor(bytes, envelopeSchema, 'pass');
     const signed = Buffer.concat([PASS_DOMAIN, body]);
     if (!clusterKeys.some((clusterKey) => verify(null, signed, clusterKey, signature))) throw new Error('signature');
     pass = decodeCbor(body, passSchema, 'pass');
-    holder = createPublicKey({ key: Buffer.from(key), type: 'spki', format: 'der' });
+    bearer = createPublicKey({ key: Buffer.from(key), type: 'spki', format: 'der' });
   } catch (cause) {
     throw new MtError('FORBIDDEN', 'The pass is not one of this cluster', undefined, { cause });
   }
   if (nowMs > pass.expires_at + CLOCK_SKEW_MS) throw refuse('The pass has expired');
-  const side = pass.between.indexOf(fingerprintOf(holder));
-  if (side < 0 || !verify(null, Buffer.concat([PROOF_DOMAIN, nonce, bytes]), holder, proof)) {
+  const side = pass.between.indexOf(fingerprintOf(bearer));
+  if (side < 0 || !verify(null, Buffer.concat([PROOF_DOMAIN, nonce, bytes]), bearer, proof)) {
     throw refuse('The pass was given to other daemons');
   }
   return { pass, side: side === 0 ? 0 : 1 };

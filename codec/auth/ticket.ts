@@ -42,7 +42,7 @@ export function signBatchTicket(ticket: BatchTicket, clusterKey: KeyObject): Uin
 }
 
 /**
- * Checks form, signature and time. The caller checks group, file and holder.
+ * Checks form, signature and time. The caller checks group, file and bearer.
  * @param clusterKeys the public keys that are valid now (two while a rotation is under way).
  * @throws MtError FORBIDDEN, saying which check failed.
  */
@@ -77,7 +77,7 @@ function inTime<T extends Grant>(grant: T, nowMs: number): T {
 }
 
 /**
- * A new ticket's lifetime in ms, which its holder can use regardless of the local clock.
+ * A new ticket's lifetime in ms, which its bearer can use regardless of the local clock.
  * @throws MtError FORBIDDEN if it cannot be parsed.
  */
 export function lifeOfTicket(bytes: Uint8Array): number {

@@ -33,18 +33,18 @@ interface Registry {
 
 const systemd: Registry = {
   place: (name, env) => join(unitsDir(env), `${name}.service`),
-  has: (name, env) => lstatSync(unitLink(name, env), { throwIfNoEntry: false }) !== undefined,
+  has: (name, env) => lstatSync(unitSymlink(name, env), { throwIfNoEntry: false }) !== undefined,
   // What `systemctl --user enable` does. That needs a running user manager, which `su` and some ssh sessions lack.
   add(entry, env) {
     replaceFile(this.place(entry.name, env), systemdUnit(entry));
-    const link = unitLink(entry.name, env);
+    const link = unitSymlink(entry.name, env);
     mkdirSync(dirname(link), { recursive: true });
     rmSync(link, { force: true });
     symlinkSync(this.place(entry.name, env), link);
     runTool('systemctl', ['--user', 'daemon-reload'], env);
   },
   remove(name, env) {
-    rmSync(unitLink(name, env), { force: true });
+    rmSync(unitSymlink(name, env), { force: true });
     rmSync(this.place(name, env), { force: true });
     runTool('systemctl', ['--user', 'daemon-reload'], env);
   },
@@ -138,7 +138,7 @@ function unitsDir(env: Env): string {
   return join(dirname(configDir(env)), 'systemd', 'user');
 }
 
-function unitLink(name: string, env: Env): string {
+function unitSymlink(name: string, env: Env): string {
   return join(unitsDir(env), 'default.target.wants', `${name}.service`);
 }
 

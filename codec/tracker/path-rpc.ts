@@ -43,8 +43,8 @@ const pathRowSchema = v.strictObject({
 export type PathRow = v.InferOutput<typeof pathRowSchema>;
 
 /** `online`: one of the user's daemons with a copy is. */
-const holderSchema = v.strictObject({ user_id: idSchema, online: v.boolean() });
-export type Holder = v.InferOutput<typeof holderSchema>;
+const remoteHolderSchema = v.strictObject({ user_id: idSchema, online: v.boolean() });
+export type RemoteHolderRow = v.InferOutput<typeof remoteHolderSchema>;
 
 /** `path` '' is the top. `revision` null is the newest, which the result then names. */
 const ofPath = { session: tokenSchema, group_id: idSchema, path: pathTextSchema, revision: v.nullable(countSchema) };
@@ -74,6 +74,6 @@ export const pathReads = {
   /** The users with a complete copy of a content, online or not. */
   list_holders: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),
-    result: v.strictObject({ holders: v.array(holderSchema) }),
+    result: v.strictObject({ holders: v.array(remoteHolderSchema) }),
   },
 } as const satisfies Api;

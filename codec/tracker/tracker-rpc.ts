@@ -273,7 +273,7 @@ export const trackerApi = {
   },
 
   /**
-   * For a seeder that may have missed events: whether each ticket holder, in order, is still logged in on that daemon
+   * For a seeder that may have missed events: whether each ticket bearer, in order, is still logged in on that daemon
    * and a member of that group. For groups that the caller is not a member of, the answer is `left`.
    */
   check_holders: {

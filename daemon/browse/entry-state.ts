@@ -13,17 +13,17 @@ import type { Folders } from '../folder/service/folders.ts';
 import type { Shares } from '../shares/registry.ts';
 import { originalOf } from '../system/conflict-name.ts';
 
-export interface Holders {
+export interface Stores {
   readonly folders: Folders;
   readonly shares: Shares;
 }
 type EntryState = Pick<EntryRow, 'state' | 'note' | 'local_path'>;
 
-export function stateOf(holders: Holders, groupId: string, entry: ListedEntry): EntryState {
-  const folder = holders.folders.receiver(groupId);
+export function stateOf(stores: Stores, groupId: string, entry: ListedEntry): EntryState {
+  const folder = stores.folders.receiver(groupId);
   const row = folder?.view.rows.get(entry.path);
   const isWanted = row && row.state !== 'deferred' && (row.local || isSelected(entry.path, folder!.record.selection));
-  return isWanted ? inFolder(folder!, row, entry) : outsideFolder(holders, groupId, entry.path);
+  return isWanted ? inFolder(folder!, row, entry) : outsideFolder(stores, groupId, entry.path);
 }
 
 function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntry): EntryState {
@@ -46,7 +46,7 @@ function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntr
 }
 
 /** A single download or upload, or a file of a watched or ended folder. */
-function outsideFolder({ folders, shares }: Holders, groupId: string, path: string): EntryState {
+function outsideFolder({ folders, shares }: Stores, groupId: string, path: string): EntryState {
   const file = { groupId, fileName: fileNameOfPath(path) };
   const found = folders.files.intact(file);
   if (found) return { state: isOutdated(found.row) ? 'outdated' : 'here', note: null, local_path: placeOf(found) };

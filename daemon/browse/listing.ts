@@ -13,7 +13,7 @@ import { isTemporary } from '../folder/rules/failures.ts';
 import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
-import { type Holders, stateOf } from './entry-state.ts';
+import { type Stores, stateOf } from './entry-state.ts';
 
 /** A folder can answer alone, so it does not wait out an election. */
 const TRACKER_MS_MAX = 2_000;
@@ -22,7 +22,7 @@ type Page = Result<ControlApi, 'list_entries'>;
 type Range = Result<TrackerApi, 'browse'>;
 
 export async function listEntries(
-  parts: Holders & { readonly client: TrackerClient },
+  parts: Stores & { readonly client: TrackerClient },
   groupId: string,
   query: EntryQuery,
   wait: CallSettings,
@@ -60,7 +60,7 @@ async function askTrackers(
   query: EntryQuery,
   wait: CallSettings,
 ): Promise<Range[] | null> {
-  if (folder && !client.tracker && client.linkError) return null;
+  if (folder && !client.tracker && client.connectionError) return null;
   const settings = folder ? { ...wait, timeoutMs: TRACKER_MS_MAX } : wait;
   const ranges: Range[] = [];
   try {

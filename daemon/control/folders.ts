@@ -94,7 +94,9 @@ export async function currentStatus(
   const ask = (): Promise<Devices> =>
     client.read('list_devices', { group_id: folder.record.groupId }, { timeoutMs: PROBE_MS_MAX, signal });
   // A daemon that has just started has no link and no error yet.
-  const answer = await (client.tracker || !client.linkError ? ask() : Promise.reject(noTracker())).catch(toMtError);
+  const answer = await (client.tracker || !client.connectionError ? ask() : Promise.reject(noTracker())).catch(
+    toMtError,
+  );
   folder.engine.wake();
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(ROUND_MS_MAX)]);
   while (folder.engine.isBusy && !deadline.aborted && !folder.signal.aborted)

@@ -22,7 +22,7 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
 
   /** A folder can be ended without the trackers. */
   const ofThisComputer = async (group_id: string, wait: Wait): Promise<OnlyCopy[] | null> => {
-    if (!client.tracker && client.linkError) return null;
+    if (!client.tracker && client.connectionError) return null;
     return await lastCopies(context, { group_id, user_id: null }, wait).catch(unlessUnanswered);
   };
 

@@ -80,7 +80,7 @@ async function listLinks(
   { group_id, check }: { group_id: string; check?: true | undefined },
   wait: CallSettings,
 ) {
-  const isChecked = check === true && (client.link?.version ?? LIVE_LINKS_PROTOCOL) >= LIVE_LINKS_PROTOCOL;
+  const isChecked = check === true && (client.connection?.version ?? LIVE_LINKS_PROTOCOL) >= LIVE_LINKS_PROTOCOL;
   const read = (from: string | null) =>
     client.read('list_links', { group_id, from, ...(isChecked && { check }) }, wait);
   let { next, ...all } = await read(null);

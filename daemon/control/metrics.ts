@@ -12,7 +12,8 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
   return startMonitor({
     port,
     registry: metrics.registry,
-    whyNotReady: () => (context.client.tracker ? null : (context.client.linkError?.message ?? 'no tracker answers')),
+    whyNotReady: () =>
+      context.client.tracker ? null : (context.client.connectionError?.message ?? 'no tracker answers'),
   });
 }
 

@@ -37,7 +37,8 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       trackerError: () => (client.tracker ? engine.view.trackerError : noTracker()),
     };
     // A daemon that has just started has no link and no error yet.
-    if (!client.tracker && !client.linkError) await client.read('list_devices', { group_id }, { timeoutMs, signal });
+    if (!client.tracker && !client.connectionError)
+      await client.read('list_devices', { group_id }, { timeoutMs, signal });
     const paths = [...new Set(given)].filter(
       (path, _, all) => !all.some((other) => other !== path && isBelow(path, other)),
     );

@@ -47,7 +47,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
           connected: tracker !== null,
           leader,
           outbox: outbox.size,
-          error: client.linkError?.toWire() ?? null,
+          error: client.connectionError?.toWire() ?? null,
         },
         requests: overview.requests,
         singles: countSingles(context),

@@ -94,7 +94,7 @@ export async function openCopy(
   if (!manifest) return 'missing';
   const content = { manifest: decodeManifest(manifest), manifestHash };
   try {
-    return (await PieceFile.openShare(copy.path, content, copy, { followsLinks: !copy.within })) ?? 'changed';
+    return (await PieceFile.openShare(copy.path, content, copy, { followsSymlinks: !copy.within })) ?? 'changed';
   } catch (error) {
     if (!isErrno(error) && !isMtError(error)) throw error;
     // The message goes to a peer, so it names no path.

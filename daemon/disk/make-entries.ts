@@ -54,7 +54,7 @@ export interface BasisFiles {
 }
 
 /** The hard-linked files by path, with their stat data from before the link. */
-export type Linked = ReadonlyMap<string, BigInt64Array>;
+export type HardLinked = ReadonlyMap<string, BigInt64Array>;
 
 /** The sources of the bytes: the part file and the basis. */
 export interface Origin {
@@ -80,7 +80,7 @@ export async function makeEntries(
   staging: DirectoryHandle,
   { tree, position: begin, mode }: { tree: Tree; position: number; mode: number },
   call: MakeCall,
-): Promise<Linked> {
+): Promise<HardLinked> {
   const [directories, files]: [Placed[], Placed[]] = [[], []];
   let position = begin;
   for (const { path, kind, size } of tree.entries) {
@@ -112,7 +112,7 @@ async function linkBasisFiles(
   staging: DirectoryHandle,
   files: readonly Placed[],
   directoryMode: number,
-): Promise<Linked> {
+): Promise<HardLinked> {
   const linked = new Map<string, BigInt64Array>();
   if (!basisFiles.willBeRemoved) return linked;
   const pairs: { file: Placed; basisFile: BasisFile }[] = [];

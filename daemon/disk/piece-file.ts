@@ -113,7 +113,7 @@ export class PieceFile {
   /**
    * Opens a complete file or directory for serving, if it is still the one that was hashed. A directory's files are
    * checked when they are read.
-   * @param options with `followsLinks` false, its directory must not be reached through a link either.
+   * @param options with `followsSymlinks` false, its directory must not be reached through a symlink either.
    * @returns null if the file was replaced or changed.
    * @throws NodeJS.ErrnoException or MtError if it cannot be opened.
    */
@@ -121,21 +121,21 @@ export class PieceFile {
     path: string,
     content: PieceFileContent,
     expected: { inode: bigint; sizeBytes: number; mtimeNs: bigint; tree?: Uint8Array | null },
-    { followsLinks } = { followsLinks: true },
+    { followsSymlinks } = { followsSymlinks: true },
   ): Promise<PieceFile | null> {
     if (expected.tree) {
-      const inode = followsLinks ? expected.inode : null;
+      const inode = followsSymlinks ? expected.inode : null;
       const directory = await DirectoryHandle.again({ path, inode }).catch((error: unknown) => {
         if (isMtError(error)) return null;
         throw error;
       });
       if (!directory) return null;
-      if (!followsLinks && directory.inode !== expected.inode) return await directory.close().then(() => null);
+      if (!followsSymlinks && directory.inode !== expected.inode) return await directory.close().then(() => null);
       return new PieceFile(content, directory.handle, null, new TreeSource(directory, readTreeIndex(expected.tree)));
     }
-    // Does not follow a link, and does not block on a pipe that replaced the file.
+    // Does not follow a symlink, and does not block on a pipe that replaced the file.
     const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-    const handle = await (followsLinks ? open : openInPlace)(path, flags);
+    const handle = await (followsSymlinks ? open : openInPlace)(path, flags);
     const stat = await handle.stat({ bigint: true });
     if (stat.isFile() && sameFile(identityOf(stat), expected)) return new PieceFile(content, handle, null);
     await handle.close();

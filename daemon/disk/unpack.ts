@@ -12,7 +12,7 @@ import { forEachConcurrently } from '../system/concurrently.ts';
 import type { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
-import { type BasisFiles, type Linked, type MakeCall, makeEntries, readFully } from './make-entries.ts';
+import { type BasisFiles, type HardLinked, type MakeCall, makeEntries, readFully } from './make-entries.ts';
 import { BasisChanged } from './referenced-content.ts';
 import { encodeTreeIndex } from './tree/tree-index.ts';
 import { runTreeJob, STATS_LENGTH, statAll } from './tree/tree-thread.ts';
@@ -176,7 +176,7 @@ function indexOf(document: Uint8Array, paths: readonly string[], stats: BigInt64
 }
 
 /** @throws BasisChanged when somebody wrote to a file after it was linked. */
-async function indexLinked(root: DirectoryHandle, document: Uint8Array, linked: Linked): Promise<Unpacked> {
+async function indexLinked(root: DirectoryHandle, document: Uint8Array, linked: HardLinked): Promise<Unpacked> {
   const paths = filesIn(document);
   const stats = await statAll(root, paths);
   const shared = { paths: [] as string[], stats: new BigInt64Array(linked.size * STATS_LENGTH) };
@@ -197,7 +197,7 @@ async function indexLinked(root: DirectoryHandle, document: Uint8Array, linked: 
  * Rechecks the files that are hard-linked with the basis, right before the directory is renamed.
  * @throws BasisChanged when somebody wrote to one of them.
  */
-export async function requireSameLinks({ parent, name }: Staging, { linked }: Unpacked): Promise<void> {
+export async function requireSameHardLinks({ parent, name }: Staging, { linked }: Unpacked): Promise<void> {
   if (linked.paths.length === 0) return;
   const root = await parent.enter(name);
   const stats = await statAll(root, linked.paths)

@@ -18,7 +18,7 @@ import {
   indexUnpacked,
   moveTreeIntoPlace,
   removeStaging,
-  requireSameLinks,
+  requireSameHardLinks,
   type Staging,
   syncTree,
   type Unpacked,
@@ -61,7 +61,7 @@ export async function unpackDownload(
  * @throws BasisChanged when somebody wrote to a file that the new directory shares with it.
  */
 export async function requireUnwritten(record: DownloadRecord, unpacked: Unpacked): Promise<void> {
-  await inPlaceOf(record, (place) => requireSameLinks(stagingOf(record, place), unpacked));
+  await inPlaceOf(record, (place) => requireSameHardLinks(stagingOf(record, place), unpacked));
 }
 
 /** @throws MtError DESTINATION_EXISTS, PERMISSION, PATH_NOT_FOUND */

@@ -44,7 +44,7 @@ export function explainStall(
     linked: links.length,
     useful: swarm.stats.sources,
     failures: sources.failures(),
-    trackers: ports.trackers.linkError() ?? sources.locateError,
+    trackers: ports.trackers.connectionError() ?? sources.locateError,
     isAsked: sources.isAsked,
     onlyUser,
     limit: limit > 0 && links.some((link) => link.isPaused) ? limit : null,

@@ -17,7 +17,7 @@ export function proofPortsOf(
   return {
     nowMs: Date.now,
     async locate(hashes) {
-      if ((client.link?.version ?? PROOF_PROTOCOL) < PROOF_PROTOCOL) return null;
+      if ((client.connection?.version ?? PROOF_PROTOCOL) < PROOF_PROTOCOL) return null;
       try {
         const params = { group_id: groupId, hashes: hashes.map((hash) => Buffer.from(hash, 'hex')) };
         return await client.read('locate_holders', params, { signal, timeoutMs: LOCATE_MS_MAX });

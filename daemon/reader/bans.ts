@@ -2,7 +2,7 @@
 
 import { LRUCache } from 'lru-cache';
 
-/** A holder's scrub may have repaired its copy by then. */
+/** A seeder's scrub may have repaired its copy by then. */
 const BAN_MS = 10 * 60_000;
 const BANS_MAX = 10_000;
 

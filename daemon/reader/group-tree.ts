@@ -44,7 +44,7 @@ interface Walk {
   readonly wait: Wait;
   /** Fixed by the first answer. */
   revision: number | null;
-  linksLeft: number;
+  symlinksLeft: number;
 }
 
 /** Where a path has led: to an entry that is no link, and for a bundle to a path inside it. */
@@ -139,7 +139,7 @@ export class GroupTree implements FileTree {
   }
 
   #walk(signal: AbortSignal, revision: number | null): Walk {
-    return { wait: { signal, timeoutMs: this.#options.timeoutMs }, revision, linksLeft: LINKS_MAX };
+    return { wait: { signal, timeoutMs: this.#options.timeoutMs }, revision, symlinksLeft: LINKS_MAX };
   }
 
   /** @param path untrusted, below the root. */
@@ -167,7 +167,7 @@ export class GroupTree implements FileTree {
     const joined = posix.join('.', parentOf(link.path), target).replace(/\/$/, '');
     const path = joined === '.' ? '' : joined;
     const isInside = !target.startsWith('/') && (path === this.#root || isBelow(path, this.#root));
-    const place = isInside && walk.linksLeft-- > 0 ? await this.#resolve(path, [], walk) : null;
+    const place = isInside && walk.symlinksLeft-- > 0 ? await this.#resolve(path, [], walk) : null;
     const links = [...before, link.path];
     return place && !links.some((passed) => isBelow(passed, place.row.path)) ? { ...place, links } : null;
   }

@@ -1,4 +1,4 @@
-// One session's access to one content: its manifest, its links to the holders, and the periodic check that the session may still read it.
+// One session's access to one content: its manifest, its links to the seeders, and the periodic check that the session may still read it.
 // Consecutive range requests share it.
 
 import { encodeManifest, type Manifest } from '../../codec/content/manifest.ts';
@@ -11,8 +11,8 @@ import { hasPeers } from '../fetch/locating.ts';
 import { isRetryable } from '../trackers/errors.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
 import type { Bans } from './bans.ts';
-import { Holders, type Sender, type SliceFetch, Unavailable } from './holders.ts';
 import { type ContentRef, type ReadAccess, versionRefOf } from './ports.ts';
+import { Seeders, type Sender, type SliceFetch, Unavailable } from './seeders.ts';
 import { unavailableError } from './unavailable.ts';
 
 /** With the time for an answer, a removal ends a running read within 5 s. */
@@ -32,7 +32,7 @@ export class OpenContent {
   #located: LocatedFile;
   #locatedAtMs = performance.now();
   /** Dialled when the first slice is in no local copy and not cached. */
-  #holders: Holders | null = null;
+  #seeders: Seeders | null = null;
   #inBundle: LocalCopy | null = null;
   #failure: { readonly error: Promise<MtError>; readonly untilMs: number } | null = null;
 
@@ -72,22 +72,22 @@ export class OpenContent {
   async fetch(request: SliceFetch): Promise<Sender> {
     this.signal.throwIfAborted();
     if (this.#failure && performance.now() < this.#failure.untilMs) throw await this.#failure.error;
-    this.#holders ??= new Holders(this.access.fetching, {
+    this.#seeders ??= new Seeders(this.access.fetching, {
       ...{ content: this.ref, manifest: this.manifest, located: this.#located },
       isBanned: (fingerprint) => this.#bans.has(this.ref.hash, fingerprint),
       onRefused: (error) => this.end(error),
     });
-    const holders = this.#holders;
+    const seeders = this.#seeders;
     try {
-      return await holders.fetch(request);
+      return await seeders.fetch(request);
     } catch (error) {
       if (!(error instanceof Unavailable)) throw error;
       const explained = this.#explain(error);
-      if (!holders.isConnected && error.hasWaited) {
+      if (!seeders.isConnected && error.hasWaited) {
         this.#failure = { error: explained, untilMs: performance.now() + FAILURE_MS };
       }
       // The next read starts afresh, from the trackers' latest list.
-      if (holders.isIdle && this.#holders === holders) this.#disconnect();
+      if (seeders.isIdle && this.#seeders === seeders) this.#disconnect();
       throw await explained;
     }
   }
@@ -100,7 +100,7 @@ export class OpenContent {
       log.warn({ group: groupId, file: fileName, user: sender.userId, reason: 'corrupt' }, 'a peer was banned');
       ports.trackers.reportPeer({ groupId, fileName }, sender, 'corrupt');
     }
-    this.#holders?.disconnect(sender.fingerprint);
+    this.#seeders?.disconnect(sender.fingerprint);
   }
 
   /** Ends its reads with this error. Idempotent. */
@@ -111,8 +111,8 @@ export class OpenContent {
   }
 
   #disconnect(): void {
-    this.#holders?.close();
-    this.#holders = null;
+    this.#seeders?.close();
+    this.#seeders = null;
   }
 
   /** Without a quorum a read continues for as long as a ticket lasts, as a download does. */

@@ -1,12 +1,12 @@
 // What the reader needs from the process around it. Everything that depends on who reads is in `ReadAccess`, so that one reader, with one
 // cache and one memory budget, can serve many sessions.
-import type { Holder, PathRow } from '../../codec/tracker/path-rpc.ts';
+import type { PathRow, RemoteHolderRow } from '../../codec/tracker/path-rpc.ts';
 import type { FetchContext } from '../fetch/context.ts';
 import type { VersionRef } from '../transfer/ports.ts';
 
 export interface Wait {
   readonly signal: AbortSignal;
-  /** For each answer of the trackers, and for each wait for a holder. */
+  /** For each answer of the trackers, and for each wait for a seeder. */
   readonly timeoutMs: number;
 }
 
@@ -21,7 +21,7 @@ export interface GroupPath {
 export interface PathPort {
   findEntry(at: GroupPath, wait: Wait): Promise<{ revision: number; entry: PathRow | null }>;
   listDirectory(at: GroupPath, from: string | null, wait: Wait): Promise<{ entries: PathRow[]; next: string | null }>;
-  listHolders(file: VersionRef, wait: Wait): Promise<Holder[]>;
+  listHolders(file: VersionRef, wait: Wait): Promise<RemoteHolderRow[]>;
 }
 
 /** One session's view: its tracker calls, its key for dialling peers, and its local copies. Reads share links only within one such object. */

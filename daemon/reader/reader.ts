@@ -1,7 +1,7 @@
 // The verified range reader: given a content and a byte range, it passes on bytes whose piece has matched its SHA-256. `mt cat`, `mt mount`
 // and previews all read through it. Every read asks the trackers first, so nobody gets cached bytes without being allowed to have them now.
 //
-//   read ──▶ read-ahead ──▶ slice-loader ──▶ local copy, else slice-cache, else open-content ──▶ holders ──▶ holder-link
+//   read ──▶ read-ahead ──▶ slice-loader ──▶ local copy, else slice-cache, else open-content ──▶ seeders ──▶ seeder-link
 
 import type { ByteRange, ByteSink } from '../../codec/content/file-tree.ts';
 import { decodeManifest, type Manifest } from '../../codec/content/manifest.ts';
@@ -20,7 +20,7 @@ import { sliceSizeOf, slicesOf } from './slices.ts';
 const LINGER_MS = 5_000;
 /** A program that reads thousands of small files must not leave a connection open for each. */
 const LINGERING_MAX = 8;
-/** The share of the timeout that a read waits for a holder. The rest is for naming the holders, so that it fails within the timeout. */
+/** The share of the timeout that a read waits for a seeder. The rest is for naming the holders, so that it fails within the timeout. */
 const PATIENCE_SHARE = 0.8;
 /** A range of more than half the cache would only evict everything else, and then itself. This much of its start is cached. */
 const SCAN_CACHED_BYTES = 16 * 1024 * 1024;

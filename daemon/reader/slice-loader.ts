@@ -1,13 +1,13 @@
-// Loads verified slices of one content: from a copy on this computer, else from the cache, else from a holder. Whatever its source, a slice
+// Loads verified slices of one content: from a copy on this computer, else from the cache, else from a seeder. Whatever its source, a slice
 // is hashed in the buffer that is passed on, so a file that changes underneath cannot alter it.
 import { LRUCache } from 'lru-cache';
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { inOwnTurn } from '../../codec/turns.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
-import type { Affinity, Sender } from './holders.ts';
 import type { OpenContent } from './open-content.ts';
 import type { Demand, ReadAhead } from './read-ahead.ts';
+import type { Affinity, Sender } from './seeders.ts';
 import type { SliceCache } from './slice-cache.ts';
 import { PieceProof, type Slice, sliceAt, sliceSizeOf, slicesOfPiece } from './slices.ts';
 
@@ -111,14 +111,14 @@ export class SliceLoader {
     for (let mixedFailures = 0; ; ) {
       const senders = new Map<string, Sender>();
       const affinity: Affinity = { fingerprint: null };
-      const holder: Place = async (slice, into, demand) => {
+      const seeder: Place = async (slice, into, demand) => {
         const sender = await this.#content.fetch({ slice, into, demand, affinity, patienceMs: plan.patienceMs });
         senders.set(sender.fingerprint, sender);
         if (fits) await this.#store(slice, into);
         if (fits && !plan.isCached(slice.index)) this.#staged.add(slice.index);
         return true;
       };
-      const proof = await this.#scan(piece, holder, plan.signal);
+      const proof = await this.#scan(piece, seeder, plan.signal);
       if (proof) return proof;
       if (senders.size === 1) this.#content.ban([...senders.values()][0]!);
       else if (++mixedFailures === MIXED_FAILURES_MAX) throw this.#unprovable(piece);

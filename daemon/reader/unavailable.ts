@@ -1,22 +1,22 @@
-// Explains why no holder delivered a content, and names who has it.
+// Explains why no seeder delivered a content, and names who has it.
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
-import type { Holder } from '../../codec/tracker/path-rpc.ts';
-import type { Unavailable } from './holders.ts';
+import type { RemoteHolderRow } from '../../codec/tracker/path-rpc.ts';
+import type { Unavailable } from './seeders.ts';
 
 const NAMED_MAX = 5;
 const NO_COPY = 'the copy there is changed, damaged or missing';
 
-export interface HolderFacts {
+export interface SourceFacts {
   /** Users with a complete copy; null if the trackers did not say. */
-  readonly holders: readonly Holder[] | null;
+  readonly holders: readonly RemoteHolderRow[] | null;
   /** Users that the trackers list as sources, and those of them that are banned. */
   readonly sources: readonly string[];
   readonly banned: readonly string[];
   readonly problems: Unavailable['problems'];
 }
 
-export function unavailableError(fileName: string, facts: HolderFacts): MtError {
+export function unavailableError(fileName: string, facts: SourceFacts): MtError {
   const start = `"${pathOfFileName(fileName)}" cannot be read right now`;
   const holderIds = (facts.holders ?? []).map(({ user_id }) => user_id);
   const userIds = [...new Set([...facts.sources, ...facts.problems.keys(), ...holderIds])];
@@ -33,7 +33,7 @@ export function unavailableError(fileName: string, facts: HolderFacts): MtError 
   );
 }
 
-function stateOf(userId: string, { holders, sources, banned, problems }: HolderFacts): string {
+function stateOf(userId: string, { holders, sources, banned, problems }: SourceFacts): string {
   const problem = problems.get(userId);
   if (banned.includes(userId)) return 'sent wrong bytes, and is banned';
   if (problem === 'outdated') return 'needs a newer mini-torrent to send it in parts';

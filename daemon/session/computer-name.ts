@@ -17,7 +17,7 @@ export async function announceName(
 ): Promise<void> {
   const name = computerName();
   const announced = `${token} ${name}`;
-  if (settings.get('announced_name') === announced || (client.link?.version ?? 0) < PROOF_PROTOCOL) return;
+  if (settings.get('announced_name') === announced || (client.connection?.version ?? 0) < PROOF_PROTOCOL) return;
   try {
     await client.command('name_computer', { name }, { session: token, signal });
     settings.set('announced_name', announced);

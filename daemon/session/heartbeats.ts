@@ -83,7 +83,7 @@ export class Heartbeats {
   #content(epoch: number) {
     const { client, shares, dataPlane, localAddresses, portCheck } = this.#parts;
     const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
-    const tellsReach = (client.link?.version ?? 0) >= REACH_VERSION_MIN;
+    const tellsReach = (client.connection?.version ?? 0) >= REACH_VERSION_MIN;
     return {
       epoch,
       downloads: rowsThatFit(dataPlane.partials(), PARTIALS_MAX),

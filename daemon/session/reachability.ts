@@ -49,7 +49,7 @@ export function trackReachability(
       listenPort.open().catch((error: unknown) => log.debug({ code: toMtError(error).code }, toMtError(error).message));
     },
     ownHosts,
-    hostTowardsTrackers: () => client.link?.local.host ?? null,
+    hostTowardsTrackers: () => client.connection?.local.host ?? null,
     onNetwork: (hosts) => {
       log.info({ addresses: hosts }, 'this computer has other addresses now');
       client.onNetwork((host) => localAddresses.has(host));

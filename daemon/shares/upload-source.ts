@@ -32,7 +32,7 @@ export interface UploadSource {
 }
 
 /**
- * Opens the path, following links. A FIFO or device never blocks the call.
+ * Opens the path, following symlinks. A FIFO or device never blocks the call.
  * @param typed absolute.
  * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT, INVALID_NAME, TOO_LARGE, CANCELLED
  */
@@ -44,7 +44,7 @@ export async function openUpload(typed: string, signal: AbortSignal): Promise<Up
     const shared = CAN_HOLD ? null : await findOpenDirectory(path);
     if (shared !== null) throw othersMayWrite(shared);
     handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-    // An ancestor may have become a link meanwhile. A case-insensitive file system may report either spelling.
+    // An ancestor may have become a symlink meanwhile. A case-insensitive file system may report either spelling.
     if (CAN_HOLD && (await pathOf(handle.fd)).toLowerCase() !== path.toLowerCase()) throw changed(typed);
     const stats = await handle.stat({ bigint: true });
     if (!stats.isFile() && !stats.isDirectory()) {

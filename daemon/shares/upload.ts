@@ -21,7 +21,7 @@ import type { Shares } from './registry.ts';
 import { openUpload, type UploadSource } from './upload-source.ts';
 
 export interface UploadRequest {
-  /** Absolute, with links unresolved. */
+  /** Absolute, with symlinks unresolved. */
   readonly path: string;
   readonly groupId: string;
   /** Its name in the group. Default: its name on disk. */
@@ -72,7 +72,7 @@ export class Uploads {
   }
 
   /**
-   * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT (neither file nor directory, a link in it, or changed meanwhile),
+   * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT (neither file nor directory, a symlink in it, or changed meanwhile),
    * INVALID_NAME, TOO_LARGE, ALREADY_SHARED, FILE_EXISTS, VERSION_CONFLICT, FORBIDDEN, NOT_MEMBER; or as the trackers cannot be asked.
    */
   async upload(request: UploadRequest): Promise<Uploaded> {

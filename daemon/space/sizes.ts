@@ -6,11 +6,11 @@ import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { printable } from '../../codec/ids.ts';
 import type { PathRow } from '../../codec/tracker/path-rpc.ts';
-import type { Holders } from '../browse/entry-state.ts';
+import type { Stores } from '../browse/entry-state.ts';
 import { hasContent, isSame } from '../folder/core/entries.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 
-export interface SizesParts extends Holders {
+export interface SizesParts extends Stores {
   readonly client: TrackerClient;
   /** For the inside of a directory that was shared as one item. */
   readonly tree: FileTree;
@@ -84,7 +84,7 @@ class LocalCopies {
   /** By directory, how many of `#singles` are below it. */
   readonly #singleCounts = new Map<string, number>();
 
-  constructor({ folders, shares }: Holders, groupId: string, directory: string) {
+  constructor({ folders, shares }: Stores, groupId: string, directory: string) {
     this.#views = folders.of(groupId).flatMap(({ view }) => (view.failure ? [] : view));
     for (const record of shares.records()) {
       const path = pathOfFileName(record.fileName);

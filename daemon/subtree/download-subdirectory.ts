@@ -98,7 +98,7 @@ async function downloadFiles(
     const copy = ports.copyOf(file_name);
     const current = copy.isOutdated ? undefined : copy.path;
     if (force || !found || current !== destination) {
-      // A download would put the file inside a directory, or inside the target of a link.
+      // A download would put the file inside a directory, or inside the target of a symlink.
       if (found && (file.kind === 'file' ? !found.isFile() : found.isSymbolicLink())) throw inTheWay(destination);
       // Without `force` a download refuses a file that the daemon has in another place.
       const isElsewhere = !found && current !== undefined;

@@ -1,10 +1,10 @@
-// Writes a part of a group's tree into a directory that does not sync. Other members chose its names and links, so this file decides what
+// Writes a part of a group's tree into a directory that does not sync. Other members chose its names and symlinks, so this file decides what
 // may be written, and in which order. Its callers only supply the files' contents.
 
 import { chmod, lstat, mkdir, readlink, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { isInsideLink, parentOf } from '../../codec/group-path.ts';
+import { isInsideSymlink, parentOf } from '../../codec/group-path.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
 import { portableTarget } from '../../codec/system/symlinks.ts';
 import { fixedRuleOf } from '../folder/rules/ignore.ts';
@@ -46,18 +46,18 @@ function refusalOf(
   const invalid = (reason: string): Omit<Refusal, 'path'> => ({ code: 'INVALID_NAME', reason });
   if (path.split('/').some((name) => isRefusedName(name))) return invalid('Windows does not allow its name');
   if (!directories.has(parentOf(path))) return invalid('the group has a file with the name of one of its directories');
-  return kind === 'link' && !isInsideLink(path, target) ? invalid('the link leaves the directory') : null;
+  return kind === 'link' && !isInsideSymlink(path, target) ? invalid('the link leaves the directory') : null;
 }
 
 export interface SubtreeWriter<T> {
   readonly root: string;
   /** The root was empty, so a name that exists is a twin on a disk that ignores case. Otherwise it is left from an earlier run. */
   readonly isNew: boolean;
-  /** Puts the files and bundles at their paths, and follows no link there. @returns those that it has written. */
+  /** Puts the files and bundles at their paths, and follows no symlink there. @returns those that it has written. */
   fetch(files: readonly T[]): Promise<readonly T[]>;
 }
 
-/** Links come last, so nothing is written through one. @param entries that `screen` has allowed. @throws MtError, NodeJS.ErrnoException */
+/** Symlinks come last, so nothing is written through one. @param entries that `screen` has allowed. @throws MtError, NodeJS.ErrnoException */
 export async function writeSubtree<T extends SubtreeEntry>(
   entries: readonly T[],
   { root, isNew, fetch }: SubtreeWriter<T>,
@@ -69,7 +69,7 @@ export async function writeSubtree<T extends SubtreeEntry>(
     if (kind === 'file' && executable) await makeExecutable(join(root, path));
   for (const { path, kind, target } of entries) {
     // The group's names are NFC, and a target is as its author's disk spelled it.
-    if (kind === 'link') await makeLink(join(root, path), target.normalize());
+    if (kind === 'link') await makeSymlink(join(root, path), target.normalize());
   }
 }
 
@@ -88,7 +88,7 @@ export function inTheWay(path: string): MtError {
   return new MtError('DESTINATION_EXISTS', `"${path}" already exists`, 'Move it away, or choose another destination.');
 }
 
-async function makeLink(path: string, target: string): Promise<void> {
+async function makeSymlink(path: string, target: string): Promise<void> {
   if (await hasTarget(path, target)) return;
   if (await lstat(path).catch(() => null)) throw inTheWay(path);
   await symlink(target, path);

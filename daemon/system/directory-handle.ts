@@ -1,5 +1,5 @@
 // A directory handle: paths are resolved through an open descriptor, as with openat(2), so that a swapped path or a
-// planted link cannot redirect the daemon. On systems without this, a directory whose path other users can change is
+// planted symlink cannot redirect the daemon. On systems without this, a directory whose path other users can change is
 // refused.
 import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
@@ -10,7 +10,7 @@ import { findOpenDirectory, followOwnLinks, mayOthersWrite, othersMayWrite } fro
 
 /** Identifies a directory across restarts. */
 export interface DirectoryIdentity {
-  /** Absolute, without links. */
+  /** Absolute, without symlinks. */
   readonly path: string;
   readonly inode: bigint;
 }
@@ -30,8 +30,8 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 
   /**
-   * Opens a directory that the user named, following only the user's own links.
-   * @param typed absolute. @throws as `open`; MtError PERMISSION when others may have put a link there.
+   * Opens a directory that the user named, following only the user's own symlinks.
+   * @param typed absolute. @throws as `open`; MtError PERMISSION when others may have put a symlink there.
    */
   static async named(typed: string): Promise<DirectoryHandle> {
     const held = await DirectoryHandle.open(typed);
@@ -50,7 +50,7 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 
   /**
-   * Opens the directory that `typed` resolves to now, following links this once.
+   * Opens the directory that `typed` resolves to now, following symlinks this once.
    * @throws NodeJS.ErrnoException; MtError PERMISSION if the system has no directory handles and others may change the
    * path.
    */
@@ -70,10 +70,10 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 
   /**
-   * Reopens a directory. A different inode, or a link, is accepted only where no other user could have put it there:
+   * Reopens a directory. A different inode, or a symlink, is accepted only where no other user could have put it there:
    * users move their directories, and inode numbers change with a restore or, on some file systems, a remount.
-   * @param inode null if unknown. The path must then contain no link at all.
-   * @param isUnproven the caller cannot tell by its content whether it is the right directory. A link must then lead to the same inode.
+   * @param inode null if unknown. The path must then contain no symlink at all.
+   * @param isUnproven the caller cannot tell by its content whether it is the right directory. A symlink must then lead to the same inode.
    * @throws as `open`; MtError PATH_NOT_FOUND if it is a different directory.
    */
   static async again(
@@ -96,7 +96,7 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 
   /**
-   * The path to pass to node:fs for a name in this directory. A link of that name is followed unless the call forbids
+   * The path to pass to node:fs for a name in this directory. A symlink of that name is followed unless the call forbids
    * it.
    */
   at(name: string): string {
@@ -104,9 +104,9 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 
   /**
-   * Opens a file below this directory, following no link.
+   * Opens a file below this directory, following no symlink.
    * @param relative names with `/` between them.
-   * @throws NodeJS.ErrnoException: ELOOP or ENOTDIR where there is a link.
+   * @throws NodeJS.ErrnoException: ELOOP or ENOTDIR where there is a symlink.
    */
   async openFile(relative: string, flags: number, mode?: number): Promise<FileHandle> {
     const slash = relative.lastIndexOf('/');
@@ -116,8 +116,8 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 
   /**
-   * Opens a subdirectory, following no link.
-   * @param relative names with `/` between them. @throws NodeJS.ErrnoException: ENOTDIR when it is none, or a link to one.
+   * Opens a subdirectory, following no symlink.
+   * @param relative names with `/` between them. @throws NodeJS.ErrnoException: ENOTDIR when it is none, or a symlink to one.
    */
   async enter(relative: string): Promise<DirectoryHandle> {
     const slash = relative.lastIndexOf('/');
@@ -150,8 +150,8 @@ function takenPlace(path: string): MtError {
 }
 
 /**
- * Opens a file by its recorded path, following no link.
- * @param path absolute, and free of links when it was recorded.
+ * Opens a file by its recorded path, following no symlink.
+ * @param path absolute, and free of symlinks when it was recorded.
  * @throws as DirectoryHandle.again and openFile
  */
 export async function openInPlace(path: string, flags: number, mode?: number): Promise<FileHandle> {
@@ -160,7 +160,7 @@ export async function openInPlace(path: string, flags: number, mode?: number): P
 }
 
 /**
- * Resolves many paths below a directory handle with synchronous calls, following no link. Each directory is opened once
+ * Resolves many paths below a directory handle with synchronous calls, following no symlink. Each directory is opened once
  * for a run of paths in it.
  */
 export class Descent {

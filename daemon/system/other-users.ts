@@ -11,11 +11,11 @@ import { HAS_MODES, ownUid } from '../../codec/system/users.ts';
 type Access = Pick<BigIntStats, 'mode' | 'uid' | 'gid'>;
 
 const STICKY = 0o1000;
-/** The kernel's limit on links in one path. */
+/** The kernel's limit on symlinks in one path. */
 const LINKS_MAX = 40;
 
 /**
- * The first directory on the way to `path`, links included, in which another user could replace the next component.
+ * The first directory on the way to `path`, symlinks included, in which another user could replace the next component.
  * null means that only this user and root control the path.
  * @param path absolute. @throws NodeJS.ErrnoException: ENOENT, ELOOP …
  */
@@ -25,9 +25,9 @@ export async function findOpenDirectory(path: string): Promise<string | null> {
 }
 
 /**
- * Resolves a typed path to an absolute one without links. It checks and resolves in one walk, so that the path cannot
+ * Resolves a typed path to an absolute one without symlinks. It checks and resolves in one walk, so that the path cannot
  * change in between.
- * @param typed absolute. @throws MtError PERMISSION when others may have put a link there; NodeJS.ErrnoException: ENOENT, ELOOP …
+ * @param typed absolute. @throws MtError PERMISSION when others may have put a symlink there; NodeJS.ErrnoException: ENOENT, ELOOP …
  */
 export async function followOwnLinks(typed: string): Promise<string> {
   if (!HAS_MODES) return await realpath(typed);
@@ -82,7 +82,7 @@ export function mayOthersWrite(directory: Access): boolean {
 
 /**
  * Whether a file may be a hard link that another user made to a file that they cannot read: it has a second name, and
- * those who can write to its directory have no access to its content. (Linux forbids such links when
+ * those who can write to its directory have no access to its content. (Linux forbids such symlinks when
  * fs.protected_hardlinks is 1.)
  */
 export function mayBePlanted(file: Access & Pick<BigIntStats, 'nlink'>, directory: Access): boolean {

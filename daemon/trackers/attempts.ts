@@ -12,10 +12,10 @@ export interface Attempts {
   lastError: MtError | null;
 }
 
-/** @param linkError why no tracker is connected; null while one is. */
-export function verdictOf(attempts: Attempts, linkError: MtError | null): MtError {
+/** @param connectionError why no tracker is connected; null while one is. */
+export function verdictOf(attempts: Attempts, connectionError: MtError | null): MtError {
   if (attempts.uncertain) return outcomeUnknown(attempts.method);
   if (attempts.lastError) return noQuorum();
-  if (linkError && !isMtError(linkError, 'CLOSED')) return linkError;
+  if (connectionError && !isMtError(connectionError, 'CLOSED')) return connectionError;
   return noTracker();
 }

@@ -15,7 +15,7 @@ import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
 import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
-import { explained, requireTeams, type TrackerLink } from './dial-tracker.ts';
+import { explained, requireTeams, type TrackerConnection } from './dial-tracker.ts';
 import { isRetryable, outcomeUnknown } from './errors.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withoutDetails, withShape } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
@@ -60,7 +60,7 @@ export interface TrackerClientOptions {
   /** From the tracker info file: where the cluster started. */
   readonly addresses: readonly Address[];
   /** Called when a tracker connects, and with null when the connection is lost. */
-  readonly onLink?: (link: TrackerLink | null) => void;
+  readonly onConnection?: (connection: TrackerConnection | null) => void;
 }
 
 export class TrackerClient {
@@ -81,7 +81,7 @@ export class TrackerClient {
       identity: options.identity,
       trust: options.trust,
       candidates: () => this.#candidates(),
-      onLink: (link) => options.onLink?.(link),
+      onConnection: (connection) => options.onConnection?.(connection),
     });
     this.#connector.start();
   }
@@ -98,27 +98,33 @@ export class TrackerClient {
 
   /** The tracker that serves us now. */
   get tracker(): { address: Address; number: number; clusterId: string | null } | null {
-    const link = this.#connector.current;
-    return link && { address: link.address, number: link.hello.number, clusterId: link.hello.cluster_id };
+    const connection = this.#connector.current;
+    return (
+      connection && {
+        address: connection.address,
+        number: connection.hello.number,
+        clusterId: connection.hello.cluster_id,
+      }
+    );
   }
 
   /** The connection's local address and negotiated protocol version. */
-  get link(): { local: Address; version: number } | null {
-    const link = this.#connector.current;
-    return link && { local: link.local, version: link.rpc.version };
+  get connection(): { local: Address; version: number } | null {
+    const connection = this.#connector.current;
+    return connection && { local: connection.local, version: connection.rpc.version };
   }
 
   /**
    * Called after a network change. A connection from a vanished address would never report an error, so it is dropped.
    */
   onNetwork(hasHost: (host: string) => boolean): void {
-    const link = this.#connector.current;
-    if (link && !hasHost(link.local.host))
-      link.rpc.close(new MtError('CLOSED', 'This computer has changed its network'));
+    const connection = this.#connector.current;
+    if (connection && !hasHost(connection.local.host))
+      connection.rpc.close(new MtError('CLOSED', 'This computer has changed its network'));
   }
 
   /** Why no tracker is connected; null while one is. */
-  get linkError(): MtError | null {
+  get connectionError(): MtError | null {
     return this.#connector.lastError;
   }
 
@@ -136,13 +142,13 @@ export class TrackerClient {
     const attempts = this.#begin(method, settings);
     const own = settings.request ? null : await this.#takeId(attempts);
     try {
-      return await this.#repeat(attempts, (link, timeoutMs) => {
+      return await this.#repeat(attempts, (connection, timeoutMs) => {
         const request = settings.request ?? own!.ids.requestId(own!.seq);
         if (!attempts.uncertain) settings.onSend?.();
         const full = { request, ...session, ...params } as unknown as Params<TrackerApi, M>;
-        requireTeams(link, full);
-        const shaped = withoutDetails(method, full, link.rpc.version);
-        return link.rpc.call(method, shaped, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
+        requireTeams(connection, full);
+        const shaped = withoutDetails(method, full, connection.rpc.version);
+        return connection.rpc.call(method, shaped, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
       });
     } catch (error) {
       if (isMtError(error, 'CLIENT_EXPIRED') && own) {
@@ -167,19 +173,19 @@ export class TrackerClient {
     return this.#read(method, full, this.#begin(method, settings));
   }
 
-  /** One read over `TrackerConnector.extraLink`. @returns null when that tracker cannot answer now. @throws MtError as it decided. */
+  /** One read over `TrackerConnector.extraConnection`. @returns null when that tracker cannot answer now. @throws MtError as it decided. */
   async readFromNewPort<M extends ReadMethod>(
     method: M,
     params: ReadParams<M>,
     settings: { readonly timeoutMs: number; readonly signal: AbortSignal },
   ): Promise<{ answer: Result<TrackerApi, M>; local: Address } | null> {
     const full = { ...this.#sessionFor(method, {}), ...params } as unknown as Params<TrackerApi, M>;
-    const link = await this.#connector.extraLink(settings.signal);
+    const connection = await this.#connector.extraConnection(settings.signal);
     try {
-      return link && { answer: await link.rpc.call(method, full, settings), local: link.local };
+      return connection && { answer: await connection.rpc.call(method, full, settings), local: connection.local };
     } catch (error) {
       if (isRetryable(error)) return null;
-      throw explained(error, link!, method);
+      throw explained(error, connection!, method);
     }
   }
 
@@ -230,8 +236,8 @@ export class TrackerClient {
     const either = AbortSignal.any([signal, this.#closing.signal]);
     while (!either.aborted) {
       try {
-        const link = await this.#connector.link(either, false);
-        await link.rpc.call(method, full, { signal: either, onEvent });
+        const connection = await this.#connector.connection(either, false);
+        await connection.rpc.call(method, full, { signal: either, onEvent });
       } catch (error) {
         if (either.aborted) return;
         if (!isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION'))
@@ -308,9 +314,13 @@ export class TrackerClient {
     full: Params<TrackerApi, M>,
     attempts: Attempts,
   ): Promise<Result<TrackerApi, M>> {
-    return this.#repeat(attempts, async (link, timeoutMs) => {
-      const shaped = withShape(method, full, link.rpc.version);
-      const answer = await link.rpc.call(method, shaped, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
+    return this.#repeat(attempts, async (connection, timeoutMs) => {
+      const shaped = withShape(method, full, connection.rpc.version);
+      const answer = await connection.rpc.call(method, shaped, {
+        timeoutMs,
+        graceMs: GRACE_MS,
+        signal: attempts.signal,
+      });
       attempts.uncertain = false;
       return answer;
     }).catch((error: unknown) => {
@@ -319,34 +329,37 @@ export class TrackerClient {
   }
 
   /** Tries one tracker after the other until one gives a final answer or the deadline passes. */
-  async #repeat<T>(attempts: Attempts, send: (link: TrackerLink, timeoutMs: number) => Promise<T>): Promise<T> {
+  async #repeat<T>(
+    attempts: Attempts,
+    send: (connection: TrackerConnection, timeoutMs: number) => Promise<T>,
+  ): Promise<T> {
     for (;;) {
-      const link = await this.#linkBefore(attempts);
+      const connection = await this.#connectionBefore(attempts);
       const leftMs = Math.ceil(attempts.deadlineMs - performance.now());
-      if (leftMs <= 0) throw verdictOf(attempts, this.linkError);
+      if (leftMs <= 0) throw verdictOf(attempts, this.connectionError);
       try {
-        const answer = send(link, Math.min(this.#connector.patience * ATTEMPT_MS_MAX, leftMs));
-        return await this.#connector.answered(link, answer);
+        const answer = send(connection, Math.min(this.#connector.patience * ATTEMPT_MS_MAX, leftMs));
+        return await this.#connector.answered(connection, answer);
       } catch (error) {
         if (attempts.signal.aborted || !isRetryable(error))
-          throw withLocalSuggestion(explained(error, link, attempts.method));
+          throw withLocalSuggestion(explained(error, connection, attempts.method));
         attempts.lastError = error;
         if (isMtError(error, 'CLOSED', 'TIMEOUT', 'OUTCOME_UNKNOWN')) attempts.uncertain = true;
-        if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(link, error);
+        if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(connection, error);
       }
-      if (performance.now() >= attempts.deadlineMs) throw verdictOf(attempts, this.linkError);
-      // A link that broke is replaced at once; a cluster that cannot answer is not hammered.
+      if (performance.now() >= attempts.deadlineMs) throw verdictOf(attempts, this.connectionError);
+      // A connection that broke is replaced at once; a cluster that cannot answer is not hammered.
       if (!isMtError(attempts.lastError, 'CLOSED')) await sleep(RETRY_MS * (0.5 + Math.random()));
     }
   }
 
-  async #linkBefore(attempts: Attempts): Promise<TrackerLink> {
+  async #connectionBefore(attempts: Attempts): Promise<TrackerConnection> {
     const leftMs = Math.max(0, attempts.deadlineMs - performance.now());
     const signal = AbortSignal.any([attempts.signal, AbortSignal.timeout(Math.ceil(leftMs))]);
     try {
-      return await this.#connector.link(signal);
+      return await this.#connector.connection(signal);
     } catch (error) {
-      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw verdictOf(attempts, this.linkError);
+      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw verdictOf(attempts, this.connectionError);
       if (attempts.uncertain) throw outcomeUnknown(attempts.method);
       throw error;
     }

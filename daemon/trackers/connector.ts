@@ -1,12 +1,12 @@
 // Maintains a connection to one working tracker. It chooses at random to spread the load, fails over as soon as the
-// connection breaks, and backs off while none answers. In a large cluster it waits for a random time first, unless a call needs the link.
+// connection breaks, and backs off while none answers. In a large cluster it waits for a random time first, unless a call needs the connection.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { backoffMs } from '../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LARGE_LOST } from '../../codec/service/large-packets.ts';
-import { dialTracker, type TrackerLink } from './dial-tracker.ts';
+import { dialTracker, type TrackerConnection } from './dial-tracker.ts';
 import { whileAlive } from './liveness.ts';
 import type { ClusterTrust } from './trust.ts';
 
@@ -16,7 +16,7 @@ import type { ClusterTrust } from './trust.ts';
  */
 const HEDGE_MS = 250;
 const BACKOFF_MS_MIN = 40;
-/** A link that lasted less than this counts as a failure. */
+/** A connection that lasted less than this counts as a failure. */
 const SHORT_MS = 1_000;
 /** The maximum backoff while a command waits, and while none does. */
 const BACKOFF_WANTED_MS_MAX = 400;
@@ -31,12 +31,12 @@ export interface ConnectorOptions {
   readonly trust: ClusterTrust;
   /** The addresses to try now, the cluster's members and those of the tracker info file. */
   readonly candidates: () => readonly Address[];
-  readonly onLink: (link: TrackerLink | null) => void;
+  readonly onConnection: (connection: TrackerConnection | null) => void;
 }
 
 interface Waiter {
   readonly isUrgent: boolean;
-  resolve(link: TrackerLink): void;
+  resolve(connection: TrackerConnection): void;
   reject(error: MtError): void;
 }
 
@@ -45,16 +45,16 @@ export class TrackerConnector {
   readonly #closing = new AbortController();
   readonly #waiters = new Set<Waiter>();
   #running: Promise<void> | null = null;
-  #link: TrackerLink | null = null;
+  #connection: TrackerConnection | null = null;
   #lastError: MtError | null = null;
   /** The tracker that just failed, which is tried last. */
   #avoided: string | null = null;
-  /** Drops the current link with this error. */
+  /** Drops the current connection with this error. */
   #letGo: (why: MtError) => void = () => {};
-  /** The number of pending calls on each link, not counting streams. */
-  readonly #awaited = new Map<TrackerLink, number>();
-  /** Links that are draining: they get no new calls. */
-  readonly #left = new Set<TrackerLink>();
+  /** The number of pending calls on each connection, not counting streams. */
+  readonly #awaited = new Map<TrackerConnection, number>();
+  /** Connections that are draining: they get no new calls. */
+  readonly #left = new Set<TrackerConnection>();
   /** Ends the pause between two rounds. */
   #wake: AbortController | null = null;
   /** Ends the wait that spreads redials. */
@@ -65,13 +65,13 @@ export class TrackerConnector {
     this.#options = options;
   }
 
-  get current(): TrackerLink | null {
-    return this.#link;
+  get current(): TrackerConnection | null {
+    return this.#connection;
   }
 
-  /** Why there is no link; null while there is one, or before the first round ended. */
+  /** Why there is no connection; null while there is one, or before the first round ended. */
   get lastError(): MtError | null {
-    return this.#link ? null : this.#lastError;
+    return this.#connection ? null : this.#lastError;
   }
 
   /** The factor for the times after which a tracker counts as unresponsive. */
@@ -79,10 +79,10 @@ export class TrackerConnector {
     return Math.min(this.#pace, PATIENCE_MAX);
   }
 
-  /** @param pace the cluster's (codec/tracker/pace.ts). It also holds for later links. */
+  /** @param pace the cluster's (codec/tracker/pace.ts). It also holds for later connections. */
   setPace(pace: number): void {
     this.#pace = pace;
-    this.#link?.rpc.slowKeepAlive(pace);
+    this.#connection?.rpc.slowKeepAlive(pace);
   }
 
   start(): void {
@@ -92,22 +92,22 @@ export class TrackerConnector {
   async #run(): Promise<void> {
     let failedRounds = 0;
     while (!this.#closing.signal.aborted) {
-      const link = await this.#round();
+      const connection = await this.#round();
       const beganMs = performance.now();
-      if (link) await this.#hold(link);
-      if (link && performance.now() - beganMs > SHORT_MS) failedRounds = 0;
-      else await this.#pause(failedRounds++, link !== null);
+      if (connection) await this.#hold(connection);
+      if (connection && performance.now() - beganMs > SHORT_MS) failedRounds = 0;
+      else await this.#pause(failedRounds++, connection !== null);
       await this.#spread();
     }
   }
 
   /**
-   * The link, as soon as there is one.
+   * The connection, as soon as there is one.
    * @param isUrgent false for a stream, which can wait while redials are spread.
    * @throws MtError UNTRUSTED_CLUSTER or PROTOCOL_VERSION at once, CANCELLED when `signal` aborts first.
    */
-  link(signal: AbortSignal, isUrgent = true): Promise<TrackerLink> {
-    if (this.#link?.rpc.isOpen) return Promise.resolve(this.#link);
+  connection(signal: AbortSignal, isUrgent = true): Promise<TrackerConnection> {
+    if (this.#connection?.rpc.isOpen) return Promise.resolve(this.#connection);
     if (signal.aborted || this.#closing.signal.aborted) return Promise.reject(cancelled());
     this.#wake?.abort();
     if (isUrgent) this.#hurry?.abort();
@@ -119,9 +119,9 @@ export class TrackerConnector {
       };
       const waiter: Waiter = {
         isUrgent,
-        resolve: (link) => {
+        resolve: (connection) => {
           settle();
-          resolve(link);
+          resolve(connection);
         },
         reject: (error) => {
           settle();
@@ -134,74 +134,75 @@ export class TrackerConnector {
   }
 
   /**
-   * A second link to the current tracker, which therefore sees this daemon at a new port. It stays open until `signal` aborts, so that
+   * A second connection to the current tracker, which therefore sees this daemon at a new port. It stays open until `signal` aborts, so that
    * a NAT keeps its mapping. @returns null when there is no current tracker, or it does not answer.
    */
-  async extraLink(signal: AbortSignal): Promise<TrackerLink | null> {
+  async extraConnection(signal: AbortSignal): Promise<TrackerConnection | null> {
     const { identity, trust } = this.#options;
-    const link = this.#link && (await dialTracker(this.#link.remote, { identity, trust, signal }).catch(() => null));
-    if (signal.aborted) link?.rpc.close();
-    else signal.addEventListener('abort', () => link?.rpc.close(), { once: true });
-    return link;
+    const connection =
+      this.#connection && (await dialTracker(this.#connection.remote, { identity, trust, signal }).catch(() => null));
+    if (signal.aborted) connection?.rpc.close();
+    else signal.addEventListener('abort', () => connection?.rpc.close(), { once: true });
+    return connection;
   }
 
   /** Leaves a tracker that cannot serve us (for example without a quorum), and tries another one first. */
-  leave(link: TrackerLink, why: MtError): void {
-    if (link !== this.#link || this.#options.candidates().length < 2) return;
-    this.#link = null;
+  leave(connection: TrackerConnection, why: MtError): void {
+    if (connection !== this.#connection || this.#options.candidates().length < 2) return;
+    this.#connection = null;
     this.#letGo(why);
-    this.#left.add(link);
-    // A tracker that still answers will report the outcome of the other pending commands. Closing the link now would
+    this.#left.add(connection);
+    // A tracker that still answers will report the outcome of the other pending commands. Closing the connection now would
     // lose those.
-    if (isMtError(why, 'NO_QUORUM', 'OUTCOME_UNKNOWN')) this.#closeUnused(link);
-    else this.#closeLeft(link);
+    if (isMtError(why, 'NO_QUORUM', 'OUTCOME_UNKNOWN')) this.#closeUnused(connection);
+    else this.#closeLeft(connection);
   }
 
-  /** Waits for an answer on this link, and drops the link if the tracker goes silent. */
-  async answered<T>(link: TrackerLink, answer: Promise<T>): Promise<T> {
-    this.#awaited.set(link, (this.#awaited.get(link) ?? 0) + 1);
+  /** Waits for an answer on this connection, and drops the connection if the tracker goes silent. */
+  async answered<T>(connection: TrackerConnection, answer: Promise<T>): Promise<T> {
+    this.#awaited.set(connection, (this.#awaited.get(connection) ?? 0) + 1);
     try {
-      return await whileAlive(link, answer, this.patience, (why) => this.leave(link, why));
+      return await whileAlive(connection, answer, this.patience, (why) => this.leave(connection, why));
     } finally {
-      const others = this.#awaited.get(link)! - 1;
-      if (others > 0) this.#awaited.set(link, others);
-      else this.#awaited.delete(link);
-      this.#closeUnused(link);
+      const others = this.#awaited.get(connection)! - 1;
+      if (others > 0) this.#awaited.set(connection, others);
+      else this.#awaited.delete(connection);
+      this.#closeUnused(connection);
     }
   }
 
-  #closeUnused(link: TrackerLink): void {
-    if (this.#left.has(link) && !this.#awaited.has(link)) this.#closeLeft(link);
+  #closeUnused(connection: TrackerConnection): void {
+    if (this.#left.has(connection) && !this.#awaited.has(connection)) this.#closeLeft(connection);
   }
 
-  #closeLeft(link: TrackerLink): void {
-    this.#left.delete(link);
-    link.rpc.close(new MtError('CLOSED', 'Moved to another tracker'));
+  #closeLeft(connection: TrackerConnection): void {
+    this.#left.delete(connection);
+    connection.rpc.close(new MtError('CLOSED', 'Moved to another tracker'));
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
     this.#wake?.abort();
     for (const waiter of [...this.#waiters]) waiter.reject(cancelled());
-    for (const link of this.#left) this.#closeLeft(link);
-    this.#link?.rpc.close();
+    for (const connection of this.#left) this.#closeLeft(connection);
+    this.#connection?.rpc.close();
     await this.#running;
   }
 
   /** Dials the candidates at intervals of HEDGE_MS. The first to connect wins. */
-  async #round(): Promise<TrackerLink | null> {
+  async #round(): Promise<TrackerConnection | null> {
     const { identity, trust } = this.#options;
     const losers = new AbortController();
     const signal = AbortSignal.any([losers.signal, this.#closing.signal]);
     const errors: MtError[] = [];
-    const won = Promise.withResolvers<TrackerLink>();
+    const won = Promise.withResolvers<TrackerConnection>();
     const attempts: Promise<void>[] = [];
     for (const address of this.#order()) {
       const attempt = dialTracker(address, { identity, trust, signal }).then(
-        (link) => {
-          if (signal.aborted) return link.rpc.close();
+        (connection) => {
+          if (signal.aborted) return connection.rpc.close();
           losers.abort();
-          won.resolve(link);
+          won.resolve(connection);
         },
         (error: unknown) => void errors.push(toMtError(error)),
       );
@@ -209,9 +210,9 @@ export class TrackerConnector {
       await Promise.race([attempt, sleep(this.patience * HEDGE_MS, null, { ref: false })]);
       if (signal.aborted) break;
     }
-    const link = await Promise.race([won.promise, Promise.all(attempts).then(() => null)]);
-    if (link === null && !this.#closing.signal.aborted) this.#failRound(errors);
-    return link;
+    const connection = await Promise.race([won.promise, Promise.all(attempts).then(() => null)]);
+    if (connection === null && !this.#closing.signal.aborted) this.#failRound(errors);
+    return connection;
   }
 
   #failRound(errors: readonly MtError[]): void {
@@ -228,24 +229,24 @@ export class TrackerConnector {
     if (telling) for (const waiter of [...this.#waiters]) waiter.reject(telling);
   }
 
-  /** Publishes the link and waits for its end. */
-  async #hold(link: TrackerLink): Promise<void> {
+  /** Publishes the connection and waits for its end. */
+  async #hold(connection: TrackerConnection): Promise<void> {
     const left = Promise.withResolvers<MtError>();
     this.#letGo = left.resolve;
-    this.#link = link;
+    this.#connection = connection;
     this.#avoided = null;
-    link.rpc.slowKeepAlive(this.#pace);
-    this.#options.onLink(link);
-    for (const waiter of [...this.#waiters]) waiter.resolve(link);
-    const why = await Promise.race([link.rpc.closed, left.promise]);
-    this.#link = null;
-    this.#avoided = formatAddress(link.address);
+    connection.rpc.slowKeepAlive(this.#pace);
+    this.#options.onConnection(connection);
+    for (const waiter of [...this.#waiters]) waiter.resolve(connection);
+    const why = await Promise.race([connection.rpc.closed, left.promise]);
+    this.#connection = null;
+    this.#avoided = formatAddress(connection.address);
     this.#lastError = why;
-    this.#options.onLink(null);
+    this.#options.onConnection(null);
   }
 
   /**
-   * @param isUseless the link ended right away, as with a tracker that has no quorum. Waiting callers would otherwise
+   * @param isUseless the connection ended right away, as with a tracker that has no quorum. Waiting callers would otherwise
    * redial at once.
    */
   async #pause(failedRounds: number, isUseless: boolean): Promise<void> {

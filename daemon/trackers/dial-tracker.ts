@@ -19,7 +19,7 @@ const DIAL_MS_MAX = 5_000;
 
 export type TrackerRpc = RpcConnection<typeof trackerApi, Record<never, never>, typeof trackerHelloSchema>;
 
-export interface TrackerLink {
+export interface TrackerConnection {
   readonly address: Address;
   readonly hello: TrackerHello;
   readonly rpc: TrackerRpc;
@@ -39,7 +39,7 @@ export interface DialOptions {
  * Connects, checks the cluster key, exchanges hellos.
  * @throws MtError TRACKER_UNREACHABLE, UNTRUSTED_CLUSTER, PROTOCOL_VERSION, or what else the tracker answered.
  */
-export async function dialTracker(address: Address, options: DialOptions): Promise<TrackerLink> {
+export async function dialTracker(address: Address, options: DialOptions): Promise<TrackerConnection> {
   const { identity, trust } = options;
   const signal = AbortSignal.any([options.signal, AbortSignal.timeout(DIAL_MS_MAX)]);
   const socket = connectTls({
@@ -123,13 +123,13 @@ function unreachable(address: Address, cause: Error): MtError {
 }
 
 /** Explains that a tracker of an earlier release does not support the call. */
-export function explained(error: unknown, { rpc }: TrackerLink, method: string): unknown {
+export function explained(error: unknown, { rpc }: TrackerConnection, method: string): unknown {
   if (!isMtError(error, 'PROTOCOL') || rpc.version >= PROTOCOL_VERSION_MAX) return error;
   return unknownThere(method);
 }
 
 /** An older tracker would ignore `team` and create an ordinary group. @throws MtError PROTOCOL_VERSION */
-export function requireTeams({ rpc }: TrackerLink, params: object): void {
+export function requireTeams({ rpc }: TrackerConnection, params: object): void {
   if ('team' in params && params.team === true && rpc.version < TEAMS_SINCE) throw unknownThere('team groups');
 }
 

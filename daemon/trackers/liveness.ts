@@ -1,7 +1,7 @@
 // Detects a dead tracker quickly, by pinging it while a call is pending. An idle connection relies on its ordinary
 // keepalives, which cost the trackers less.
 import { MtError } from '../../codec/errors.ts';
-import type { TrackerLink } from './dial-tracker.ts';
+import type { TrackerConnection } from './dial-tracker.ts';
 
 /** Most answers arrive within this time, even across continents. */
 const ASK_AFTER_MS = 500;
@@ -10,7 +10,7 @@ const ANSWER_MS_MAX = 800;
 
 /** @param patience multiplies the times. @param onSilent called if the tracker stops responding while its answer is pending. */
 export async function whileAlive<T>(
-  { rpc }: TrackerLink,
+  { rpc }: TrackerConnection,
   answer: Promise<T>,
   patience: number,
   onSilent: (why: MtError) => void,

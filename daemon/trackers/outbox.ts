@@ -329,7 +329,7 @@ export class Outbox {
     if (!waiter || !row || this.#inFlight.has(seq)) return;
     const wasSent = this.#sent.has(seq);
     const said = this.#unnoted.get(seq) ?? (wasSent ? unknownYet(row.method) : this.#lastError);
-    const error = said ?? this.#parts.client.linkError ?? notTaken();
+    const error = said ?? this.#parts.client.connectionError ?? notTaken();
     if (waiter.withdrawable && !wasSent && this.#finish(seq, { error })) return;
     waiter.settle({ error });
   }

@@ -34,7 +34,7 @@ export class PortCheck {
   /** @throws MtError when the trackers cannot be asked. */
   async ask(settings: CallSettings): Promise<Result<TrackerApi, 'dial_back'>> {
     const { host, port } = this.#address();
-    const canTell = (this.#client.link?.version ?? 0) >= ADDRESS_VERSION_MIN && /^[\d.]+$|:/.test(host);
+    const canTell = (this.#client.connection?.version ?? 0) >= ADDRESS_VERSION_MIN && /^[\d.]+$|:/.test(host);
     return this.#client.read('dial_back', canTell ? { address: { host, port } } : {}, settings);
   }
 

@@ -32,8 +32,8 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
     dropCopy: async (file, manifestHash, options) => {
       await client.command('drop_copy', { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) }, options);
     },
-    checkHolders: async (holders, options) => {
-      const rows = holders.map(({ userId, fingerprint, groupId }) => ({
+    checkBearers: async (bearers, options) => {
+      const rows = bearers.map(({ userId, fingerprint, groupId }) => ({
         user_id: userId,
         fingerprint,
         group_id: groupId,
@@ -47,7 +47,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
       const asked = isOpen() ? null : await client.readFromNewPort('call_peer', params, options);
       return asked ? { ...asked.answer, from: asked.local } : client.read('call_peer', params, options);
     },
-    localEnd: () => client.link?.local ?? null,
+    localEnd: () => client.connection?.local ?? null,
     reportPeer: (file, { userId, fingerprint }, reason) => {
       const report = { ...ofFile(file), user_id: userId, fingerprint, reason };
       client.read('report_peer', report).catch((error: unknown) => {
@@ -70,8 +70,8 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
         await sleep(AGAIN_MS, null, { signal, ref: false }).catch(() => {});
       }
     },
-    linkError: () => {
-      const error = client.linkError;
+    connectionError: () => {
+      const error = client.connectionError;
       return error && { code: error.code, message: error.message };
     },
   };

@@ -153,9 +153,9 @@ export interface TrackerPort {
   ): Promise<void>;
   /** Takes back `beginDownload`, at once and not through the outbox: delivered late, it could end a complete copy. */
   dropCopy(file: FileRef, manifestHash: Uint8Array, options: { timeoutMs: number }): Promise<void>;
-  /** For each ticket holder, in order: whether it is still logged in on that daemon and a member of the group. */
-  checkHolders(
-    holders: readonly { readonly userId: string; readonly fingerprint: string; readonly groupId: string }[],
+  /** For each ticket bearer, in order: whether it is still logged in on that daemon and a member of the group. */
+  checkBearers(
+    bearers: readonly { readonly userId: string; readonly fingerprint: string; readonly groupId: string }[],
     options: { signal: AbortSignal; timeoutMs: number },
   ): Promise<readonly ('valid' | 'logged_out' | 'left')[]>;
   /**
@@ -177,7 +177,7 @@ export interface TrackerPort {
    */
   watchFile(file: VersionRef, onEvent: (event: WatchFileEvent) => void, signal: AbortSignal): void;
   /** null while a tracker is reachable, otherwise the error. */
-  linkError(): { readonly code: string; readonly message: string } | null;
+  connectionError(): { readonly code: string; readonly message: string } | null;
 }
 export type WatchFileEvent = EventOf<TrackerApi, 'watch_file'>;
 

@@ -68,7 +68,7 @@ export class LightDaemon {
       trust: new ClusterTrust(settings, [], true),
       settings,
       addresses: ports.map((port) => ({ host: HOST, port })),
-      onLink: (link) => {
+      onConnection: (link) => {
         if (link) this.counts.links++;
         else this.isBack = false;
       },

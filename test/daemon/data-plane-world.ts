@@ -228,7 +228,7 @@ export class World {
         const up = this.#peersOf(this.#file(fileName));
         setImmediate(() => onEvent({ index: 1, reset: true, up, down: [], removed: false }));
       },
-      checkHolders: async (holders) => {
+      checkBearers: async (holders) => {
         if (this.trackerError) throw this.trackerError;
         return holders.map(({ userId }) => (this.removed.has(userId) ? 'left' : 'valid'));
       },
@@ -242,7 +242,7 @@ export class World {
       },
       localEnd: () => null,
       reportPeer: (_file, { userId }, reason) => this.reported.push(`${userId}: ${reason}`),
-      linkError: () => this.trackerError,
+      connectionError: () => this.trackerError,
     };
   }
 

@@ -68,7 +68,7 @@ export class SimDisk implements Disk {
     return Buffer.from(text, 'latin1');
   }
 
-  readLink(path: string) {
+  readSymlink(path: string) {
     return this.#require(path, 'link').text;
   }
 
@@ -140,7 +140,7 @@ export class SimDisk implements Disk {
     this.#fs.add(path, this.#fs.newNode('directory', ''));
   }
 
-  makeLink(path: string, target: string) {
+  makeSymlink(path: string, target: string) {
     this.#process.step(`symlink ${path}`);
     this.#fs.add(path, this.#fs.newNode('link', target));
   }

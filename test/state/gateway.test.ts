@@ -6,7 +6,7 @@ import { loginWaitMs } from '../../cluster/state/access/attempts.ts';
 import { toHex } from '../../cluster/state/base/bytes.ts';
 import { SESSIONS_PER_USER_MAX } from '../../cluster/state/base/limits.ts';
 import type { Payloads } from '../../cluster/state/log/types.ts';
-import { sessionInfo, standingOfHolder } from '../../cluster/state/lookups.ts';
+import { sessionInfo, standingOfBearer } from '../../cluster/state/lookups.ts';
 import { listLinks } from '../../cluster/state/queries/link-listing.ts';
 import {
   findLinkEntry,
@@ -262,7 +262,7 @@ test('a link ends for good when it is revoked, expires, or its maker loses the r
     const hash = hashHex(world.state);
     world.restart();
     assert.is(hashHex(world.state), hash);
-    const standing = () => standingOfHolder(world.state, { ...G, user_id: 'bob', fingerprint: fingerprintOf('s') });
+    const standing = () => standingOfBearer(world.state, { ...G, user_id: 'bob', fingerprint: fingerprintOf('s') });
     assert.is(standing(), 'valid');
     assert.ok(isWorkDue(world.state, world.state.elapsed + 2 * HOUR_MS));
     end(world);

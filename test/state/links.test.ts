@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { toHex } from '../../cluster/state/base/bytes.ts';
 import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
 import type { Payloads } from '../../cluster/state/log/types.ts';
-import { standingOfHolder } from '../../cluster/state/lookups.ts';
+import { standingOfBearer } from '../../cluster/state/lookups.ts';
 import { listLinkedFiles, listLinks } from '../../cluster/state/queries/link-listing.ts';
 import { linkContent, listLinkDirectory, requireLink } from '../../cluster/state/queries/link-queries.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
@@ -44,7 +44,7 @@ function standing(world: World, secret: string): string {
   const holder = { ...G, user_id: row?.user_id ?? 'bob', fingerprint: fingerprintOf(secret) };
   const isOpen = row !== undefined && row.state !== 'suspended';
   (isOpen ? assert.not.throws : assert.throws)(() => open(world, secret));
-  assert.is(standingOfHolder(world.state, holder), isOpen ? 'valid' : 'logged_out');
+  assert.is(standingOfBearer(world.state, holder), isOpen ? 'valid' : 'logged_out');
   return row ? [row.path, row.suspension ?? (row.state === 'gone' ? 'gone' : [])].flat().join(' ') : 'ended';
 }
 

@@ -8,7 +8,7 @@ import type { State } from '../../cluster/state/model/state.ts';
 import { storedName } from '../../cluster/state/storage/database.ts';
 import { receives } from '../../cluster/state/tree/folders.ts';
 import { versionsAt } from '../../cluster/state/tree/versions.ts';
-import { isInsideLink, parentOf, pathProblem } from '../../codec/group-path.ts';
+import { isInsideSymlink, parentOf, pathProblem } from '../../codec/group-path.ts';
 
 const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
 const bytesOf = (entry: Entry) => (entry.kind === 'file' ? metadataSizeOf(entry.content) : entrySizeOf(entry));
@@ -111,7 +111,7 @@ function checkGroup(state: State, group: Group): Entry[] {
       /directory|file/,
       `${path} has a parent`,
     );
-    if (kind === 'link') assert.ok(isInsideLink(path, target));
+    if (kind === 'link') assert.ok(isInsideSymlink(path, target));
   }
   for (const id of tree.locks.keys()) assert.equal(state.entries.withId(group, id)?.kind, 'file');
   return rows;

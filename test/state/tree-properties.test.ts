@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand } from '../../cluster/state/log/commands.ts';
 import type { Applied } from '../../cluster/state/log/types.ts';
-import { fileNameOfPath, isBelow, isInsideLink, parentOf } from '../../codec/group-path.ts';
+import { fileNameOfPath, isBelow, isInsideSymlink, parentOf } from '../../codec/group-path.ts';
 import type { Change, CommitStep } from '../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { contentsOf, shareCountOf } from './rows.ts';
@@ -77,7 +77,7 @@ function naiveStep(tree: Naive, one: CommitStep, user: string, mayEditAll: boole
   if (one.expect !== (node?.revision ?? 0)) return 'stale';
   if (one.op === 'put' || one.op === 'mkdir' || one.op === 'link') {
     if (node?.kind === 'directory') return 'stale';
-    if (one.op === 'link' && !isInsideLink(one.path, one.target)) return 'forbidden';
+    if (one.op === 'link' && !isInsideSymlink(one.path, one.target)) return 'forbidden';
     if (node ? one.op === 'link' && under(one.path).length > 0 : !makeParents(one.path)) return 'stale';
     if (node && isForbidden(node)) return 'forbidden';
     const kind = { put: 'file', mkdir: 'directory', link: 'link' }[one.op];

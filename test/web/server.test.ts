@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { endPage, isOpen, linkTo, newKey } from '../../cli/web/always.ts';
+import { endPage, isOpen, launchUrlOf, newKey } from '../../cli/web/always.ts';
 import { refuses } from '../cli/control-server.ts';
 import { RunningMt } from '../cli/run-mt.ts';
 import { until } from '../harness/until.ts';
@@ -140,7 +140,7 @@ test('what mt web starts the browser with opens the page once, and to no other u
     if (process.getuid!() === 0) assert.is(await locationOf(link, 65_534), '/');
     assert.is(await locationOf(link), `/#key=${key}`);
     assert.is(await locationOf(link), '/');
-    assert.is(await linkTo({ port: Number(port), key: newKey() }), null);
+    assert.is(await launchUrlOf({ port: Number(port), key: newKey() }), null);
   } finally {
     running.type('\x03');
     await running.done;

@@ -1,10 +1,10 @@
-// Methods of daemons about each other: whether the holders of tickets are still allowed to fetch, and reports of banned peers.
+// Methods of daemons about each other: whether the bearers of tickets are still allowed to fetch, and reports of banned peers.
 import { requireSession } from '../../state/access/guards.ts';
-import { isSharer, mayUse, standingOfHolder } from '../../state/lookups.ts';
+import { isSharer, mayUse, standingOfBearer } from '../../state/lookups.ts';
 import { findFile } from '../../state/queries/locating.ts';
 import type { Handler, HandlerTable } from './context.ts';
 
-const checkHolders: Handler<'check_holders'> = async (
+const checkBearers: Handler<'check_holders'> = async (
   context,
   { fingerprint },
   { session, holders },
@@ -13,8 +13,8 @@ const checkHolders: Handler<'check_holders'> = async (
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   requireSession(state, { fingerprint, session });
-  const standings = holders.map((holder) =>
-    mayUse(state, holder.group_id, { fingerprint, session }) ? standingOfHolder(state, holder) : 'left',
+  const standings = holders.map((bearer) =>
+    mayUse(state, bearer.group_id, { fingerprint, session }) ? standingOfBearer(state, bearer) : 'left',
   );
   return { standings };
 };
@@ -36,6 +36,6 @@ const reportPeer: Handler<'report_peer'> = async (context, caller, params, { tim
 };
 
 export const peerHandlers: HandlerTable<'check_holders' | 'report_peer'> = {
-  check_holders: checkHolders,
+  check_holders: checkBearers,
   report_peer: reportPeer,
 };

@@ -14,7 +14,7 @@ import {
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import type { Payloads } from '../../state/log/types.ts';
-import { isMember, standingOfHolder } from '../../state/lookups.ts';
+import { isMember, standingOfBearer } from '../../state/lookups.ts';
 import { addressOf } from '../../state/model/records.ts';
 import { checkSpooled, mayReachMembers, requireSpool } from '../../state/rules/gateway/spools.ts';
 import { placeCall } from './call-peer.ts';
@@ -129,7 +129,7 @@ const callPeer: Handler<'spool_call_peer'> = async (context, { fingerprint, seen
   return placeCall(context, from, peers, { ...params, file_name: PROOF_FILE_NAME });
 };
 
-const checkHolders: Handler<'spool_check_holders'> = async (context, { fingerprint }, { holders }, { timeoutMs }) => {
+const checkBearers: Handler<'spool_check_holders'> = async (context, { fingerprint }, { holders }, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   const spools = state.gateway.spoolsOf(fingerprint);
@@ -138,7 +138,7 @@ const checkHolders: Handler<'spool_check_holders'> = async (context, { fingerpri
     return group !== undefined && spools.some(({ daemon }) => mayReachMembers(state, group, daemon));
   };
   const groups = new Set([...new Set(holders.map(({ group_id }) => group_id))].filter(isReached));
-  const standings = holders.map((holder) => (groups.has(holder.group_id) ? standingOfHolder(state, holder) : 'left'));
+  const standings = holders.map((holder) => (groups.has(holder.group_id) ? standingOfBearer(state, holder) : 'left'));
   return { standings };
 };
 
@@ -157,6 +157,6 @@ export const spoolHandlers = {
   end_spool: logged('end_spool'),
   check_spooled: check,
   spool_call_peer: callPeer,
-  spool_check_holders: checkHolders,
+  spool_check_holders: checkBearers,
   watch_calls: watchCalls,
 };

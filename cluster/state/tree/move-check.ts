@@ -1,6 +1,6 @@
 // Whether a commit may move an entry. Since rules 4, a directory's tallies and measures answer for the entries in it, so only those that an
 // earlier step has named are checked singly.
-import { isInsideLink, pathProblem } from '../../../codec/group-path.ts';
+import { isInsideSymlink, pathProblem } from '../../../codec/group-path.ts';
 import { TREE_DEPTH_MAX, TREE_PATH_BYTES_MAX } from '../../../codec/limits.ts';
 import type { Refusal } from '../../../codec/tracker/tree-rpc.ts';
 import { isLockedAgainst, lockOf } from '../access/access.ts';
@@ -139,7 +139,7 @@ export class MoveCheck {
     const group = this.#group;
     const { kind, target, file } = slot.node!;
     if (pathProblem(path) !== null) return unmovable('A path would become too long, too deep or invalid');
-    if (kind === 'link' && !isInsideLink(path, target)) return unmovable('A link would leave the folder');
+    if (kind === 'link' && !isInsideSymlink(path, target)) return unmovable('A link would leave the folder');
     if (kind !== 'file') return null;
     const there = isAlone ? this.#slotAt(path) : undefined;
     if (there && (there.isDeleted || versionsAt(state, there.place).removed.length > 0)) {

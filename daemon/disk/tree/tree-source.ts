@@ -14,7 +14,7 @@ const OPEN_MAX = 32;
 /** Fewer files are read on the main thread. */
 const BATCH_FILES_MIN = 8;
 
-/** Error codes that mean the name now refers to another file, a link or nothing. */
+/** Error codes that mean the name now refers to another file, a symlink or nothing. */
 const IS_ANOTHER: ReadonlySet<string> = new Set(['CHANGED', 'ELOOP', 'ENOTDIR', 'ENOENT']);
 
 interface Part {

@@ -1,5 +1,5 @@
 // The worker thread that runs batches of synchronous system calls on small files. Like tree-source.ts, scan.ts and
-// unpack.ts, it works only below a directory handle, follows no links and overwrites nothing.
+// unpack.ts, it works only below a directory handle, follows no symlinks and overwrites nothing.
 import {
   type BigIntStats,
   chmodSync,
@@ -149,7 +149,7 @@ function walk(directories: readonly string[], descent: Descent): TreeAnswer {
         names.push(below(directory, entry.name));
       }
     } catch (error) {
-      // A subdirectory may be gone, replaced by a link, or unreadable. Only the root must be readable.
+      // A subdirectory may be gone, replaced by a symlink, or unreadable. Only the root must be readable.
       if (directory === '') throw error;
     }
   }

@@ -15,10 +15,10 @@ export const MESSAGES = {
     'The disk that was mounted here is missing or is another one. Mount it, or run the mt sync or mt keep command again to fetch its files',
   specialInTheWay: (what: string): string =>
     `The group has this path, and your entry here is ignored (${what}). Move it away`,
-  outsideLinkRule: 'links that leave the folder',
+  outsideSymlinkRule: 'links that leave the folder',
   dataRule: "the daemon's data directory",
   specialRule: 'sockets and devices',
-  outsideLink: "The group's entry is a link that leaves the folder. Delete it on the computer that made it",
+  outsideSymlink: "The group's entry is a link that leaves the folder. Delete it on the computer that made it",
   collision: 'The group has a file with the name of one of its directories. Remove one of the two with mt remove_file',
   ignoredInTheWay:
     'The group has a file here, and your directory still contains files that do not sync. Move them away',

@@ -1,7 +1,7 @@
 // The reconciler: compares the local and the remote entry of one path with their base, and decides the next step. It is pure, and every
 // conflict is decided here. docs/folders.md has the rules as a table.
 
-import { isInsideLink } from '../../../codec/group-path.ts';
+import { isInsideSymlink } from '../../../codec/group-path.ts';
 import { ancestorsOf, hidesDescendants, isMissingMount } from './ancestors.ts';
 import {
   assumedRemote,
@@ -108,8 +108,8 @@ function exclude(situation: Situation): Step | null {
     if (remote && policy.mode !== 'send') return problem('FILE_EXISTS', MESSAGES.specialInTheWay(local.note));
     return { op: 'rest', state: 'ignored', forget: true, rule: local.note };
   }
-  if (remote?.kind === 'link' && !isInsideLink(path, remote.content) && !local) {
-    return { op: 'rest', state: 'ignored', forget: true, rule: MESSAGES.outsideLinkRule };
+  if (remote?.kind === 'link' && !isInsideSymlink(path, remote.content) && !local) {
+    return { op: 'rest', state: 'ignored', forget: true, rule: MESSAGES.outsideSymlinkRule };
   }
   return null;
 }
@@ -359,8 +359,8 @@ function mayPublishBelow({ ancestors }: Situation): boolean {
 /** Installs the remote entry, after whatever must happen first. */
 function pull({ row, ancestors, view, policy }: Situation, displace: Displace): Step {
   const remote = row.remote!;
-  if (remote.kind === 'link' && !isInsideLink(row.path, remote.content))
-    return problem('FORBIDDEN', MESSAGES.outsideLink);
+  if (remote.kind === 'link' && !isInsideSymlink(row.path, remote.content))
+    return problem('FORBIDDEN', MESSAGES.outsideSymlink);
   const nameProblem = policy.nameProblem(row.path);
   if (nameProblem) return problem('INVALID_NAME', nameProblem);
   if (ancestors.some((ancestor) => ancestor.remote?.kind !== 'directory'))

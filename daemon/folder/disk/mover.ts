@@ -47,7 +47,7 @@ export class Mover {
     const [ours, theirs] = [source.stat(from), target.stat(to)];
     if (!ours || !theirs) return false;
     if (ours.kind !== theirs.kind || ours.kind === 'other') return true;
-    if (ours.kind === 'link') return source.readLink(from) !== target.readLink(to);
+    if (ours.kind === 'link') return source.readSymlink(from) !== target.readSymlink(to);
     return ours.kind === 'file' && (ours.size !== theirs.size || !(await this.#hasSameBytes(from, to)));
   }
 
@@ -76,7 +76,7 @@ export class Mover {
     }
     if (isThere && stat.kind === 'file') this.#foundFiles.add(to);
     else if (stat.kind === 'file') await this.#copy(from, to, stat);
-    else if (!isThere) target.makeLink(to, source.readLink(from));
+    else if (!isThere) target.makeSymlink(to, source.readSymlink(from));
     this.#copied.set(from, stat);
   }
 

@@ -164,7 +164,7 @@ export class RealDisk implements Disk {
     });
   }
 
-  readLink(path: string): string {
+  readSymlink(path: string): string {
     return portableTarget(fs.readlinkSync(this.#at(path)));
   }
 
@@ -274,7 +274,7 @@ export class RealDisk implements Disk {
     ifSupported(() => this.write(GIT_EXCLUSION, Buffer.from('*\n')));
   }
 
-  makeLink(path: string, target: string): void {
+  makeSymlink(path: string, target: string): void {
     fs.symlinkSync(target, this.#at(path));
   }
 

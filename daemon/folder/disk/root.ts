@@ -12,7 +12,7 @@ import { errnoOf } from '../ports/disk.ts';
 import { markerPath, PRIVATE_DIRECTORY, type Rules, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import type { FolderRecord } from '../rules/settings.ts';
 
-/** Where `typed` leads, through the user's own links only. @param typed absolute. @throws MtError */
+/** Where `typed` leads, through the user's own symlinks only. @param typed absolute. @throws MtError */
 export async function requireDirectory(typed: string): Promise<DirectoryIdentity> {
   try {
     const directory = await DirectoryHandle.named(typed);
@@ -56,13 +56,13 @@ export async function countSubdirectories(root: string, rules: Rules, path = '')
   return count;
 }
 
-/** The path of `inner` below `outer` as the disk spells it; null if it is not below. Both are absolute and without links. */
+/** The path of `inner` below `outer` as the disk spells it; null if it is not below. Both are absolute and without symlinks. */
 export function diskPathWithin(outer: string, inner: string): string | null {
   const isBelow = inner.startsWith(outer.endsWith(sep) ? outer : outer + sep);
   return isBelow ? relative(outer, inner).replaceAll(sep, '/') : null;
 }
 
-/** The path of `inner` below `outer`, as the trees spell it; null if it is not below. Both are absolute and without links. */
+/** The path of `inner` below `outer`, as the trees spell it; null if it is not below. Both are absolute and without symlinks. */
 export function pathWithin(outer: string, inner: string): string | null {
   return diskPathWithin(outer, inner)?.normalize() ?? null;
 }
@@ -72,7 +72,7 @@ export function hasMarker(path: string, { groupId, id }: FolderRecord): boolean 
   return existsSync(joinPath(path, markerPath(groupId, id)));
 }
 
-/** Whether `path` has the folder's marker and is not `other` under a second name: a link, a bind mount, or another mount of one share. */
+/** Whether `path` has the folder's marker and is not `other` under a second name: a symlink, a bind mount, or another mount of one share. */
 export function hasFilesApartFrom(path: string, other: string, record: FolderRecord): boolean {
   if (path === other || !hasMarker(path, record)) return false;
   if (!hasMarker(other, record)) return true;

@@ -61,7 +61,7 @@ export interface Disk {
   stat(path: string): Stat | null;
   list(path: string): string[];
   read(path: string): Uint8Array;
-  readLink(path: string): string;
+  readSymlink(path: string): string;
   space(): DiskSpace;
   /** The files at any depth below a directory, with the disk space that each takes. */
   filesBelow(path: string): { name: string; bytes: number }[];
@@ -79,7 +79,7 @@ export interface Disk {
   /** Whether a new entry in this directory would be listed under that name, in any Unicode form. It leaves nothing there. */
   keepsName(directory: string, name: string): boolean;
   makeDirectory(path: string): void;
-  makeLink(path: string, target: string): void;
+  makeSymlink(path: string, target: string): void;
   /** Creates a new file. */
   write(path: string, bytes: Uint8Array, attributes?: Attributes): void;
   /** Does as much as the disk supports. */

@@ -21,7 +21,7 @@ const FIXED = [
   PRIVATE_DIRECTORY,
   `${TEMPORARY_PREFIX}*`,
   MESSAGES.dataRule,
-  MESSAGES.outsideLinkRule,
+  MESSAGES.outsideSymlinkRule,
   MESSAGES.specialRule,
 ];
 /** Matches the fixed names under every spelling that some disk takes for them: other case, trailing dots, NTFS short names. */

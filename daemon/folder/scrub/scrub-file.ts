@@ -16,7 +16,7 @@ export async function scrubFile(checker: PieceChecker, file: FolderFile, call: S
     : null;
   const manifest = share && decodeManifest(share.manifest);
   const opened =
-    manifest && (await PieceFile.openShare(share.path, { ...share, manifest }, share, { followsLinks: false }));
+    manifest && (await PieceFile.openShare(share.path, { ...share, manifest }, share, { followsSymlinks: false }));
   let damaged = 0;
   try {
     for (let piece = 0; opened && piece < manifest.pieceCount; piece++) {

@@ -125,18 +125,18 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     listVersions: () => listVersions(client, group_id, signal),
     changes: ({ since, after, ...newer }) => {
       // Trackers that went back to a backup of an older release refuse the other fields.
-      const isKnown = (client.link?.version ?? PROOF_PROTOCOL) >= PROOF_PROTOCOL;
+      const isKnown = (client.connection?.version ?? PROOF_PROTOCOL) >= PROOF_PROTOCOL;
       return client.read('changes', { group_id, since, after, ...(isKnown && newer) }, call);
     },
     commit: ({ replaced, ...commit }) => {
-      const isKnown = (client.link?.version ?? 0) >= PUBLISHER_PROTOCOL;
+      const isKnown = (client.connection?.version ?? 0) >= PUBLISHER_PROTOCOL;
       const steps = isKnown ? commit.steps : withoutPublishers(commit.steps);
       // Without a connection it stays in: a refused commit is repeated, and a dropped report is lost.
-      const isTold = replaced && (client.link?.version ?? LIVE_LINKS_PROTOCOL) >= LIVE_LINKS_PROTOCOL;
+      const isTold = replaced && (client.connection?.version ?? LIVE_LINKS_PROTOCOL) >= LIVE_LINKS_PROTOCOL;
       return client.command('commit', { group_id, ...commit, steps, ...(isTold && { replaced }) }, call);
     },
     checkFolder: async (id) => {
-      const isKnown = (client.link?.version ?? 0) >= CROWD_PROTOCOL;
+      const isKnown = (client.connection?.version ?? 0) >= CROWD_PROTOCOL;
       return isKnown ? (await client.read('check_folder', { group_id, id }, call)).folder : null;
     },
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,

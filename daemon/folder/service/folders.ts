@@ -33,7 +33,7 @@ export interface FoldersParts {
   readonly db: Sqlite;
   /** Where each folder's database is. */
   readonly directory: string;
-  /** The data directory, and those that the daemon makes in it. Absolute, without links. */
+  /** The data directory, and those that the daemon makes in it. Absolute, without symlinks. */
   readonly dataDirectories: readonly string[];
   readonly client: TrackerClient;
   readonly shares: Shares;

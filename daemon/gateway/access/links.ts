@@ -86,7 +86,7 @@ export class Links {
       ...peers.trackers,
       locateFile,
       locateBatch: async (_groupId, files, wait) => {
-        if ((client.link?.version ?? 0) < DETAILS_PROTOCOL) {
+        if ((client.connection?.version ?? 0) < DETAILS_PROTOCOL) {
           throw new MtError('PROTOCOL_VERSION', 'The tracker locates no batches for a link');
         }
         const items = files.map(({ fileName, manifestHash }) => ({

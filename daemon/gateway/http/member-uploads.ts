@@ -88,7 +88,7 @@ export class MemberUploads {
     if (settings.reader) throw new MtError('FORBIDDEN', `You are a reader of ${group_id}, and cannot change it`);
     spool.requireRoom(size);
     const { path, revision: as_of } =
-      (client.link?.version ?? 0) < DETAILS_PROTOCOL
+      (client.connection?.version ?? 0) < DETAILS_PROTOCOL
         ? { path: meant.path, revision: null }
         : await client.read('follow_path', { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
     const entry = await findListed(client, group_id, path, wait);

@@ -1,5 +1,5 @@
 // The gateway among the peers. It serves the spool under its own key, and fetches under the key of each session or link, since a ticket
-// is bound to that. All share one port: a holder that dials back names its call in the TLS handshake, which selects the key.
+// is bound to that. All share one port: a seeder that dials back names its call in the TLS handshake, which selects the key.
 
 import { createPrivateKey } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
@@ -66,8 +66,8 @@ export class PeerPort {
     });
     this.trackers = {
       ...makeTrackerPort(client, log),
-      checkHolders: async (holders, wait) => {
-        const rows = holders.map(({ userId: user_id, fingerprint, groupId: group_id }) => ({
+      checkBearers: async (bearers, wait) => {
+        const rows = bearers.map(({ userId: user_id, fingerprint, groupId: group_id }) => ({
           user_id,
           fingerprint,
           group_id,
@@ -98,13 +98,13 @@ export class PeerPort {
       ...{ listen, announce: null, mapped: () => null, ownHosts, onMoved: () => {} },
       listenPort: () => this.#listenPort.address,
       openListenPort: () => void this.#listenPort.open().catch(() => {}),
-      hostTowardsTrackers: () => client.link?.local.host ?? null,
+      hostTowardsTrackers: () => client.connection?.local.host ?? null,
       onNetwork: () => client.onNetwork((host) => this.addresses.has(host)),
     });
     this.#timer = every(RECHECK_MS, () => this.#serving.onGap());
   }
 
-  /** Every address at which a holder may dial back. */
+  /** Every address at which a seeder may dial back. */
   get allAddresses(): Address[] {
     return [this.addresses.main, ...this.addresses.others];
   }
@@ -143,8 +143,8 @@ export class PeerPort {
   /** A ticket outlives a removal, so the trackers are asked about every peer. Without a quorum, none is admitted. */
   async #admit(hello: WantHello, fingerprint: string): Promise<Admitted> {
     const admitted = await this.#serving.admit(hello, fingerprint);
-    const holder = { userId: admitted.ticket.user_id, fingerprint, groupId: hello.group_id };
-    const [standing] = await this.trackers.checkHolders([holder], {
+    const bearer = { userId: admitted.ticket.user_id, fingerprint, groupId: hello.group_id };
+    const [standing] = await this.trackers.checkBearers([bearer], {
       timeoutMs: RECHECK_MS,
       signal: this.#closing.signal,
     });

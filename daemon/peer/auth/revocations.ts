@@ -4,11 +4,11 @@
 import { CLOCK_SKEW_MS } from '../../../codec/auth/ticket.ts';
 import { TICKET_LIFE_MS } from '../../../codec/limits.ts';
 
-/** The grace period for tickets of the previous epoch, within which valid holders renew. */
+/** The grace period for tickets of the previous epoch, within which valid bearers renew. */
 const RENEWAL_MS_MAX = 10_000;
 /**
  * The grace period when the epoch rose during a gap in the event stream. It is unknown who left, so it is short enough
- * to cut that user off within 5 s. Valid holders renew within 2 s of the event.
+ * to cut that user off within 5 s. Valid bearers renew within 2 s of the event.
  */
 const RENEWAL_AFTER_GAP_MS = 4_000;
 /** After this time, every ticket issued before the revocation has expired. */
@@ -16,7 +16,7 @@ const REMEMBERED_MS = TICKET_LIFE_MS + 2 * CLOCK_SKEW_MS;
 /** Above this many, the oldest is dropped. The group's epoch still rejects its tickets within RENEWAL_MS_MAX. */
 const REVOCATIONS_MAX = 100_000;
 
-export interface Holder {
+export interface Bearer {
   readonly userId: string;
   readonly fingerprint: string;
   readonly groupId: string;
@@ -51,7 +51,7 @@ export class Revocations {
   }
 
   /** Lifts revocations after the trackers confirmed the user's session and membership. */
-  lift({ userId, fingerprint, groupId }: Holder): void {
+  lift({ userId, fingerprint, groupId }: Bearer): void {
     for (const daemon of [null, fingerprint]) {
       for (const group of [null, groupId]) this.#revoked.delete(keyOf(userId, daemon, group));
     }
@@ -72,9 +72,9 @@ export class Revocations {
     return this.#epochs.get(groupId)?.epoch ?? null;
   }
 
-  /** Whether this holder's ticket, of this epoch and issued at `madeAtMs` (Unix ms), is revoked. */
-  isRevoked(holder: Holder, ticket: { epoch: number; madeAtMs: number }): boolean {
-    const { userId, fingerprint, groupId } = holder;
+  /** Whether this bearer's ticket, of this epoch and issued at `madeAtMs` (Unix ms), is revoked. */
+  isRevoked(bearer: Bearer, ticket: { epoch: number; madeAtMs: number }): boolean {
+    const { userId, fingerprint, groupId } = bearer;
     for (const daemon of [null, fingerprint]) {
       for (const group of [null, groupId]) {
         const found = this.#revoked.get(keyOf(userId, daemon, group));
@@ -101,10 +101,10 @@ function keyOf(userId: string, fingerprint: string | null, groupId: string | nul
   return `${userId}/${fingerprint ?? '*'}/${groupId ?? '*'}`;
 }
 
-export function isMatch(revocation: Revocation, holder: Holder): boolean {
+export function isMatch(revocation: Revocation, bearer: Bearer): boolean {
   return (
-    revocation.userId === holder.userId &&
-    (revocation.fingerprint === null || revocation.fingerprint === holder.fingerprint) &&
-    (revocation.groupId === null || revocation.groupId === holder.groupId)
+    revocation.userId === bearer.userId &&
+    (revocation.fingerprint === null || revocation.fingerprint === bearer.fingerprint) &&
+    (revocation.groupId === null || revocation.groupId === bearer.groupId)
   );
 }

@@ -1,5 +1,5 @@
 // The responding side of connection reversal (reversal-requester.ts): a peer cannot reach this daemon, so this daemon dials it. It
-// dials only ticket holders, only at addresses that the trackers observed, and at a limited rate, so that it cannot be
+// dials only ticket bearers, only at addresses that the trackers observed, and at a limited rate, so that it cannot be
 // used as a port scanner.
 import type { KeyObject } from 'node:crypto';
 import type { Socket } from 'node:net';

@@ -7,8 +7,8 @@ import { HASH_SIZE } from '../../../codec/tracker/batch.ts';
 import type { Copies } from '../../copies/copies.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { PieceMessage } from '../../pieces/messages.ts';
+import type { TicketBearers } from '../auth/ticket-bearers.ts';
 import type { TicketCheck } from '../auth/ticket-check.ts';
-import type { TicketHolders } from '../auth/ticket-holders.ts';
 import type { Detail } from '../link/link-messages.ts';
 import type { LinkOwner, PeerLink } from '../link/peer-link.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
@@ -19,7 +19,7 @@ import type { Confirmer } from './confirmer.ts';
 export interface GroupLinksParts {
   readonly copies: Copies;
   readonly tickets: TicketCheck;
-  readonly holders: TicketHolders;
+  readonly bearers: TicketBearers;
   readonly resources: SwarmResources;
   readonly confirmer: Confirmer;
 }
@@ -74,7 +74,7 @@ export class GroupLinks implements LinkOwner {
 
   /** A valid ticket keeps the link open until it expires. @throws MtError FORBIDDEN */
   async #accept(link: PeerLink, grant: Grant): Promise<void> {
-    await this.#parts.holders.confirm(grant);
+    await this.#parts.bearers.confirm(grant);
     this.#parts.tickets.extend(link, grant);
   }
 

@@ -19,8 +19,8 @@ import { sameBytes } from '../../system/same-bytes.ts';
 import { every, type Ticker } from '../../system/ticks.ts';
 import type { PeerPorts } from '../../transfer/ports.ts';
 import { isMatch, type Revocation } from '../auth/revocations.ts';
+import { TicketBearers } from '../auth/ticket-bearers.ts';
 import { TicketCheck } from '../auth/ticket-check.ts';
-import { TicketHolders } from '../auth/ticket-holders.ts';
 import type { PeerLink } from '../link/peer-link.ts';
 import type { Admitted, Gate } from '../listener.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
@@ -54,7 +54,7 @@ export class Serving implements Gate {
   /** Shares being opened, so that concurrent requests open one only once. */
   readonly #opening = new Map<string, Promise<Served>>();
   readonly #tickets: TicketCheck;
-  readonly #holders: TicketHolders;
+  readonly #bearers: TicketBearers;
   readonly #groupLinks: GroupLinks;
   readonly #timer: Ticker;
 
@@ -64,11 +64,11 @@ export class Serving implements Gate {
     this.#log = log;
     const { copies, trackers, identity } = ports;
     this.#tickets = new TicketCheck(identity);
-    this.#holders = new TicketHolders(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
+    this.#bearers = new TicketBearers(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
     this.#groupLinks = new GroupLinks({
       copies,
       tickets: this.#tickets,
-      holders: this.#holders,
+      bearers: this.#bearers,
       resources,
       confirmer: new Confirmer(copies),
     });
@@ -79,7 +79,7 @@ export class Serving implements Gate {
     if (fingerprint === this.#ports.identity.fingerprint) throw new MtError('FORBIDDEN', 'This daemon dialled itself');
     const file = { groupId: hello.group_id, fileName: hello.file_name };
     const ticket = this.#tickets.read(hello.ticket, { ...file, fingerprint, manifestHash: hello.manifest_hash });
-    await this.#holders.confirm(ticket);
+    await this.#bearers.confirm(ticket);
     this.#tickets.requireValid(ticket);
     if (hello.small_files) return this.#admitToGroup(ticket);
     const served = this.#find(file, hello.manifest_hash) ?? (await this.#openOnce(file, hello.manifest_hash));
@@ -160,7 +160,7 @@ export class Serving implements Gate {
       fingerprint,
       groupId,
     }));
-    this.#holders.onGap(connected, this.#ports.identity.nowMs());
+    this.#bearers.onGap(connected, this.#ports.identity.nowMs());
   }
 
   /** All upload links, with the group of each. */
@@ -193,7 +193,7 @@ export class Serving implements Gate {
       );
     if (which !== null) return;
     this.#tickets.revocations.forgetEpochs();
-    this.#holders.close();
+    this.#bearers.close();
   }
 
   async close(): Promise<void> {

@@ -12,7 +12,7 @@ import { openUpload, type UploadSource } from '../upload-source.ts';
 
 export interface RelocateRequest {
   readonly file: FileRef;
-  /** Absolute, with links unresolved. */
+  /** Absolute, with symlinks unresolved. */
   readonly path: string;
   /** The version that a folder has or had under that name. */
   readonly inFolder?: LocalVersion | undefined;

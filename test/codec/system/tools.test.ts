@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isInsideLink } from '../../../codec/group-path.ts';
+import { isInsideSymlink } from '../../../codec/group-path.ts';
 import { portableTarget } from '../../../codec/system/symlinks.ts';
 import { systemProgram } from '../../../codec/system/tools.ts';
 
@@ -35,7 +35,7 @@ test("Windows' backslashes in a target are slashes, and a target that leaves the
   assert.is(portableTarget('..\\docs\\a.txt', 'windows'), '../docs/a.txt');
   assert.is(portableTarget('a\\b', 'linux'), 'a\\b');
   for (const target of ['..\\..\\x', 'C:\\x', '\\x', '\\\\server\\x']) {
-    assert.not.ok(isInsideLink('d/link', portableTarget(target, 'windows')), target);
+    assert.not.ok(isInsideSymlink('d/link', portableTarget(target, 'windows')), target);
   }
 });
 

@@ -144,7 +144,7 @@ test('a tracker that can decide nothing is not asked without a pause', async () 
   const { client: daemon } = client([one.address, address]);
   await failsWith('NO_QUORUM', daemon.command('create_group', { group_id: 'g' }, { timeoutMs: 3_000 }));
   assert.ok(asked >= 3 && asked <= 20, `${asked} times in 3 s`);
-  assert.is(daemon.linkError?.code ?? 'NO_QUORUM', 'NO_QUORUM');
+  assert.is(daemon.connectionError?.code ?? 'NO_QUORUM', 'NO_QUORUM');
 });
 
 test('sent and never answered: OUTCOME_UNKNOWN', async () => {

@@ -1,7 +1,7 @@
 // The first half of a commit: tries its steps on an overlay of the tree, and changes nothing. If none is refused, commit.ts applies all of
 // them without another check, so a commit is atomic without an undo log.
 
-import { isBelow, isInsideLink } from '../../../../codec/group-path.ts';
+import { isBelow, isInsideSymlink } from '../../../../codec/group-path.ts';
 import type { Refusal } from '../../../../codec/tracker/tree-rpc.ts';
 import { toHex } from '../../base/bytes.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf, REFUSALS_MAX } from '../../base/limits.ts';
@@ -95,7 +95,7 @@ class Plan {
   #write(step: Step<'put' | 'mkdir' | 'link'>, slot: Slot, ancestors: readonly Slot[]): Problem | null {
     const before = slot.node;
     if (before?.kind === 'directory') return stale('It is a directory in the group');
-    if (step.op === 'link' && !isInsideLink(step.path, step.target)) {
+    if (step.op === 'link' && !isInsideSymlink(step.path, step.target)) {
       return { reason: 'forbidden', message: 'The link leaves the folder' };
     }
     if (step.op === 'link' && before && !slot.children.isEmpty) return stale('It is also a directory in the group');

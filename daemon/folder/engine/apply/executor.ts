@@ -2,7 +2,7 @@
 // name that it has not archived, and records the result in the trees.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, isInsideSymlink, parentOf } from '../../../../codec/group-path.ts';
 import { hasContent, isIdentical, type Local, lastingMarks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { join, lastName } from '../../core/paths.ts';
@@ -178,7 +178,7 @@ export class Executor {
     const remote = trees.get(path).remote!;
     try {
       if (remote.kind === 'directory') disk.makeDirectory(diskPath);
-      else if (remote.kind === 'link') disk.makeLink(diskPath, spellTarget(trees, path, remote.content));
+      else if (remote.kind === 'link') disk.makeSymlink(diskPath, spellTarget(trees, path, remote.content));
       else if (remote.kind === 'file' && disk.hardLink(staged!.diskPath, diskPath)) disk.unlink(staged!.diskPath);
       else if (disk.stat(diskPath)) throw this.#nameTaken(path);
       else disk.rename(staged!.diskPath, diskPath);
@@ -270,7 +270,7 @@ export class Executor {
     if (inUse.hasOpenDatabaseBelow(from) || settings.data?.some((path) => isBelow(path, from))) return false;
     if (to.split('/').length >= from.split('/').length) return true;
     for (const { path, local } of trees.irregularBelow(from))
-      if (local?.kind === 'link' && !isInsideLink(to + path.slice(from.length), local.content)) return false;
+      if (local?.kind === 'link' && !isInsideSymlink(to + path.slice(from.length), local.content)) return false;
     return true;
   }
 

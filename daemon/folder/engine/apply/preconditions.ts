@@ -74,7 +74,7 @@ export class Preconditions {
   #matches({ local, path }: Row, diskPath: string, stat: Stat): boolean {
     const { disk } = this.#space;
     if (local!.kind === 'file') return hasStamp(local, stat);
-    if (local!.kind === 'link') return stat.kind === 'link' && isSameTarget(disk.readLink(diskPath), local!.content);
+    if (local!.kind === 'link') return stat.kind === 'link' && isSameTarget(disk.readSymlink(diskPath), local!.content);
     if (stat.kind !== 'directory') return false;
     if (local!.kind === 'bundle') return extrasIn(this.#space, diskPath, local!) !== null;
     // A new directory often gets the inode of the one that was just removed.

@@ -1,7 +1,7 @@
 // Turns what the disk has at one path into a local entry. It reads only; scanner.ts stores the result.
 
 import { isMtError } from '../../../../codec/errors.ts';
-import { isInsideLink, pathProblem } from '../../../../codec/group-path.ts';
+import { isInsideSymlink, pathProblem } from '../../../../codec/group-path.ts';
 import { FILE_SIZE_MAX } from '../../../pieces/geometry.ts';
 import { dataFiles } from '../../../process/paths.ts';
 import { isErrno } from '../../../system/disk-error.ts';
@@ -76,13 +76,13 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
   if (stat.kind === 'file') return describeFile(parts, row, diskPath, stat);
   if (stat.kind === 'directory') return describeDirectory(parts, row, diskPath, stat);
   if (stat.kind === 'other') return { ...NO_LOCAL, kind: 'special', note: MESSAGES.specialRule };
-  const spelled = disk.readLink(diskPath);
+  const spelled = disk.readSymlink(diskPath);
   const known = [row.remote, row.base?.local].find((one) => one?.kind === 'link' && isSameTarget(one.content, spelled));
   const target = known?.content ?? spelled;
-  const isInside = isInsideLink(path, target);
+  const isInside = isInsideSymlink(path, target);
   if (isInside && !row.base && exclusions.retainsLink(path, target))
-    return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.outsideLinkRule };
-  return isInside ? linkEntry(stat, target) : { ...NO_LOCAL, kind: 'special', note: MESSAGES.outsideLinkRule };
+    return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.outsideSymlinkRule };
+  return isInside ? linkEntry(stat, target) : { ...NO_LOCAL, kind: 'special', note: MESSAGES.outsideSymlinkRule };
 }
 
 /** An ignored entry is still read while it may equal its base, so that its content is served. */

@@ -4,7 +4,7 @@
 // is absent: editors save by deleting and renaming, and a directory may return from another disk or a backup.
 
 import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
-import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, isInsideSymlink, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isSame, isSameFile, type Local, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
@@ -145,9 +145,9 @@ export class Exclusions {
 
   /** Whether a link led out of the folder before its directory was moved. It is retained then. */
   retainsLink(path: string, target: string): boolean {
-    const origin = this.#formerPaths(path).find(({ from }) => !isInsideLink(from, target))?.from;
+    const origin = this.#formerPaths(path).find(({ from }) => !isInsideSymlink(from, target))?.from;
     if (origin === undefined) return false;
-    this.#retained.set(path, { rule: MESSAGES.outsideLinkRule, origin, isDirectory: false, cause: 'link' });
+    this.#retained.set(path, { rule: MESSAGES.outsideSymlinkRule, origin, isDirectory: false, cause: 'link' });
     return true;
   }
 

@@ -1,5 +1,5 @@
-// Fetches unverified slices of one content from its holders. Each slice comes from the one holder that is expected to deliver it first, so a
-// wrong slice has one culprit. A holder that fails or falls far behind is replaced. fetch/sources.ts finds and dials them.
+// Fetches unverified slices of one content from its seeders. Each slice comes from the one seeder that is expected to deliver it first, so a
+// wrong slice has one culprit. A seeder that fails or falls far behind is replaced. fetch/sources.ts finds and dials them.
 //
 // A reader does not join the swarm: it needs certain pieces in order, and offers none.
 
@@ -11,12 +11,12 @@ import { DownloadBudget } from '../peer/link/download-budget.ts';
 import type { PeerLink } from '../peer/link/peer-link.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
-import { HolderLink, type SliceRequest, Speed } from './holder-link.ts';
 import { type ContentRef, versionRefOf } from './ports.ts';
 import type { Demand } from './read-ahead.ts';
+import { SeederLink, type SliceRequest, Speed } from './seeder-link.ts';
 
 const CHECK_INTERVAL_MS = 100;
-/** A holder is replaced once a slice has taken this long, and another holder is expected to be this many times as fast. */
+/** A seeder is replaced once a slice has taken this long, and another seeder is expected to be this many times as fast. */
 const REPLACE_AFTER_MS = 1_000;
 const REPLACE_FACTOR = 4;
 /** A slice fails after this many links ended while sending it, since each may have counted as progress. */
@@ -27,14 +27,14 @@ export interface Sender {
   readonly fingerprint: string;
 }
 
-/** Shared by slices that should come from one holder, for as long as it is connected. */
+/** Shared by slices that should come from one seeder, for as long as it is connected. */
 export interface Affinity {
   fingerprint: string | null;
 }
 
 export interface SliceFetch extends SliceRequest {
   readonly demand: Demand;
-  /** How long it may wait while no holder of its piece makes progress. */
+  /** How long it may wait while no seeder of its piece makes progress. */
   readonly patienceMs: number;
   readonly affinity?: Affinity;
 }
@@ -45,20 +45,20 @@ interface Job extends SliceFetch {
   losses: number;
 }
 
-/** No holder delivered a slice. */
+/** No seeder delivered a slice. */
 export class Unavailable extends Error {
   /** The users whose daemons the trackers list as online, with what went wrong. */
   readonly problems: ReadonlyMap<string, 'outdated' | 'silent' | MtError>;
   readonly hasWaited: boolean;
 
   constructor(problems: Unavailable['problems'], hasWaited: boolean) {
-    super('no holder delivered the slice');
+    super('no seeder delivered the slice');
     this.problems = problems;
     this.hasWaited = hasWaited;
   }
 }
 
-export interface HoldersOptions {
+export interface SeedersOptions {
   readonly content: ContentRef;
   readonly manifest: Manifest;
   readonly located: LocatedFile;
@@ -67,22 +67,22 @@ export interface HoldersOptions {
   readonly onRefused: (error: MtError) => void;
 }
 
-export class Holders {
+export class Seeders {
   readonly #context: FetchContext;
   readonly #manifest: Manifest;
   readonly #budget: DownloadBudget;
   readonly #sources: Sources;
   readonly #timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS);
   /** By fingerprint. A speed outlives its link. */
-  readonly #links = new Map<string, HolderLink<Job>>();
+  readonly #links = new Map<string, SeederLink<Job>>();
   readonly #speeds = new Map<string, Speed>();
   /** Not requested from anybody yet, oldest first. */
   readonly #queue: Job[] = [];
-  /** A holder that has gone may be restarting, so it is waited for. */
-  #hasLostHolder = false;
+  /** A seeder that has gone may be restarting, so it is waited for. */
+  #hasLostSeeder = false;
   #isClosed = false;
 
-  constructor(context: FetchContext, { content, manifest, located, isBanned, onRefused }: HoldersOptions) {
+  constructor(context: FetchContext, { content, manifest, located, isBanned, onRefused }: SeedersOptions) {
     this.#context = context;
     this.#manifest = manifest;
     this.#budget = new DownloadBudget(context.resources.downLimiter);
@@ -112,7 +112,7 @@ export class Holders {
     return job.result.promise;
   }
 
-  /** Ends the link of a holder that has just been banned. */
+  /** Ends the link of a seeder that has just been banned. */
   disconnect(fingerprint: string): void {
     this.#links.get(fingerprint)?.link.close();
   }
@@ -125,19 +125,19 @@ export class Holders {
     for (const job of this.#queue.splice(0)) job.result.reject(cancelled());
   }
 
-  #adopt(link: PeerLink, isBanned: HoldersOptions['isBanned']): void {
+  #adopt(link: PeerLink, isBanned: SeedersOptions['isBanned']): void {
     const { fingerprint, userId } = link;
     // A direct link replaces a relayed one.
     this.#links.get(fingerprint)?.link.close();
     const speed = this.#speeds.get(fingerprint) ?? new Speed();
     this.#speeds.set(fingerprint, speed);
-    const holder = new HolderLink<Job>(link, {
+    const seeder = new SeederLink<Job>(link, {
       ...{ manifest: this.#manifest, speed, budget: this.#budget, resources: this.#context.resources },
       onChange: () => this.#dispatch(),
       onArrived: (job) => job.result.resolve({ userId, fingerprint }),
       onClose: (unanswered, error) => {
         this.#links.delete(fingerprint);
-        this.#hasLostHolder ||= !isBanned(fingerprint);
+        this.#hasLostSeeder ||= !isBanned(fingerprint);
         if (unanswered[0]) unanswered[0].losses++;
         this.#queue.unshift(...unanswered);
         if (this.#isClosed) return;
@@ -145,15 +145,15 @@ export class Holders {
         this.#dispatch();
       },
     });
-    this.#links.set(fingerprint, holder);
+    this.#links.set(fingerprint, seeder);
     if (isBanned(fingerprint)) return link.close();
-    // Claiming every piece keeps the holder from offering any.
+    // Claiming every piece keeps the seeder from offering any.
     link.send({ type: 'bitfield', bytes: Bitfield.full(this.#manifest.pieceCount).toBytes() });
   }
 
   /** Requests what fits. A slice that a reader waits for goes before any read-ahead. */
   #dispatch(): void {
-    const isHopeless = this.#links.size === 0 && this.#sources.known === 0 && !this.#hasLostHolder;
+    const isHopeless = this.#links.size === 0 && this.#sources.known === 0 && !this.#hasLostSeeder;
     const rank = ({ demand }: Job) => Number(demand.level !== 'awaited');
     for (const job of this.#queue.splice(0).sort((a, b) => rank(a) - rank(b))) {
       if (job.demand.level === 'none') job.result.reject(cancelled());
@@ -164,45 +164,45 @@ export class Holders {
 
   #assign(job: Job): boolean {
     const bound = this.#links.get(job.affinity?.fingerprint ?? '');
-    const holder = bound?.has(job.slice) ? bound : this.#quickest(job);
-    if (!holder?.hasRoom) return false;
-    if (job.affinity) job.affinity.fingerprint = holder.link.fingerprint;
-    holder.request(job);
+    const seeder = bound?.has(job.slice) ? bound : this.#quickest(job);
+    if (!seeder?.hasRoom) return false;
+    if (job.affinity) job.affinity.fingerprint = seeder.link.fingerprint;
+    seeder.request(job);
     return true;
   }
 
-  #quickest({ slice }: Job, except?: HolderLink<Job>): HolderLink<Job> | null {
-    let best: HolderLink<Job> | null = null;
-    for (const holder of this.#links.values()) {
-      if (holder !== except && holder.has(slice) && (!best || holder.msUntil(slice) < best.msUntil(slice)))
-        best = holder;
+  #quickest({ slice }: Job, except?: SeederLink<Job>): SeederLink<Job> | null {
+    let best: SeederLink<Job> | null = null;
+    for (const seeder of this.#links.values()) {
+      if (seeder !== except && seeder.has(slice) && (!best || seeder.msUntil(slice) < best.msUntil(slice)))
+        best = seeder;
     }
     return best;
   }
 
   #check(): void {
     const nowMs = performance.now();
-    for (const holder of [...this.#links.values()]) {
+    for (const seeder of [...this.#links.values()]) {
       // This side has paused it, for the download limit.
-      if (holder.link.isPaused) holder.progressAtMs = nowMs;
-      else if (holder.requests.length > 0 && this.#isFarBehind(holder, nowMs)) holder.abandon(nowMs);
+      if (seeder.link.isPaused) seeder.progressAtMs = nowMs;
+      else if (seeder.requests.length > 0 && this.#isFarBehind(seeder, nowMs)) seeder.abandon(nowMs);
     }
-    const requested = [...this.#links.values()].flatMap((holder) => holder.requests);
+    const requested = [...this.#links.values()].flatMap((seeder) => seeder.requests);
     const late = new Set([...requested, ...this.#queue].filter((job) => this.#isLate(job, nowMs)));
     if (late.size > 0) this.#fail(late, nowMs);
     this.#dispatch();
   }
 
-  #isFarBehind(holder: HolderLink<Job>, nowMs: number): boolean {
-    const job = holder.requests[0]!;
-    const { elapsedMs, remainingMs } = holder.timing(nowMs);
-    const otherMs = this.#quickest(job, holder)?.msUntil(job.slice) ?? Infinity;
+  #isFarBehind(seeder: SeederLink<Job>, nowMs: number): boolean {
+    const job = seeder.requests[0]!;
+    const { elapsedMs, remainingMs } = seeder.timing(nowMs);
+    const otherMs = this.#quickest(job, seeder)?.msUntil(job.slice) ?? Infinity;
     return elapsedMs > REPLACE_AFTER_MS && remainingMs > REPLACE_FACTOR * otherMs;
   }
 
   #isLate(job: Job, nowMs: number): boolean {
-    for (const holder of this.#links.values()) {
-      if (holder.has(job.slice)) job.progressAtMs = Math.max(job.progressAtMs, holder.progressAtMs);
+    for (const seeder of this.#links.values()) {
+      if (seeder.has(job.slice)) job.progressAtMs = Math.max(job.progressAtMs, seeder.progressAtMs);
     }
     return nowMs - job.progressAtMs > job.patienceMs;
   }
@@ -212,8 +212,8 @@ export class Holders {
     for (const job of late) job.losses = LOSSES_MAX;
     for (const job of late) job.result.reject(error);
     // Their links end in this same turn, before anybody can reuse the buffers.
-    for (const holder of [...this.#links.values()]) {
-      if (holder.requests.some((job) => late.has(job))) holder.abandon(nowMs);
+    for (const seeder of [...this.#links.values()]) {
+      if (seeder.requests.some((job) => late.has(job))) seeder.abandon(nowMs);
     }
   }
 

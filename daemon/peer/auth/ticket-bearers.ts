@@ -1,28 +1,28 @@
-// Rechecks ticket holders after revocation events were missed. A seeder verifies tickets offline and learns of logouts
+// Rechecks ticket bearers after revocation events were missed. A seeder verifies tickets offline and learns of logouts
 // and removals from an event stream. After a gap in that stream, it asks the trackers about every connected peer and
 // every older ticket. Without trackers, a ticket is valid until it expires.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CLOCK_SKEW_MS, type Grant } from '../../../codec/auth/ticket.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { TrackerPort } from '../../transfer/ports.ts';
-import type { Holder, Revocation, Revocations } from './revocations.ts';
+import type { Bearer, Revocation, Revocations } from './revocations.ts';
 
 /** How long a connecting peer waits for the trackers' answer. */
 const ASK_MS_MAX = 2_000;
 const RETRY_MS = 300;
-/** Holders per query and in the cache. A daemon has fewer peers. */
-const HOLDERS_MAX = 1_000;
+/** Bearers per query and in the cache. A daemon has fewer peers. */
+const BEARERS_MAX = 1_000;
 
-export type HolderStanding = 'valid' | 'logged_out' | 'left';
+export type BearerStanding = 'valid' | 'logged_out' | 'left';
 
-export class TicketHolders {
+export class TicketBearers {
   readonly #trackers: TrackerPort;
   readonly #revocations: Revocations;
   readonly #cut: (revocation: Revocation) => void;
   /** Unix ms of the last restart of the event stream. Earlier events may have been missed. */
   #gapEndedAtMs = 0;
   /** The trackers' answers about tickets from before that time. */
-  readonly #known = new Map<string, Promise<HolderStanding | null>>();
+  readonly #known = new Map<string, Promise<BearerStanding | null>>();
   #asking = new AbortController();
 
   constructor(trackers: TrackerPort, revocations: Revocations, cut: (revocation: Revocation) => void) {
@@ -34,32 +34,32 @@ export class TicketHolders {
   /**
    * Called when the event stream restarts. Checks all connected peers, until the trackers answer or it restarts again.
    */
-  onGap(connected: readonly Holder[], nowMs: number): void {
+  onGap(connected: readonly Bearer[], nowMs: number): void {
     this.#asking.abort();
     this.#asking = new AbortController();
     this.#gapEndedAtMs = nowMs;
     this.#known.clear();
-    const unique = [...new Map(connected.map((holder) => [keyOf(holder), holder])).values()];
-    for (let at = 0; at < unique.length; at += HOLDERS_MAX) {
-      void this.#askUntilAnswered(unique.slice(at, at + HOLDERS_MAX), this.#asking.signal);
+    const unique = [...new Map(connected.map((bearer) => [keyOf(bearer), bearer])).values()];
+    for (let at = 0; at < unique.length; at += BEARERS_MAX) {
+      void this.#askUntilAnswered(unique.slice(at, at + BEARERS_MAX), this.#asking.signal);
     }
   }
 
   /**
-   * Checks a ticket's holder for missed revocations. A user who logged in again with the same key is admitted whatever
+   * Checks a ticket's bearer for missed revocations. A user who logged in again with the same key is admitted whatever
    * the ticket's age. If the ticket is newer than the gap, the peer is admitted at once and checked in the background.
    * @throws MtError FORBIDDEN when the trackers say so.
    */
   async confirm(ticket: Grant): Promise<void> {
-    const holder = { userId: ticket.user_id, fingerprint: ticket.fingerprint, groupId: ticket.group_id };
+    const bearer = { userId: ticket.user_id, fingerprint: ticket.fingerprint, groupId: ticket.group_id };
     const age = { epoch: ticket.epoch, madeAtMs: ticket.not_before };
-    const isRevoked = this.#revocations.isRevoked(holder, age);
-    if ((!isRevoked && age.madeAtMs > this.#gapEndedAtMs) || this.#trackers.linkError()) return;
-    const key = keyOf(holder);
-    // A revoked holder is checked every time, the others once.
+    const isRevoked = this.#revocations.isRevoked(bearer, age);
+    if ((!isRevoked && age.madeAtMs > this.#gapEndedAtMs) || this.#trackers.connectionError()) return;
+    const key = keyOf(bearer);
+    // A revoked bearer is checked every time, the others once.
     if (isRevoked || !this.#known.has(key)) {
-      if (this.#known.size >= HOLDERS_MAX) this.#known.clear();
-      const asked = this.#ask([holder]);
+      if (this.#known.size >= BEARERS_MAX) this.#known.clear();
+      const asked = this.#ask([bearer]);
       this.#known.set(key, asked);
       void asked.then((standing) => {
         if (standing === null && this.#known.get(key) === asked) this.#known.delete(key);
@@ -76,21 +76,21 @@ export class TicketHolders {
     this.#asking.abort();
   }
 
-  async #askUntilAnswered(holders: readonly Holder[], signal: AbortSignal): Promise<void> {
-    while (!signal.aborted && (await this.#ask(holders, signal)) === null) {
+  async #askUntilAnswered(bearers: readonly Bearer[], signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && (await this.#ask(bearers, signal)) === null) {
       await sleep(RETRY_MS, null, { signal, ref: false }).catch(() => {});
     }
   }
 
-  /** @returns the first holder's standing, or null if the trackers did not answer; nothing changes then. */
-  async #ask(holders: readonly Holder[], signal = this.#asking.signal): Promise<HolderStanding | null> {
-    let standings: readonly HolderStanding[];
+  /** @returns the first bearer's standing, or null if the trackers did not answer; nothing changes then. */
+  async #ask(bearers: readonly Bearer[], signal = this.#asking.signal): Promise<BearerStanding | null> {
+    let standings: readonly BearerStanding[];
     try {
-      standings = await this.#trackers.checkHolders(holders, { timeoutMs: ASK_MS_MAX, signal });
+      standings = await this.#trackers.checkBearers(bearers, { timeoutMs: ASK_MS_MAX, signal });
     } catch {
       return null;
     }
-    for (const [at, { userId, fingerprint, groupId }] of holders.entries()) {
+    for (const [at, { userId, fingerprint, groupId }] of bearers.entries()) {
       const standing = standings[at];
       if (standing === 'valid') this.#revocations.lift({ userId, fingerprint, groupId });
       else if (standing === 'left') this.#cut({ userId, fingerprint: null, groupId });
@@ -100,6 +100,6 @@ export class TicketHolders {
   }
 }
 
-function keyOf({ userId, fingerprint, groupId }: Holder): string {
+function keyOf({ userId, fingerprint, groupId }: Bearer): string {
   return `${userId}/${fingerprint}/${groupId}`;
 }

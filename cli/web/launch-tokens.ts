@@ -6,7 +6,7 @@ import { isFromOwnUser } from '../../codec/system/connections.ts';
 
 const LIFE_MS = 60_000;
 
-export class OneTimeLinks {
+export class LaunchTokens {
   /** The expiry of each, on the clock of performance.now(). */
   readonly #ends = new Map<string, number>();
 
@@ -16,7 +16,7 @@ export class OneTimeLinks {
     return word;
   }
 
-  /** Consumes a link. @returns whether it was valid. Another user who has read it can neither use nor consume it. */
+  /** Consumes a launch URL. @returns whether it was valid. Another user who has read it can neither use nor consume it. */
   take(word: string, from: Socket): boolean {
     const end = this.#ends.get(word);
     if (end === undefined || !isFromOwnUser(from)) return false;

@@ -1,4 +1,4 @@
-// One link over which a holder sends requested slices (`parts` in codec/peer/peer-messages.ts). It answers in order, so anything but the next
+// One link over which a seeder sends requested slices (`parts` in codec/peer/peer-messages.ts). It answers in order, so anything but the next
 // bytes of the oldest request ends the link.
 import { DELTA_PIECE_SIZE_MAX } from '../../codec/content/chunk-signatures.ts';
 import type { Manifest } from '../../codec/content/manifest.ts';
@@ -15,12 +15,12 @@ import type { Slice } from './slices.ts';
 /** Requests cannot be withdrawn, so a link gets only what it sends in this time and two round trips. That bounds the delay of a seek. */
 const IN_FLIGHT_MS = 250;
 const REQUESTS_MAX = WAITING_MAX / 2;
-/** Fewer bytes than this are no progress, so that a holder cannot keep a read alive with a trickle. */
+/** Fewer bytes than this are no progress, so that a seeder cannot keep a read alive with a trickle. */
 const PROGRESS_BYTES_MIN = 4 * 1024;
 /** The weight that earlier slices keep with each new one. */
 const SPEED_DECAY = 0.75;
 
-/** A holder's speed, as a moving average over its slices. An untried holder counts as 10 MB/s. */
+/** A seeder's speed, as a moving average over its slices. An untried seeder counts as 10 MB/s. */
 export class Speed {
   #bytes = 100_000;
   #ms = 10;
@@ -40,7 +40,7 @@ export interface SliceRequest {
   readonly into: Buffer;
 }
 
-export interface HolderLinkParts<R> {
+export interface SeederLinkParts<R> {
   readonly manifest: Manifest;
   readonly speed: Speed;
   readonly budget: DownloadBudget;
@@ -52,11 +52,11 @@ export interface HolderLinkParts<R> {
   readonly onClose: (unanswered: R[], error: MtError) => void;
 }
 
-export class HolderLink<R extends SliceRequest> implements LinkOwner {
+export class SeederLink<R extends SliceRequest> implements LinkOwner {
   readonly link: PeerLink;
   /** When content last came, by performance.now(). */
   progressAtMs = -Infinity;
-  readonly #parts: HolderLinkParts<R>;
+  readonly #parts: SeederLinkParts<R>;
   readonly #requests: R[] = [];
   #have: Bitfield | null = null;
   #pendingBytes = 0;
@@ -66,7 +66,7 @@ export class HolderLink<R extends SliceRequest> implements LinkOwner {
   #beganMs = 0;
   #uncreditedBytes = 0;
 
-  constructor(link: PeerLink, parts: HolderLinkParts<R>) {
+  constructor(link: PeerLink, parts: SeederLinkParts<R>) {
     this.link = link;
     this.#parts = parts;
     link.owner = this;

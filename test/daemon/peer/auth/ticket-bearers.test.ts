@@ -1,34 +1,37 @@
-// Ticket holders are rechecked after missed events. A ticket newer than the gap is admitted meanwhile.
+// Ticket bearers are rechecked after missed events. A ticket newer than the gap is admitted meanwhile.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { CLOCK_SKEW_MS } from '../../../../codec/auth/ticket.ts';
 import { type Revocation, Revocations } from '../../../../daemon/peer/auth/revocations.ts';
-import { type HolderStanding, TicketHolders } from '../../../../daemon/peer/auth/ticket-holders.ts';
+import { type BearerStanding, TicketBearers } from '../../../../daemon/peer/auth/ticket-bearers.ts';
 import type { TrackerPort } from '../../../../daemon/transfer/ports.ts';
 
 const test = suite('ticket holders');
 const GAP_ENDED = 1_700_000_000_000;
-const holder = { user_id: 'bob', fingerprint: 'ab'.repeat(32), group_id: 'lab' };
+const bearer = { user_id: 'bob', fingerprint: 'ab'.repeat(32), group_id: 'lab' };
 
 /** @param madeAtMs by the clock of the tracker that made the ticket. */
 function connectingPeer(madeAtMs: number) {
-  const answer = Promise.withResolvers<HolderStanding[]>();
+  const answer = Promise.withResolvers<BearerStanding[]>();
   const cuts: Revocation[] = [];
   const revocations = new Revocations();
-  const trackers = { linkError: () => null, checkHolders: () => answer.promise } as Partial<TrackerPort> as TrackerPort;
-  const holders = new TicketHolders(trackers, revocations, (revocation) => {
+  const trackers = {
+    connectionError: () => null,
+    checkBearers: () => answer.promise,
+  } as Partial<TrackerPort> as TrackerPort;
+  const bearers = new TicketBearers(trackers, revocations, (revocation) => {
     cuts.push(revocation);
     revocations.revoke(revocation, null, GAP_ENDED + 1_000);
   });
-  holders.onGap([], GAP_ENDED);
-  const ticket = { ...holder, epoch: 1, file_name: 'file', manifest_hash: new Uint8Array(32) };
+  bearers.onGap([], GAP_ENDED);
+  const ticket = { ...bearer, epoch: 1, file_name: 'file', manifest_hash: new Uint8Array(32) };
   const times = { not_before: madeAtMs - CLOCK_SKEW_MS, expires_at: madeAtMs + 600_000 };
   const enter = () =>
-    holders.confirm({ ...ticket, ...times }).then(
+    bearers.confirm({ ...ticket, ...times }).then(
       () => 'in',
       ({ code }) => code,
     );
-  return { enter, answer: (standing: HolderStanding) => answer.resolve([standing]), cuts };
+  return { enter, answer: (standing: BearerStanding) => answer.resolve([standing]), cuts };
 }
 
 test('a ticket from before the event stream began waits for the trackers', async () => {
