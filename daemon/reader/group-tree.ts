@@ -109,7 +109,7 @@ export class GroupTree implements FileTree {
       const next = children[first + BUNDLE_PAGE_NODES];
       return {
         nodes: children.slice(first, first + BUNDLE_PAGE_NODES).map((child) => this.#node(row, pathOf(child), child)),
-        next: next ? { revision: walk.revision!, from: next.path } : null,
+        next: next ? { revision: walk.revision!, from: posix.basename(next.path) } : null,
       };
     }
     const at = { groupId, path: row.path, revision: walk.revision };

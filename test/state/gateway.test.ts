@@ -107,7 +107,7 @@ test("an upload takes no name that differs from another only in case, and keeps 
   ok(makeLink(world, 'ann', 'in', { mode: 'upload', files_max: 9 }));
   for (const name of ['IMG_1.JPG', 'IMG_1.jpg', 'img_1.jpg', 'Ü[1]*', 'ü[1]*', 'ü1x']) ok(send(world, 'in', name));
   for (const name of ['IMG_1 (2).jpg', 'img_1 (3).jpg', 'ü[1]* (2)', 'ü1x']) assert.ok(at(name), name);
-  refused(upload(world, 'bob', 'pub/img_1.JPG', 'twin'), 'FILE_EXISTS');
+  for (const path of ['pub/img_1.JPG', 'pub/SUB/new/file']) refused(upload(world, 'bob', path, 'twin'), 'FILE_EXISTS');
   const dated = { secret_hash: secretHashOf('in'), name: 'old', address: ADDRESS, mtime_ms: 1_000 };
   ok(world.run('gateway', 'link_upload', { ...dated, ...realContentOf('old') }));
   assert.is(at('old')!.mtime, 1_000);

@@ -193,6 +193,7 @@ runSideBySide('clients of the gateway', [
         [first, second].map((page) => page.split('<li>').length - 1),
         [1_000, 101],
       );
+      assert.is((await a.ok<{ entries: unknown[] }>('ls', 'item')).entries.length, 1_101);
       await visitor.curl('-f', '-o', saved, link.bytes);
       assert.is((await runTool('unzip', ['-q', saved, '-d', `${saved}.d`])).code, 0);
       assert.equal(contentOf(`${saved}.d`), content);

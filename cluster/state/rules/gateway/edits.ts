@@ -62,7 +62,7 @@ export const editRules = {
   upload(tx, { group_id, holder, as_of, ...sent }) {
     const { group, daemon } = memberOf(tx, group_id);
     const put = as_of === undefined ? sent : { ...sent, ...afterMoves(tx.state, group, sent, as_of) };
-    const taken = put.expect === 0 && entryLike(tx.state, group, put.path);
+    const taken = put.expect === 0 && entryLike(tx.state, group, firstNewOf(tx.state, group, put.path));
     if (taken) throw exists(taken.path);
     requireRoomForSpool(tx.state, daemon.user, holder.fingerprint, 'member');
     publishSpooled(tx, group, daemon.user, holder, { op: 'put', executable: false, ...put });
@@ -128,6 +128,12 @@ function afterMoves(
     expect <= revision &&
     stateOfPath(state, group, meant, revision)?.id === entry.id;
   return { path, expect: isSeen ? entry.pathRevision : expect };
+}
+
+/** The outermost directory that a file at this path would create, or else the path itself. */
+function firstNewOf(state: State, group: Group, path: string): string {
+  const parent = parentOf(path);
+  return parent === '' || state.entries.at(group, parent) ? path : firstNewOf(state, group, parent);
 }
 
 /** The entry at the path, or else one beside it whose name differs only in case: most disks cannot hold both. */

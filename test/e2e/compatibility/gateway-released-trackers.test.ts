@@ -1,0 +1,44 @@
+// Today's gateway with a tracker and a daemon of release 0.4.0, which know no details of rows, no batches for links, and no `as_of`.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Folder, manyFiles } from '../../harness/folders.ts';
+import { basic, Gateway, linkTo } from '../../harness/gateway.ts';
+import { BINS } from '../../harness/program.ts';
+import { unpackRelease } from '../../harness/release.ts';
+import { inWorld } from '../../harness/world.ts';
+
+const test = suite('a gateway with released trackers');
+
+test(
+  'links, archives, uploads and WebDAV work',
+  inWorld(async (world) => {
+    const released = unpackRelease('0.4.0', world.dir);
+    world.bins = { ...BINS, trackerd: released.trackerd, peerd: released.peerd };
+    await world.startTracker(1);
+    const [gateway, { ann }] = await Promise.all([new Gateway(world).start(), world.people('ann')]);
+    await ann.ok('create_group', 'lab', '--team');
+    const a = new Folder(ann, 'lab');
+    a.write(manyFiles('d', 3));
+    await (await a.sync()).ok('wait');
+    const [browser, link, inbox] = [
+      await gateway.browserOf(ann),
+      await linkTo(a, 'd'),
+      await linkTo(a, 'd', '--upload'),
+    ];
+    for (const path of [link.bytes, '/api/download?group_id=lab&path=d'])
+      assert.match((await browser.send(path)).text, 'text 2');
+    const { headers } = await browser.send(`${link.bytes}/1`);
+    assert.is((await browser.send(headers['content-location']!)).text, 'text 1');
+    assert.is(
+      await browser.status('/dav/lab/d', { method: 'PROPFIND', headers: { depth: '1', ...basic('ann', 'pw-ann') } }),
+      207,
+    );
+    assert.is(
+      await browser.status(`${inbox.bytes}/dated`, { method: 'PUT', headers: { 'x-oc-mtime': 1 }, body: 'x' }),
+      201,
+    );
+    assert.is((await browser.upload('lab', 'd/member', 'y')).status, 200);
+  }, 1),
+);
+
+test.run();
