@@ -51,6 +51,9 @@ export class OpenContent {
 
   /** The trackers have just allowed this session to have the content. */
   renew(located: LocatedFile): void {
+    const known = new Set(this.#located.peers.map(({ fingerprint }) => fingerprint));
+    // A seeder that has just come online is worth another attempt.
+    if (located.peers.some(({ fingerprint }) => !known.has(fingerprint))) this.#failure = null;
     this.#located = located;
     this.#locatedAtMs = performance.now();
   }
