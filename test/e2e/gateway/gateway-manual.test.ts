@@ -108,7 +108,7 @@ runSideBySide("the manual's commands", [
     name: 'a download resumes after its holder was offline, and fails after an edit or a revocation',
     skip: whyNo('curl', 'wget'),
     async run(scene) {
-      const { carol, c, versionUrlOf, goOffline } = await setUp(scene, {});
+      const { visitor, carol, c, versionUrlOf, goOffline } = await setUp(scene, {});
       const first = c.file('report.pdf', MIB, 'first');
       await settle(c);
       const link = await linkTo(c, 'report.pdf', '--newest');
@@ -128,7 +128,9 @@ runSideBySide("the manual's commands", [
       await goOffline(link.bytes);
       assert.not.ok((await runAll(url)).includes(0));
       await carol.start();
-      await settle(c);
+      await until('she is online', async () => (await visitor.status(link.bytes, { method: 'HEAD' })) === 200, {
+        everyMs: 100,
+      });
       await expectWhole(url, first.sha1);
       for (const path of saved) truncateSync(path, 1_234);
       await expectWhole(url, first.sha1);
