@@ -354,6 +354,8 @@ export class TrackerClient {
   }
 
   async #connectionBefore(attempts: Attempts): Promise<TrackerConnection> {
+    const { current } = this.#connector;
+    if (current?.rpc.isOpen) return current;
     const leftMs = Math.max(0, attempts.deadlineMs - performance.now());
     const signal = AbortSignal.any([attempts.signal, AbortSignal.timeout(Math.ceil(leftMs))]);
     try {

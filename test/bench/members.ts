@@ -39,12 +39,15 @@ const SYNCED_FILES = 100;
 const EDITS = { unmeasured: 2, measured: 5 };
 /** Longer than the leader's pause between two steps of a job. */
 const QUIET_MS = 300;
+const PROGRESS_MS = 10_000;
+const LOG_CHARS_SHOWN = 2_000;
 const WAIT = { timeoutMs: 120_000, everyMs: 100 };
 const count = (value: number) => value.toLocaleString('en-US');
 const table: string[] = [];
 
 function say(text: string): void {
-  console.error(`${Math.round(performance.now() / 1000)} s: ${text}`);
+  const { user, system } = process.cpuUsage();
+  console.error(`${Math.round(performance.now() / 1000)} s (${Math.round((user + system) / 1e6)} CPU s here): ${text}`);
 }
 
 class Run {
@@ -114,11 +117,19 @@ class Run {
 
 async function withCluster(groupSizes: readonly number[], work: (run: Run) => Promise<void>): Promise<void> {
   const run = new Run(await TestCluster.make(3));
+  const { crowd, cluster } = run;
+  const progress = setInterval(
+    () => say(`${count(crowd.daemons.length)} daemons, ${count(crowd.sum('links'))} links`),
+    PROGRESS_MS,
+  );
   try {
-    await run.crowd.start(run.cluster, groupSizes);
+    await crowd.start(cluster, groupSizes).finally(() => clearInterval(progress));
     say(`${count(run.crowd.daemons.length)} daemons are online`);
     await work(run);
     if (flags.profile) await Promise.all(run.running.map((tracker) => tracker.kill('SIGTERM')));
+  } catch (error) {
+    for (const { number, stderr } of cluster.trackers) say(`tracker ${number}:\n${stderr.slice(-LOG_CHARS_SHOWN)}`);
+    throw error;
   } finally {
     await run.crowd.close();
     await run.cluster.stop();
