@@ -25,7 +25,7 @@ import { type TestCluster, until } from './harness.ts';
 const HOST = '127.0.0.1';
 const PEER_ADDRESS = { host: HOST, port: 1 };
 const CALL = { timeoutMs: 60_000 };
-const SEEDED_AT_ONCE = 500;
+const SEEDED_AT_ONCE = 200;
 const STARTED_AT_ONCE = 40;
 const token = () => randomBytes(16).toString('hex');
 
@@ -33,7 +33,11 @@ interface Account {
   readonly userId: string;
   readonly groupId: string;
   readonly identity: TlsIdentity;
+  /** Also the id of its exactly-once client. */
   readonly session: string;
+  /** Of the login; 0 before it. */
+  epoch: number;
+  requests: number;
 }
 
 export class LightDaemon {
@@ -84,8 +88,7 @@ export class LightDaemon {
     const { client, counts } = this;
     const { signal } = this.#closing;
     const group_id = this.account.groupId;
-    const { epoch } = await client.command('resume', { address: PEER_ADDRESS }, CALL);
-    void this.#stayOnline(epoch).catch(this.#onFailure);
+    void this.#stayOnline(this.account.epoch).catch(this.#onFailure);
     const page = await client.read('changes', { group_id, since: 0, after: null }, CALL);
     this.#group = { epoch: page.epoch, created_at: page.settings!.created_at };
     await this.#commit([], []);
@@ -196,7 +199,9 @@ export class LightDaemon {
       ...tokens,
     } as const;
     const commit = { group_id: this.account.groupId, ...this.#group, folder, steps, hold, release: [], evict: [] };
-    const result = await this.client.command('commit', commit, CALL);
+    const seq = this.account.requests++;
+    const request = { client_id: this.account.session, seq, acked: seq };
+    const result = await this.client.command('commit', commit, { ...CALL, request });
     if (result.outcome !== 'applied') throw new Error(`not applied: ${JSON.stringify(result)}`);
     this.#token++;
     this.applied = applied;
@@ -220,6 +225,8 @@ export class Crowd {
           groupId: `group-${group}`,
           identity: makeIdentity(),
           session: token(),
+          epoch: 0,
+          requests: 0,
         };
       }),
     );
@@ -276,29 +283,34 @@ async function seed(cluster: TestCluster, groups: readonly Account[][]): Promise
       trackers.every(({ engine }) => engine?.state.version === RULES_VERSION),
     );
     const engine = trackers[0]!.engine!;
-    const requests = new Map<Account, number>();
     const send = async (account: Account, type: string, payload: object) => {
-      const seq = requests.get(account) ?? 0;
-      requests.set(account, seq + 1);
-      const actor = { fingerprint: account.identity.fingerprint, session: seq < 3 ? null : account.session };
-      const command = { type, clientId: seq === 0 ? null : account.session, seq, acked: seq, actor, payload };
+      const { session, identity } = account;
+      const seq = account.requests++;
+      const actor = { fingerprint: identity.fingerprint, session: account.epoch === 0 ? null : session };
+      const command = { type, clientId: seq === 0 ? null : session, seq, acked: seq, actor, payload };
       const reply = await engine.propose(command as Proposed, CALL);
       if (!reply.ok) throw new Error(reply.error.message);
+      return reply.result as { epoch: number };
     };
     const password = { n: 2, r: 1, p: 1, salt: new Uint8Array(16), hash: new Uint8Array(32) };
-    await inParallel(groups.flat(), SEEDED_AT_ONCE, async (account) => {
-      const { userId: user_id, session } = account;
-      await send(account, 'register_client', { client_id: session });
-      await send(account, 'create_user', { user_id, password });
+    const loginOf = ({ userId: user_id, session }: Account) => {
+      const password_version = engine.state.users.get(user_id)?.password.version ?? 0;
+      return { user_id, password_version, session, address: PEER_ADDRESS, remote: HOST };
+    };
+    await inParallel(groups.flat(), SEEDED_AT_ONCE, (account) =>
+      send(account, 'register_client', { client_id: account.session }),
+    );
+    await inParallel(groups, SEEDED_AT_ONCE, async (members) => {
+      const [owner, ...others] = members as [Account, ...Account[]];
+      const invitation = { invitation_id: token().slice(0, 12), secret_hash: new Uint8Array(32) };
+      await send(owner, 'create_user', { user_id: owner.userId, password });
       await engine.readBarrier(CALL.timeoutMs);
-      const password_version = engine.state.users.get(user_id)!.password.version;
-      await send(account, 'login', { user_id, password_version, session, address: PEER_ADDRESS, remote: HOST });
-    });
-    await inParallel(groups, SEEDED_AT_ONCE, async ([owner, ...others]) => {
-      const group_id = owner!.groupId;
-      await send(owner!, 'create_group', { group_id, team: true });
-      await Promise.all(others.map((account) => send(account, 'join_group', { group_id })));
-      for (const { userId } of others) await send(owner!, 'accept_request', { group_id, user_id: userId });
+      owner.epoch = (await send(owner, 'login', loginOf(owner))).epoch;
+      await send(owner, 'create_group', { group_id: owner.groupId, team: true });
+      await send(owner, 'invite', { ...invitation, group_id: owner.groupId, uses: members.length, life_ms: 3_600_000 });
+      await inParallel(others, SEEDED_AT_ONCE, async (account) => {
+        account.epoch = (await send(account, 'join', { ...invitation, ...loginOf(account), password })).epoch;
+      });
     });
   } finally {
     await Promise.all(trackers.map((tracker) => tracker.stop()));
