@@ -16,8 +16,8 @@ import { type Database, StateDamageError } from '../state/storage/database.ts';
 import { connect, type Db, isBlob, isDamage, isDiskFull, openReadOnly } from './database.ts';
 
 export const STATE_FILE = 'state.sqlite';
-/** The rows after which the state is saved. It bounds the time of a commit, and that of a restart: about 4,000 new files, or 2 MiB of manifests. */
-const UNSAVED_ROWS_MAX = 16_000;
+/** The rows after which the state is saved. It bounds the time of a commit, and that of a restart: about 2,000 new files, or 1 MiB of manifests. */
+const UNSAVED_ROWS_MAX = 8_000;
 const CACHE_KIB = 32 * 1024;
 /** The WAL is copied into the file once it has 4 MiB, and cut back to 32 MiB after a reader has made it grow. */
 const WAL_AUTOCHECKPOINT_PAGES = 1_024;

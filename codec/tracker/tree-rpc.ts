@@ -13,7 +13,7 @@ import { since } from './since.ts';
 /** Steps of one commit, and contents or paths of one list. */
 export const BATCH_ITEMS_MAX = 1_000;
 /** A daemon ends a commit after this many steps. A tracker answers nobody while it applies one, for about 0.1 ms a step. */
-export const COMMIT_STEPS_USUAL = 500;
+export const COMMIT_STEPS_USUAL = 250;
 /** The sum of `stepBytes` over a commit. One step always fits, and the rest of a request stays below the RPC limit. */
 export const COMMIT_BYTES_MAX = 384 * 1024;
 /** The daemons that one eviction commit may name, and that one answer of `locate_holders` lists. */

@@ -7,6 +7,7 @@
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { COMMIT_STEPS_USUAL } from '../../codec/tracker/tree-rpc.ts';
 import { Crowd } from '../cluster/crowd.ts';
 import { type TestClient, TestCluster, type TestTracker, until } from '../cluster/harness.ts';
 import { batchesOf, Publisher, pathOf, put } from '../cluster/publisher.ts';
@@ -220,7 +221,7 @@ async function manyFiles(run: Run): Promise<void> {
   if (!wants('publish')) return;
   const [files, folder] = [Number(flags.files), await run.folderOf(ann, 'large')];
   await run.measure(`publishing ${count(files)} files`, async () => {
-    await folder.publish(0, files);
+    await folder.publish(0, files, COMMIT_STEPS_USUAL);
     return undefined;
   });
 }

@@ -2,9 +2,11 @@
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
-import { type Change, COMMIT_STEPS_USUAL, type CommitStep } from '../../codec/tracker/tree-rpc.ts';
+import type { Change, CommitStep } from '../../codec/tracker/tree-rpc.ts';
 import type { TestClient } from './harness.ts';
 
+/** As a daemon of release 0.4.0 sends them. */
+const COMMIT_STEPS = 500;
 const FILES_PER_DIRECTORY = 7;
 const DIRECTORIES_PER_PACKAGE = 2_500;
 
@@ -60,9 +62,9 @@ export class Publisher {
   }
 
   /** Publishes the files `pathOf(from)` to `pathOf(to - 1)`. The text of each is its number. */
-  async publish(from: number, to: number): Promise<void> {
+  async publish(from: number, to: number, size = COMMIT_STEPS): Promise<void> {
     let sent: Promise<unknown> = Promise.resolve();
-    for (const batch of batchesOf(from, to)) {
+    for (const batch of batchesOf(from, to, size)) {
       const steps = batch.map((index) => put(pathOf(index), String(index))); // while the trackers work on the batch before
       await sent;
       sent = this.commit(steps);
@@ -86,7 +88,7 @@ export class Publisher {
   }
 }
 
-export function* batchesOf(from: number, to: number, size = COMMIT_STEPS_USUAL): Generator<number[]> {
+export function* batchesOf(from: number, to: number, size = COMMIT_STEPS): Generator<number[]> {
   for (let first = from; first < to; first += size)
     yield Array.from({ length: Math.min(size, to - first) }, (_, offset) => first + offset);
 }
