@@ -195,7 +195,9 @@ export class HttpServer {
     for (const watched of this.#watched) {
       const { request, response, connection } = watched;
       const { bytesRead, bytesWritten, writableLength } = request.socket;
-      if (bytesRead - watched.readBytes >= UPLOAD_BYTES_PER_WINDOW_MIN || request.complete) {
+      // Bytes that wait for the gateway, as those of a form with many small files do, are no delay of the client's.
+      const isWaitedFor = !request.complete && request.readableLength === 0;
+      if (bytesRead - watched.readBytes >= UPLOAD_BYTES_PER_WINDOW_MIN || !isWaitedFor) {
         Object.assign(watched, { readBytes: bytesRead, readSinceMs: nowMs });
       }
       if (bytesWritten !== watched.writtenBytes || writableLength === 0) {

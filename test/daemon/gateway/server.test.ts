@@ -46,4 +46,29 @@ test('a client that takes no bytes is cut off after the send timeout, and one th
   }
 });
 
+test('a slow body is cut off, unless the gateway is the one that does not read', async () => {
+  let nowMs = 0;
+  mock.method(performance, 'now', () => nowMs);
+  mock.timers.enable({ apis: ['setTimeout'] });
+  const server = new HttpServer({ certificate: null, proxies: [], log: pino({ enabled: false }) });
+  const arrival = Promise.withResolvers<Exchange>();
+  server.serve(async (exchange) => arrival.resolve(exchange));
+  const client = connect(await server.listen('127.0.0.1', 0), '127.0.0.1').on('error', () => {});
+  client.unref().write('PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\npart');
+  try {
+    const { request } = await arrival.promise;
+    await once(request, 'readable');
+    const isCutAfterWindow = () => {
+      nowMs += TIMES.bodyWindowMs + 1;
+      mock.timers.tick(2_000);
+      return request.socket.destroyed;
+    };
+    assert.is(isCutAfterWindow(), false);
+    request.read();
+    assert.is(isCutAfterWindow(), true);
+  } finally {
+    server.close();
+  }
+});
+
 test.run();
