@@ -235,13 +235,16 @@ export class TrackerClient {
     const full = { ...this.#sessionFor(method, {}), ...params } as unknown as Params<TrackerApi, M>;
     const either = AbortSignal.any([signal, this.#closing.signal]);
     while (!either.aborted) {
+      let connection: TrackerConnection | undefined;
       try {
-        const connection = await this.#connector.connection(either, false);
+        connection = await this.#connector.connection(either, false);
         await connection.rpc.call(method, full, { signal: either, onEvent });
       } catch (error) {
         if (either.aborted) return;
         if (!isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION'))
           throw withLocalSuggestion(error);
+        // The next heartbeat would move on too, but in a large cluster only after half a minute.
+        if (connection && isMtError(error, 'NO_QUORUM')) this.#connector.leave(connection, error);
       }
       await sleep(RETRY_MS * (0.5 + Math.random()), null, { ref: false });
     }

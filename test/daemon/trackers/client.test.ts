@@ -423,4 +423,21 @@ test('in a large cluster a stream waits for its turn to redial, and a call does 
   assert.equal((await made.read('tracker_status', {})).trackers, []);
 });
 
+test('a stream leaves a tracker that cannot serve it', async () => {
+  let first = 0;
+  let servedBy = 0;
+  const handlersOf = (number: number) => ({
+    watch_session: () => {
+      first ||= number;
+      if (number === first) throw new MtError('NO_QUORUM', 'This tracker repairs its state');
+      servedBy = number;
+      return new Promise<never>(() => {});
+    },
+  });
+  const both = [await tracker(1, handlersOf(1)), await tracker(2, handlersOf(2))];
+  const { client: made } = client(both.map(({ address }) => address));
+  void made.watch('watch_session', {}, () => {}, new AbortController().signal);
+  assert.is(await until('the other one serves it', () => servedBy), 3 - first);
+});
+
 test.run();
