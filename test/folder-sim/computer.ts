@@ -3,6 +3,7 @@ import Database from 'better-sqlite3';
 import { Engine } from '../../daemon/folder/engine/engine.ts';
 import type { Clock } from '../../daemon/folder/ports/clock.ts';
 import { DEFAULT_SETTINGS, type FolderRecord } from '../../daemon/folder/rules/settings.ts';
+import { Prng } from '../sim/prng.ts';
 import { tokenOf } from '../state/world.ts';
 import { FileSystem, type Node } from './file-system.ts';
 import { peersOf } from './peers.ts';
@@ -132,7 +133,8 @@ export class Computer {
         ...peersOf(sim, this, process),
         trackers: sim.trackers.portFor(this, process),
         log: { error, warn } as never,
-        newToken: () => sim.newToken(),
+        // Sums of consecutive numbers would often equal a token from before a restore, which random ones all but never do.
+        newToken: () => new Prng(sim.newToken()).int(1, 2 ** 20 - 1),
         guardWeight: sim.scenario.guardWeight,
         scanStepEntries: this.scanStepEntries,
         isHeldElsewhere: () => false,

@@ -195,6 +195,41 @@ const MUTANTS: readonly Mutant[] = [
     find: 'if (lost[index]) losses.push',
     replace: 'if (lost[index] && false) losses.push',
   },
+  {
+    name: 'a restore narrows what a folder ignores',
+    start: 7_000_013,
+    file: `${FOLDER}/engine/round/feed.ts`,
+    find: 'progress.hasOlderLogSettings && progress.settings',
+    replace: 'false',
+  },
+  {
+    name: 'a keeper gives nothing back',
+    start: 7_000_000,
+    file: `${FOLDER}/core/reconcile.ts`,
+    find: 'isLostCopy(row) ? giveBack',
+    replace: 'false ? giveBack',
+  },
+  {
+    name: 'a file that is published again replaces any version',
+    start: 7_000_021,
+    file: `${FOLDER}/core/reconcile.ts`,
+    find: 'remote.revision <= listedRevision',
+    replace: 'true',
+  },
+  {
+    name: 'a purged content is published at another path',
+    start: 7_000_018,
+    file: `${FOLDER}/engine/workspace/confirmations.ts`,
+    find: "op === 'put' && this.#needsCheck(row)",
+    replace: 'false',
+  },
+  {
+    name: "the group's ! rule overrides a local rule",
+    start: 7_000_002,
+    file: `${FOLDER}/engine/workspace/exclusions.ts`,
+    find: 'if (isLocal(rules, retained)) return false;',
+    replace: '',
+  },
 ];
 
 export function huntMutants(): Promise<boolean> {
