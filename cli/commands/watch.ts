@@ -59,9 +59,10 @@ Watching continues across restarts until mt unwatch. For both directions, use mt
       watch.path,
     ]);
     const counts = ['shared', 'waiting', 'failed'].map((right) => ({ right }));
-    const problems = watches.flatMap(({ path, subdirectories, problem, failed }) => [
+    const problems = watches.flatMap(({ path, subdirectories, problem, failed, notes = [] }) => [
       ...(subdirectories === false ? [`${escapeForTerminal(path)}: without its subdirectories`] : []),
       ...(problem === null ? [] : [`${escapeForTerminal(path)}: ${escapeForTerminal(problem)}`]),
+      ...notes.map((note) => `${escapeForTerminal(path)}: ${escapeForTerminal(note)}`),
       ...failed.map(({ file, message }) => `${escapeForTerminal(file)}: ${escapeForTerminal(message)}`),
     ]);
     this.answer({ watches }, () => [table(['group', ...counts, 'directory'], rows), ...problems].join('\n'));

@@ -75,6 +75,8 @@ export const careApi = {
           failed: v.array(v.strictObject({ file: v.string(), code: v.string(), message: v.string() })),
           /** Why the directory cannot be scanned. */
           problem: v.nullable(v.string()),
+          /** As in a folder's status. Absent if there are none. */
+          notes: v.optional(v.array(v.string())),
         }),
       ),
     }),

@@ -15,6 +15,8 @@ import { findOuterGitignore } from './outer-gitignore.ts';
 
 /** Somebody waits for the answer. This many take a few seconds. */
 const ENTRIES_MAX = 200_000;
+/** For a warning that every status repeats. */
+const STATUS_ENTRIES_MAX = 20_000;
 
 interface Entry {
   readonly path: string;
@@ -86,7 +88,7 @@ export function previewHandlers({
           if (!rules.usesGitignore) return;
           let count = 0;
           for await (const entry of syncedEntries(root, rules, signal)) {
-            if (count++ === ENTRIES_MAX) return;
+            if (count++ === (path === null ? STATUS_ENTRIES_MAX : ENTRIES_MAX)) return;
             if (!entry.isDirectory) yield entry.path.normalize();
           }
         };

@@ -20,7 +20,7 @@ export function watchHandlers({ client, folders, modes }: ControlContext): Pick<
     list_watches: async (_params, { signal }) => {
       const senders = (await folders.active()).filter(({ record }) => record.mode !== 'receive');
       const rows = senders.map(async (folder) => {
-        const { pending, missing, problems, failure } = (await currentStatus(client, folder, signal)).status;
+        const { pending, missing, problems, failure, notes } = (await currentStatus(client, folder, signal)).status;
         const { groupId, path, isDeep } = folder.record;
         const own = problems.filter(({ local }) => local !== null);
         return {
@@ -28,6 +28,7 @@ export function watchHandlers({ client, folders, modes }: ControlContext): Pick<
           waiting: Math.max(0, pending - missing),
           failed: own.map(({ path: file, problem }) => ({ file, code: problem!.code, message: problem!.message })),
           problem: failure && sentenceOf(failure),
+          ...(notes.length > 0 && { notes }),
         };
       });
       return { watches: await Promise.all(rows) };

@@ -130,6 +130,18 @@ for (const { name, local, before, add, remove } of GROUP_CHANGES) {
   });
 }
 
+play('a ! rule of this computer releases a directory that a local rule has followed', SITE, async (script) => {
+  const { sim, ann, bob } = script;
+  await bob.configure({ localRules: ['site/out/'] });
+  put(bob, { 'site/out/f': 'f' });
+  await sim.rest();
+  ann.computer.fs.rename('site', 'web');
+  await sim.rest();
+  assert.equal(published(script), ['web/sub/page']);
+  await bob.configure({ localRules: ['site/out/', '!web/out/'] });
+  assert.equal(published(script), ['web/out/f', 'web/sub/page']);
+});
+
 play('it stays ignored whatever takes the name of its directory', SITE, async (script) => {
   const { sim, ann, bob } = script;
   await withSecret(script, 'local', RULE);

@@ -32,7 +32,7 @@ interface Move {
   readonly from: string;
   /** A later move may start below the destination of an earlier one. */
   readonly order: number;
-  /** The user has renamed an ignored directory, and so means to sync it. Only the rules that match below it are inherited. */
+  /** The user has renamed an ignored directory, and so means to sync it, or it stays ignored for a reason of its own. Only the rules that match below it are inherited. */
   readonly wasIgnored?: boolean;
 }
 
@@ -302,8 +302,8 @@ export class Exclusions {
   #keepFormerPaths(path: string): void {
     const known = this.#moves.all.get(path) ?? [];
     const chain = (at: string, before?: number): Move[] =>
-      this.#formerPaths(at, before).flatMap(({ from, order, wasIgnored }) => [
-        { from, order, wasIgnored },
+      this.#formerPaths(at, before).flatMap(({ from, order }) => [
+        { from, order, wasIgnored: true },
         ...chain(from, order),
       ]);
     const added = new Map(chain(path).map((move) => [move.from, move]));
