@@ -118,6 +118,37 @@ for (const away of AWAYS) {
   }
 }
 
+play('a link that a killed daemon had installed is not published after its directory has moved', async (script) => {
+  const { sim, ann, bob } = script;
+  await during(script, [bob, 'online'], ann, 'put d/a');
+  const { fs } = ann.computer;
+  fs.add('d/l', fs.newNode('link', 'a'));
+  const kill = () => {
+    if (!bob.computer.fs.find('d/l')) return;
+    bob.computer.kill();
+    sim.onStep.delete(kill);
+  };
+  sim.onStep.add(kill);
+  await sim.rest();
+  await during(script, [bob, 'stopped'], ann, 'rm d/l | mv d e');
+  assert.equal([listing(ann), listing(bob)], ['e/a', 'e/a']);
+});
+
+play('the trackers count no copy of a stopped file under another name once it has changed', async (script) => {
+  const { sim, ann, bob } = script;
+  bob.computer.kill();
+  ann.write({ a: 'same', b: 'same' });
+  await sim.rest();
+  const { hash } = sim.trackers.entryAt('a')!;
+  sh(ann, 'put a');
+  await sim.rest();
+  await stopShare(script, ann, 'b');
+  assert.is(sim.trackers.holdersOf('a', hash).length, 1);
+  sh(ann, 'put b');
+  await sim.rest();
+  assert.is(sim.trackers.holdersOf('a', hash).length, 0);
+});
+
 play('a deletion that no event has reported is published, though its path is then deselected', async (script) => {
   const { ann, bob } = script;
   await during(script, [bob, 'online'], ann, 'put c/a; put d/s/b; put d/s/c; put d/t');

@@ -1,5 +1,6 @@
 // Checks a world that has come to rest with its pauses, holds, rules and missing disks: what each computer says of itself and of the others
 // must be true.
+import { MESSAGES } from '../../daemon/folder/core/messages.ts';
 import { isSelected } from '../../daemon/folder/core/selection.ts';
 import { stateOfDevice, waitForFolders } from '../../daemon/folder/service/wait.ts';
 import type { Computer } from './computer.ts';
@@ -71,6 +72,7 @@ function lackOf(sim: Sim, computer: Computer): string | undefined {
   const rules = engine!.view.rules();
   return groupPicture(sim).find((line) => {
     const [, path, kind] = /^(.*) (file|directory|link) \S* \w+$/.exec(line)!;
+    if (engine!.view.rows.get(path!).marks.rule === MESSAGES.stoppedRule) return false;
     return !own.has(line) && isSelected(path!, computer.selection) && !rules.ignoredBy(path!, kind === 'directory');
   });
 }

@@ -1,6 +1,6 @@
 // Updates a folder's rows after a rename: moves a subtree's base, local or remote entries to the new path.
 import type { DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
-import { type Base, entryMarks, type Row } from '../../core/entries.ts';
+import { entryMarks, isSame, type Row } from '../../core/entries.ts';
 import { isSelected, isSelectedWhole } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
 import { setRemote } from '../workspace/remote-tree.ts';
@@ -58,14 +58,19 @@ export function moveRemoteBelow(space: Workspace, { from, to, revision }: Direct
 export function moveLocal({ trees, policy, record }: Workspace, from: string, to: string, keepsBase: boolean): void {
   if (keepsBase && trees.join(from, to, 'remote') && !isSelectedWhole(to, record.selection))
     for (const { path } of trees.below(to)) if (!policy.isSelected(path)) trees.setState(path, 'dirty');
-  for (const row of subtree(trees, from)) moveRow(trees, row, from, to, keepsBase ? row.base : null);
+  for (const row of subtree(trees, from)) moveRow(trees, row, from, to, keepsBase);
 }
 
-function moveRow(trees: Trees, { path, local, marks }: Row, from: string, to: string, base: Base | null): void {
+function moveRow(trees: Trees, row: Row, from: string, to: string, keepsBase: boolean): void {
+  const { path, local, marks } = row;
+  const base = keepsBase ? row.base : null;
   // A deletion below a conflict copy is still to be published at its old path.
   if (!local && !base) return;
   const spelling = path === from ? undefined : marks.spelling;
-  const arrived = { local, base, marks: { ...marks, spelling, incoming: undefined }, state: 'dirty' } as const;
+  // An entry that a crashed run has installed must not pass for the user's at its new path.
+  const isInstalled = keepsBase && !isSame(local, base?.local) && marks.incoming?.some((one) => isSame(one, local));
+  const incoming = isInstalled ? marks.incoming : undefined;
+  const arrived = { local, base, marks: { ...marks, spelling, incoming }, state: 'dirty' } as const;
   trees.move(path, { local: null, base: null, marks: {}, state: 'dirty' }, to + path.slice(from.length), arrived);
 }
 

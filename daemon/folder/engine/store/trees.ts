@@ -3,7 +3,16 @@
 import type { Statement } from 'better-sqlite3';
 import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { heldBy, withheldBy } from '../../core/copies.ts';
-import { emptyRow, hasContent, isIdentical, isSame, type Local, type Row, type TreeView } from '../../core/entries.ts';
+import {
+  emptyRow,
+  hasContent,
+  isIdentical,
+  isIntact,
+  isSame,
+  type Local,
+  type Row,
+  type TreeView,
+} from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
 import { isLegalChange, UNPUBLISHED } from '../../core/states.ts';
 import type { Contents } from './contents.ts';
@@ -495,6 +504,9 @@ export class Trees implements TreeView {
       this.#contents.claim(held);
     }
     if (heldBefore !== null && held !== heldBefore) this.#contents.claim(heldBefore);
+    // stop_share released only this name. The trackers may count the content for others, until it is gone.
+    if (before.marks.stopped && !row.marks.stopped && hasContent(before.base?.local) && !isIntact(before))
+      this.#contents.claim(before.base!.local.content);
     // The content is back, or is gone now.
     const withheld = heldBefore === null ? withheldBy(before) : null;
     if (withheld !== null && withheld !== withheldBy(row)) this.#contents.claim(withheld);
