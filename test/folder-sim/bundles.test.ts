@@ -96,6 +96,20 @@ play("another member's edit leaves the ignored files in place", async ({ sim, an
   assert.equal(bob.content(), ann.content());
 });
 
+for (const [edited, rule] of [
+  ['s/a', 'a'],
+  ['s/c/a', 'c'],
+] as const) {
+  play(`${edited} is no conflict once "${rule}" no longer ignores it`, async ({ sim, ann, bob }) => {
+    await bob.configure({ localRules: [rule] });
+    sh(ann, `put ${edited}`);
+    await sim.rest();
+    const content = ann.content();
+    await bob.configure({ localRules: [] });
+    assert.equal([ann.content(), bob.content()], [content, content]);
+  });
+}
+
 play("an ignored file that the other member deleted is not published after that member's edit", async (script) => {
   const { sim, ann, bob, group } = script;
   await bob.configure({ localRules: ['a'] });
@@ -113,6 +127,34 @@ play('an ignored file stays when the item is freed or removed', async ({ sim, bo
   removePath(sim, 's');
   await sim.rest();
   assert.equal([listing(bob), group()], ['s/c/#', '']);
+});
+
+for (const who of ['ann', 'bob'] as const) {
+  for (const [rename, item] of [
+    ['mv p/s p/t', 'p/t'],
+    ['mv p q', 'q/s'],
+  ] as const) {
+    play(`a file that its path ignores stays private after ${who}'s ${rename}`, async (script) => {
+      const { sim, ann, bob, group } = script;
+      sh(ann, 'mv s p/s');
+      await bob.configure({ localRules: ['/p/s/notes'] });
+      sh(bob, 'put p/s/notes');
+      await sim.rest();
+      sh(script[who], rename);
+      await sim.rest();
+      bob.computer.kill();
+      bob.computer.start();
+      await sim.rest();
+      assert.equal([group(), bob.content()[`${item}/notes`]], [item, 'bob p/s/notes']);
+    });
+  }
+}
+
+play('a rename together with an edit keeps its ignored files in the group', async ({ sim, bob, group }) => {
+  await bob.configure({ localRules: ['a'] });
+  sh(bob, 'mv s t; put t/b');
+  await sim.rest();
+  assert.is(group(), 't/a t/b t/c/a');
 });
 
 // With this weight, two files are a mass change.

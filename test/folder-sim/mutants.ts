@@ -185,8 +185,8 @@ const MUTANTS: readonly Mutant[] = [
     name: 'the files of a bundle have no base',
     start: 2903,
     file: `${FOLDER}/engine/scan/bundles.ts`,
-    find: 'if (row.base || policy.ignoredBy',
-    replace: 'if (row || policy.ignoredBy',
+    find: 'if (row.base) continue;',
+    replace: 'if (row) continue;',
   },
   {
     name: 'a lost version is waited for',

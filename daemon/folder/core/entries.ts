@@ -160,7 +160,7 @@ export function entryMarks({ stopped, deselected, replacedWhileOpen }: Marks): M
 /** Whether two local entries are one file, directory or link of the disk, perhaps renamed. An edited file is known by its birth time. */
 export function isSameFile(a: Local, b: Local): boolean {
   if (a.inode !== b.inode || a.inode === '') return false;
-  if (a.birth !== '' && a.birth === b.birth) return true;
+  if (a.birth !== '' && a.birth === (b.kind === 'directory' && a.kind === 'bundle' ? b.ctime : b.birth)) return true;
   return isSame(a, b) && (a.kind !== 'directory' || a.ctime === b.ctime);
 }
 

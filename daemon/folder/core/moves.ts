@@ -63,12 +63,12 @@ export function isCurrentElsewhere({ path, local }: Row, view: TreeView): boolea
   return local?.kind === 'file' && view.withInode(local.inode).some(isSource);
 }
 
-/** A file may have been edited too. The move then gives it its base, against which the edit is published as the next version. */
+/** A file or bundle may have been edited too. The move then gives it its base, against which the edit is published as the next version. */
 function wasEntry({ base, remote, marks }: Row, local: Local): boolean {
   return (
     base !== null &&
     (base.remote.began !== UNCONFIRMED || (marks.stopped !== undefined && !remote)) &&
-    base.local.kind === local.kind &&
+    (base.local.kind === local.kind || (base.local.kind === 'bundle' && local.kind === 'directory')) &&
     isSameFile(base.local, local)
   );
 }

@@ -56,9 +56,10 @@ export class Bundles {
       const row = trees.get(join(path, member[0]));
       // Somebody else has decided which files the group keeps.
       if (row.marks.unpacked) trees.update(row.path, { marks: { ...row.marks, unpacked: undefined }, state: 'dirty' });
-      if (row.base || policy.ignoredBy(row.path, member[1] === 'directory') !== null) continue;
+      if (row.base) continue;
+      const isIgnored = policy.ignoredBy(row.path, member[1] === 'directory') !== null;
       const marks = began === BUNDLED ? { ...row.marks, unverified: undefined } : row.marks;
-      trees.update(row.path, { base: baseOfMember(member, began), marks, state: 'dirty' });
+      trees.update(row.path, { base: baseOfMember(member, isIgnored ? UNCONFIRMED : began), marks, state: 'dirty' });
     }
     trees.update(path, {
       base: baseOf(local?.kind === 'directory' ? local : { ...NO_LOCAL, kind: 'directory' }, began),

@@ -17,7 +17,9 @@ export function confirmImported(space: Workspace, local: Local | null, diskPath:
   // The stamp is taken first, so that it does not cover a change made during the comparison.
   const isLeftOut = extrasTest(space, diskPath, local.content);
   const mtime = bundleStamp(space.disk, diskPath, { isLeftOut, onDirectory: (path) => space.disk.watch(path) });
-  return isBundleUnchanged(space, diskPath, tree, isLeftOut) ? { ...local, inode: stat.inode, mtime, ctime: '' } : null;
+  return isBundleUnchanged(space, diskPath, tree, isLeftOut)
+    ? { ...local, inode: stat.inode, birth: stat.birth, mtime, ctime: '' }
+    : null;
 }
 
 function isUnchanged({ inode, size, mtime }: Pick<Local, 'inode' | 'size' | 'mtime'>, stat: Stat | null): boolean {

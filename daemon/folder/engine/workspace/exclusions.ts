@@ -108,7 +108,8 @@ export class Exclusions {
   /** The scanner has found a directory that the row did not have. The user may have renamed it, or a run that crashed. */
   onDirectoryFound({ path, remote }: Row, found: Local): void {
     const { trees, policy } = this.#space;
-    const isIt = (local: Local | null | undefined): boolean => local?.kind === 'directory' && isSameFile(local, found);
+    const isIt = (local: Local | null | undefined): boolean =>
+      local?.kind === 'bundle' ? local.inode === found.inode : local?.kind === 'directory' && isSameFile(local, found);
     const sources = [
       ...trees.withInode(found.inode).filter(({ base, local }) => isIt(base?.local) || isIt(local)),
       ...(remote?.kind === 'directory' ? trees.withBaseId(remote.id) : []),
