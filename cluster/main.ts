@@ -1,6 +1,7 @@
 // mt-trackerd: puts arguments, key, lock, log and tracker together, and stops the tracker on a signal.
 import { createInterface } from 'node:readline';
 import type { Logger } from 'pino';
+import type { TrackerAt } from '../codec/cluster/tracker-link.ts';
 import { isMtError, MtError, toMtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
 import { createLog } from '../codec/service/log.ts';
@@ -16,7 +17,7 @@ import { lockDataDir } from './process/data-dir.ts';
 import { holdYoungGeneration, limitHeapGrowth } from './process/heap.ts';
 import { readLastStart, recordStart } from './process/last-start.ts';
 import { everywhere, foundOwnCluster, whatNext } from './process/own-cluster.ts';
-import { readTrackerInfo } from './process/tracker-info-file.ts';
+import { extendTrackerInfo, readTrackerInfo } from './process/tracker-info-file.ts';
 import { offerTrackerRelay, startTrackerRelay } from './relay/start.ts';
 import { UnknownCommandError } from './state/log/commands.ts';
 import { Supervisor } from './supervisor.ts';
@@ -90,7 +91,12 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     log.warn('this tracker was removed from its cluster: it stops');
     stop();
   };
-  const supervisor = new Supervisor({ ...args, addresses, listen, key, log, onFatal: fatal, onRemoved });
+  const onRoster = (roster: readonly TrackerAt[]) => {
+    const outcome = extendTrackerInfo(args.trackerInfoFile, roster);
+    if (outcome === true) log.info({ file: args.trackerInfoFile }, 'added trackers were appended to the tracker file');
+    else if (outcome) log.warn(outcome);
+  };
+  const supervisor = new Supervisor({ ...args, addresses, listen, key, log, onFatal: fatal, onRemoved, onRoster });
   const monitor = args.metricsPort === null ? null : await monitorTracker(args.metricsPort, supervisor);
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
   const relay = args.relay && (await startTrackerRelay(args.relay, { listen, key, log }));

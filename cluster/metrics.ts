@@ -77,6 +77,11 @@ function describeTracker({ gauge, histogram }: Metrics, supervisor: Supervisor):
     help: 'Commands that have no answer yet',
     rows: single(() => supervisor.tracker?.engine?.pendingCount ?? 0),
   });
+  gauge({
+    name: 'mt_tracker_frozen_wal_bytes',
+    help: "Size of the state's WAL while the state is being sent to another tracker",
+    rows: single(() => supervisor.tracker?.engine?.driver.stateFile.frozenWalSize ?? 0),
+  });
   const byCopies = (name: string, help: string, label: string, of: (numbers: Numbers) => Record<string, number>) =>
     gauge({
       name,

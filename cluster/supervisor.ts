@@ -1,26 +1,31 @@
-// Keeps one tracker running, even if its data is damaged. The damaged data is quarantined and never used again. The
-// tracker then starts with an empty directory and refills from the others. A single tracker can only rebuild its state from its log.
+// Keeps one tracker running, even if its data is damaged. A repair never discards a whole log, and never founds a cluster:
+//
+//   the state is damaged   it is set aside, and the tracker gets another one while it goes on voting (node/standby.ts)
+//   `apply` fails          the same, but only another tracker's state helps; without one the process ends
+//   the log is damaged     the tracker stops voting, and its files stay until a leader of its cluster takes it in as a learner
 
-import { existsSync, mkdirSync, renameSync } from 'node:fs';
-import { join } from 'node:path';
 import { MtError } from '../codec/errors.ts';
-import { Tracker, type TrackerConfig } from './node/tracker.ts';
+import { currentMembers } from './node/replication/roster.ts';
+import { beyondRepair, type StateLoss } from './node/standby.ts';
+import { type LogLoss, Tracker, type TrackerConfig } from './node/tracker.ts';
 import { StateDamageError } from './state/storage/database.ts';
+import { ApplyError, applyErrorOf } from './store/apply-entry.ts';
+import { salvage, setStateAside } from './store/damaged-files.ts';
 import { isDamage } from './store/database.ts';
-import { STATE_FILE } from './store/state-file.ts';
-import { DATABASE_FILE, MARK_FILE } from './store/store.ts';
+import { NoStateError } from './store/load-state.ts';
 
-const withWal = (file: string): string[] => [file, `${file}-wal`, `${file}-shm`];
-const STATE_FILES = withWal(STATE_FILE);
-const FILES = [...STATE_FILES, ...withWal(DATABASE_FILE), MARK_FILE];
+/** In one run: a rebuild from the log, then a copy from another tracker. A disk that damages that one too needs a person. */
+const STATE_REPAIRS_MAX = 2;
+
+type Repair = Pick<TrackerConfig, 'stateLoss' | 'logLoss'>;
 
 export class Supervisor {
   readonly #config: TrackerConfig;
+  readonly #ready = Promise.withResolvers<Tracker>();
+  #isReady = false;
   #tracker: Tracker | null = null;
   #stopped = false;
-  #hasRebuilt = false;
-  /** Why the data was quarantined. */
-  #note: string | undefined;
+  #stateRepairCount = 0;
   #onCommit: (elapsedMs: number) => void = () => {};
 
   /** @param config its `onFatal` receives the errors that cannot be repaired. */
@@ -38,16 +43,10 @@ export class Supervisor {
     this.#onCommit = listener;
   }
 
-  /** Starts the tracker and waits until it is a member. @throws MtError */
-  async start(): Promise<Tracker> {
-    const tracker = await this.#startOnce().catch((error: unknown) => {
-      this.#quarantine(error);
-      return this.#startOnce().catch((again: unknown) => {
-        throw isDamage(again) && this.#config.addresses.length === 1 ? this.#beyondRepair(again) : again;
-      });
-    });
-    await tracker.ready;
-    return tracker;
+  /** Starts the tracker and waits until it is a member with a state. @throws MtError */
+  start(): Promise<Tracker> {
+    this.#start({}).catch((error: unknown) => this.#giveUp(error));
+    return this.#ready.promise;
   }
 
   async stop(): Promise<void> {
@@ -55,59 +54,83 @@ export class Supervisor {
     await this.#tracker?.stop();
   }
 
-  async #startOnce(): Promise<Tracker> {
-    const tracker = await Tracker.start({
-      ...this.#config,
-      ...(this.#note !== undefined && { note: this.#note }),
-      onFatal: (error) => this.#onFatal(tracker, error),
-      onCommit: (elapsedMs) => this.#onCommit(elapsedMs),
-    });
+  async #start(repair: Repair): Promise<void> {
+    if (this.#stopped) return;
+    let tracker: Tracker;
+    try {
+      tracker = await Tracker.start({
+        ...this.#config,
+        ...repair,
+        onFatal: (error) => this.#restart(tracker, error),
+        onRepaired: () => this.#restart(tracker, null),
+        onCommit: (elapsedMs) => this.#onCommit(elapsedMs),
+      });
+    } catch (error) {
+      if (repair.logLoss) throw error;
+      return this.#start(this.#repairFor(error));
+    }
     this.#tracker = tracker;
-    return tracker;
+    void tracker.ready.then(() => {
+      this.#isReady = true;
+      this.#ready.resolve(tracker);
+    });
   }
 
-  /** Handles a fatal error of the running tracker. */
-  #onFatal(tracker: Tracker, error: unknown): void {
+  /** @param error null after a repair. */
+  #restart(tracker: Tracker, error: unknown): void {
     if (this.#stopped || tracker !== this.#tracker) return;
-    if (!isDamage(error) || (this.#config.addresses.length === 1 && !this.#canRebuild(error))) {
-      this.#config.onFatal(error);
-      return;
-    }
+    // A tracker in standby has looked for a way past its failed entry already.
+    const isRepairable = isDamage(error) || (error instanceof ApplyError && tracker.engine !== null);
+    if (error !== null && !isRepairable) return this.#giveUp(error);
     this.#tracker = null;
-    this.#config.log.error({ err: error }, 'data is damaged: nothing is served or voted with any more');
     tracker
       .abort()
-      .then(() => {
-        this.#quarantine(error);
-        return this.#startOnce();
-      })
-      .catch((again: unknown) => this.#config.onFatal(again));
+      .then(() => this.#start(error === null ? {} : this.#repairFor(error)))
+      .catch((again: unknown) => this.#giveUp(again));
   }
 
-  /** @throws the error itself if it is not damage, or if no other tracker could refill this one. */
-  #quarantine(error: unknown): void {
-    if (!isDamage(error)) throw error;
-    const { dataDir, addresses, log } = this.#config;
-    const isAlone = addresses.length === 1;
-    if (isAlone && !this.#canRebuild(error)) throw this.#beyondRepair(error);
-    const aside = join(dataDir, `damaged-${new Date().toISOString().replaceAll(':', '.')}`);
-    mkdirSync(aside, { mode: 0o700 });
-    for (const file of isAlone ? STATE_FILES : FILES) {
-      if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));
+  #giveUp(error: unknown): void {
+    if (this.#isReady) this.#config.onFatal(error);
+    else this.#ready.reject(error);
+  }
+
+  /** @throws the error, or an explanation of it, if it cannot be repaired. */
+  #repairFor(error: unknown): Repair {
+    if (error instanceof ApplyError) {
+      this.#config.log.error({ err: error }, error.message);
+      return { stateLoss: { cause: 'bug', error } };
     }
-    this.#hasRebuilt = isAlone;
-    this.#note = `refills after damage was found (${error.message})`.slice(0, 500);
-    const next = isAlone ? 'rebuilt from the log' : 'refilled from the other trackers';
-    log.error({ why: error.message, aside }, `damaged data was set aside; it is ${next}`);
+    if (error instanceof NoStateError) return { stateLoss: { cause: 'history', error } };
+    if (error instanceof StateDamageError) return { stateLoss: this.#loseState(error) };
+    if (isDamage(error)) return { logLoss: this.#loseLog(error) };
+    throw error;
   }
 
-  /** Once in a run: a disk that damages a new file too needs a person. */
-  #canRebuild(error: Error): boolean {
-    return error instanceof StateDamageError && !this.#hasRebuilt;
+  #loseState(error: StateDamageError): StateLoss {
+    const { dataDir, log } = this.#config;
+    const reproduced = applyErrorOf(error) ?? damagedAgain(error);
+    if (++this.#stateRepairCount > STATE_REPAIRS_MAX) throw reproduced;
+    log.error({ why: error.message, aside: setStateAside(dataDir) }, 'the damaged state was set aside; the log stays');
+    return this.#stateRepairCount === 1 ? { cause: 'damage', error } : { cause: 'bug', error: reproduced };
   }
 
-  #beyondRepair(cause: Error): MtError {
-    const message = `The data in ${this.#config.dataDir} is damaged, and no other tracker has a copy: ${cause.message}`;
-    return new MtError('INTEGRITY', message, 'Restore a backup of the directory.', { cause });
+  /** The cluster's size is that of the log. The tracker file counts only when the log cannot tell. */
+  #loseLog(error: Error): LogLoss {
+    const { dataDir, addresses, number } = this.#config;
+    const { clusterId, membership } = salvage(dataDir);
+    const logged = membership ? currentMembers(membership).filter(({ standing }) => standing !== 'awaited') : [];
+    const members = logged.length > 0 ? logged : addresses.map((address, at) => ({ number: at + 1, ...address }));
+    const others = members.filter((member) => member.number !== number);
+    if (others.length === 0) throw beyondRepair(dataDir, error);
+    return { error, clusterId, others };
   }
+}
+
+function damagedAgain(cause: Error): MtError {
+  return new MtError(
+    'INTEGRITY',
+    `The state is damaged again after it was rebuilt: ${cause.message}`,
+    'Check the disk and the memory of this computer. If they are sound, this is a bug: please report it.',
+    { cause },
+  );
 }

@@ -73,12 +73,16 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     closers.push(() => db.close());
     const settings = new SettingsStore(db);
     const trust = new ClusterTrust(settings, trackerInfo.keyFingerprints, args.trustFirstUse);
+    let onTracker = (): void => {};
     const client = new TrackerClient({
       identity,
       trust,
       settings,
       addresses: trackerInfo.addresses,
-      onConnection: (connection) => logConnection(log, connection),
+      onConnection: (connection) => {
+        logConnection(log, connection);
+        onTracker();
+      },
     });
     closers.push(() => client.close());
     const outbox = new Outbox({ db, store: new OutboxStore(db), settings, client, log });
@@ -134,6 +138,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       folders,
       reads,
     });
+    onTracker = () => session.onTracker();
     closers.push(() => session.close());
 
     const about = { ...place, version: VERSION, ...placesOf(args), startedAtMs, canMove: () => canMove(args, db) };

@@ -38,7 +38,7 @@ export type AdminConnection = RpcConnection<AdminApi, Record<never, never>, type
 export async function withCluster<T>(
   values: ClusterValues,
   env: NodeJS.ProcessEnv,
-  work: (connection: AdminConnection) => Promise<T>,
+  work: (connection: AdminConnection, infoPath: string) => Promise<T>,
 ): Promise<T> {
   const named = values['tracker-info'] ?? (env.MT_TRACKERD_TRACKER_INFO || undefined);
   const [infoFile, ...others] = named === undefined ? usualInfoFiles(env) : [named];
@@ -55,9 +55,10 @@ async function withTrackersOf<T>(
   infoFile: string,
   values: ClusterValues,
   env: NodeJS.ProcessEnv,
-  work: (connection: AdminConnection) => Promise<T>,
+  work: (connection: AdminConnection, infoPath: string) => Promise<T>,
 ): Promise<T> {
-  const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
+  const infoPath = resolveTypedPath(infoFile, env);
+  const info = readTrackerInfo(infoPath, infoFile);
   const key = openClusterKey(clusterKeyPath(values['cluster-key'], env), info);
   const identity = await makeIdentity(key, ADMIN_NUMBER);
   let refusal: unknown = null;
@@ -73,7 +74,7 @@ async function withTrackersOf<T>(
       });
       await connection.ready;
       isAsked = true;
-      return await work(connection);
+      return await work(connection, infoPath);
     } catch (error) {
       // The cluster's answer is final. If a tracker is down, frozen or without a quorum, the next one is tried.
       const isNextOne = isMtError(error, 'TRACKER_UNREACHABLE', 'CLOSED', 'NO_QUORUM', 'UNTRUSTED_CLUSTER');

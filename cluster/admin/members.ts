@@ -2,11 +2,14 @@
 
 import { parseAddress } from '../../codec/auth/tracker-info.ts';
 import type { AdminAction } from '../../codec/cluster/admin-api.ts';
+import type { TrackerAt } from '../../codec/cluster/tracker-link.ts';
 import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
+import { warnOnStderr } from '../../codec/text/warning.ts';
 import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import { parseNumber, parseOptions, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
+import { extendTrackerInfo } from '../process/tracker-info-file.ts';
+import { ADMIN_MS, type AdminConnection, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const members: Subcommand = {
@@ -23,12 +26,25 @@ export const members: Subcommand = {
       return;
     }
     const action = parseAction(verb, what);
-    const { number } = await withCluster(values, env, (cluster) =>
-      cluster.call('administer', { action }, { timeoutMs: ADMIN_MS }),
-    );
+    const { number } = await withCluster(values, env, async (cluster, infoPath) => {
+      const result = await cluster.call('administer', { action }, { timeoutMs: ADMIN_MS });
+      if (action.type === 'add_member') await appendTo(infoPath, cluster, { ...result, ...action.address });
+      return result;
+    });
     process.stdout.write(json ? `${JSON.stringify({ number })}\n` : done(action, number));
   },
 };
+
+/** The tracker that answers may be a follower that has not heard of the new one yet. */
+async function appendTo(infoPath: string, cluster: AdminConnection, added: TrackerAt): Promise<void> {
+  const { trackers } = await cluster.call('members', {}, { timeoutMs: ADMIN_MS });
+  const earlier = trackers.flatMap(({ number, address }) => {
+    const parsed = parseAddress(address);
+    return parsed && number < added.number ? { number, ...parsed } : [];
+  });
+  const outcome = extendTrackerInfo(infoPath, [...earlier, added]);
+  if (typeof outcome === 'string') warnOnStderr(outcome);
+}
 
 function parseAction(verb: string | undefined, what: string | undefined): AdminAction {
   if (verb === 'add' && what !== undefined) {

@@ -6,18 +6,22 @@ import { MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { sha256 } from '../node/base/digest.ts';
 import { randomToken } from '../node/base/tokens.ts';
 import { currentMembers, type RosterEntry, rosterOf } from '../node/replication/roster.ts';
-import { parseNumber, parseOptions, usage } from '../process/arguments.ts';
+import { parseIndex, parseNumber, parseOptions, usage } from '../process/arguments.ts';
 import { lockDataDir } from '../process/data-dir.ts';
 import { defaultDataDir } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
-import { decodeMembership } from '../raft/membership.ts';
 import type { Membership, NodeInfo } from '../raft/types.ts';
-import type { Archive } from '../store/archive.ts';
+import type { State } from '../state/model/state.ts';
+import { type Archive, membershipOfLog } from '../store/archive.ts';
+import { setStateAside } from '../store/damaged-files.ts';
+import { DamageError } from '../store/database.ts';
 import { foundNewCluster, type NewCluster } from '../store/recover.ts';
+import { replay, replayLatest } from '../store/replay.ts';
 import type { Subcommand } from './subcommand.ts';
-import { verifyArchive } from './verify.ts';
+import { verifyArchive, verifyManifests, withEitherState } from './verify.ts';
 import { withArchive } from './with-archive.ts';
 
 export interface Found {
@@ -25,6 +29,10 @@ export interface Found {
   readonly membership: Membership;
   readonly lastIndex: number;
   readonly commit: number;
+  /** The entries after `lastIndex` that `--before` drops. */
+  readonly droppedCount: number;
+  /** The state file is damaged, and the log can rebuild it. */
+  readonly isRebuilt: boolean;
   /** Unix ms of the last command; 0 when there is none. */
   readonly lastAt: number;
   readonly counts: string;
@@ -33,10 +41,15 @@ export interface Found {
 }
 
 export const recover: Subcommand = {
-  usage: '<tracker_info_file> <tracker_number> [--data-dir DIR] [--yes]',
-  summary: 'found a new cluster on the data of this tracker, when most of the others are lost for good',
+  usage: '<tracker_info_file> <tracker_number> [--data-dir DIR] [--before N] [--yes]',
+  summary:
+    'found a new cluster on the data of this tracker, when most of the others are lost for good, or none can apply entry N',
   async run(argv, env) {
-    const { values, positionals } = parseOptions(argv, { 'data-dir': { type: 'string' }, yes: { type: 'boolean' } });
+    const { values, positionals } = parseOptions(argv, {
+      'data-dir': { type: 'string' },
+      before: { type: 'string' },
+      yes: { type: 'boolean' },
+    });
     const [infoFile, numberText, ...more] = positionals;
     if (infoFile === undefined || numberText === undefined || more.length > 0) {
       throw usage('A tracker info file and the number of this tracker are needed');
@@ -44,13 +57,15 @@ export const recover: Subcommand = {
     const number = parseNumber(numberText);
     const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
     const dataDir = values['data-dir'] ? resolveTypedPath(values['data-dir'], env) : defaultDataDir(env, number);
-    const found = await withArchive(dataDir, (archive) => inspect(archive, dataDir));
+    const before = values.before === undefined ? undefined : parseIndex('--before', values.before);
+    const found = await withArchive(dataDir, (archive) => inspect(archive, dataDir, before));
     const planned = plan(number, info, found);
     const unlock = lockDataDir({ dataDir, number, trackerInfoShown: infoFile }, info.addresses.length);
     try {
       process.stdout.write(inWords(dataDir, number, planned, found));
       if (!values.yes) await ask();
-      foundNewCluster(dataDir, planned);
+      if (found.isRebuilt) setStateAside(dataDir);
+      foundNewCluster(dataDir, planned, before === undefined ? undefined : { before, membership: found.membership });
     } finally {
       unlock();
     }
@@ -71,23 +86,44 @@ export function suspensionLines({ openLinkCount }: Found): string[] {
 }
 
 /** Verifies the data first, since a cluster must not be founded on damaged data. */
-export function inspect(archive: Archive, dataDir: string): Found {
-  const { state } = verifyArchive(archive);
+export function inspect(archive: Archive, dataDir: string, before?: number): Found {
+  const { state, isRebuilt } =
+    before === undefined ? verifyArchive(archive) : withEitherState(archive, (one) => verifyBefore(one, before));
+  const lastIndex = before === undefined ? archive.log.lastIndex() : before - 1;
   const clusterId = archive.identity?.cluster_id ?? archive.origin?.cluster_id;
   if (!clusterId) throw new MtError('INVALID_ARGUMENT', `The data in ${dataDir} belongs to no cluster`);
-  const config = archive.log.configEntries().at(-1);
-  const membership = config ? decodeMembership(config.data) : archive.snapshots.newest().meta.membership;
   return {
     clusterId,
-    membership: membership ?? archive.snapshots.newest().meta.membership,
-    lastIndex: archive.log.lastIndex(),
-    commit: archive.commit(),
+    membership: membershipOfLog(archive, before),
+    lastIndex,
+    commit: Math.min(archive.commit(), lastIndex),
+    droppedCount: archive.log.lastIndex() - lastIndex,
+    isRebuilt,
     lastAt: state.now,
     openLinkCount: [...state.gateway.links.values()].filter(({ terms }) => terms.mode !== 'fixed').length,
     counts: Object.entries({ user: state.users.size, group: state.groups.size, file: state.totals.files })
       .map(([noun, count]) => `${count} ${noun}${count === 1 ? '' : 's'}`)
       .join(', '),
   };
+}
+
+/** Applies the entries before that one, and no later one. */
+function verifyBefore(archive: Archive, before: number): { report: string; state: State } {
+  const last = archive.log.lastIndex();
+  if (before < 2 || before > last) {
+    throw new MtError('INVALID_ARGUMENT', `--before takes an entry of this log, from 2 to ${last}, not ${before}`);
+  }
+  const shortened = { ...archive, commit: () => before - 1 };
+  const latest = replayLatest(shortened, sha256);
+  const { anchor, state, more } = latest.anchor < before ? latest : replay(shortened, sha256);
+  if (anchor >= before) {
+    const suggestion = 'Use a tracker whose history is longer, or an earlier backup.';
+    throw new MtError('INVALID_ARGUMENT', `The history here begins after entry ${anchor}`, suggestion);
+  }
+  for (const _ of more());
+  if (state.index !== before - 1) throw new DamageError(`log row ${state.index + 1} is missing`);
+  verifyManifests(state);
+  return { report: '', state };
 }
 
 /** This tracker alone votes; the others are awaited under their numbers, and removed numbers stay taken. */
@@ -120,15 +156,15 @@ export function plan(number: number, info: TrackerInfo, { membership, lastAt }: 
 }
 
 function inWords(dataDir: string, number: number, { membership }: NewCluster, found: Found): string {
-  const { clusterId, lastIndex, commit, lastAt, counts } = found;
+  const { clusterId, lastIndex, commit, lastAt, counts, droppedCount, isRebuilt } = found;
   const shown = ({ number: n, ...address }: RosterEntry) => `tracker ${n} (${formatAddress(address)})`;
   const others = currentMembers(membership).filter((entry) => entry.number !== number);
   const old = currentMembers(found.membership).map(shown).join(', ');
   return `The data in ${dataDir}:
   cluster ${clusterId}: ${old}
   entries through ${lastIndex}; ${lastAt > 0 ? `the last command known to be decided is of ${new Date(lastAt).toISOString()}` : 'no command is known to be decided'}
-  ${counts}
-What is lost: everything that the other trackers acknowledged after entry ${lastIndex} and this one never got. Nobody can know how much.
+  ${counts}${isRebuilt ? '\n  the state file is damaged, and is rebuilt from the log' : ''}
+What is lost: ${droppedCount > 0 ? `the ${droppedCount} entries from ${lastIndex + 1} on, and ` : ''}everything that the other trackers acknowledged after entry ${lastIndex} and this one never got. Nobody can know how much.
 What is kept although it may never have been acknowledged: ${lastIndex - commit} entries after ${commit}.
 What happens: tracker ${number} founds a new cluster alone. ${
     others.length > 0

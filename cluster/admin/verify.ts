@@ -1,15 +1,16 @@
 // mt-trackerd verify: checks a data directory: every checksum, the hash chain, every manifest and every row of the state. It also applies
-// the log again and compares the result with the state. It only reads, and works while the tracker runs.
+// the log again and compares the result with the state. It only reads, and works while the tracker runs. A damaged state file beside a
+// log that can rebuild it is reported, and is no failure.
 
 import { sha256 } from '../node/base/digest.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import type { EntryRow } from '../state/model/entry.ts';
 import { type State, stateHash } from '../state/model/state.ts';
 import { scrubAll } from '../state/scrub.ts';
-import { LIMIT } from '../state/storage/database.ts';
+import { LIMIT, StateDamageError } from '../state/storage/database.ts';
 import { paged } from '../state/storage/sequences.ts';
 import type { Archive } from '../store/archive.ts';
-import { DamageError } from '../store/database.ts';
+import { requireNotOlder } from '../store/load-state.ts';
 import { replay, replayLatest } from '../store/replay.ts';
 import { StateFile } from '../store/state-file.ts';
 import { chooseDataDir } from './data-dir-option.ts';
@@ -27,10 +28,34 @@ export const verify: Subcommand = {
   },
 };
 
-/** @returns a report, and the state at the commit index, which ends with the archive. @throws DamageError @throws StateDamageError */
-export function verifyArchive(archive: Archive): { readonly report: string; readonly state: State } {
+export interface Verified {
+  readonly report: string;
+  /** At the commit index. It ends with the archive. */
+  readonly state: State;
+  /** The state file is damaged, and `state` was made from the log alone. */
+  readonly isRebuilt: boolean;
+}
+
+/** @throws DamageError @throws StateDamageError if the log cannot replace a damaged state. */
+export function verifyArchive(archive: Archive): Verified {
+  return withEitherState(archive, verifyAll);
+}
+
+/** Runs `check` with the state file, and if that is damaged, on the log alone. */
+export function withEitherState(archive: Archive, check: (archive: Archive) => Omit<Verified, 'isRebuilt'>): Verified {
+  try {
+    if (archive.statePath !== null) scrubFile(archive.statePath, archive.stateSavedAt);
+    return { ...check(archive), isRebuilt: false };
+  } catch (error) {
+    if (!(error instanceof StateDamageError) || archive.statePath === null) throw error;
+    const { report, state } = check({ ...archive, statePath: null });
+    const verdict = `the log is whole, but the state file is not (${error.message}); the tracker rebuilds it from the log`;
+    return { report: `${report}\n${verdict}`, state, isRebuilt: true };
+  }
+}
+
+function verifyAll(archive: Archive): Omit<Verified, 'isRebuilt'> {
   const hashOf = (state: State): string => Buffer.from(stateHash(state, sha256)).toString('hex');
-  if (archive.statePath !== null) scrubFile(archive.statePath);
   for (const snapshot of archive.snapshots.all()) for (const _ of archive.snapshots.chunks(snapshot));
   const latest = replayLatest(archive, sha256);
   const { state } = latest;
@@ -44,7 +69,7 @@ export function verifyArchive(archive: Archive): { readonly report: string; read
   const isEqual = isCompared && hashOf(earliest.state) === stored.hash;
   // Trackers of the earlier releases could disagree with a replay of their own log, and then followed the majority.
   if (isCompared && !isEqual && state.convertedAt <= anchor) {
-    throw new DamageError(`the state replayed to ${stored.index} is not the one of the snapshot`);
+    throw new StateDamageError(`the state replayed to ${stored.index} is not the one of the snapshot`);
   }
 
   for (const _ of latest.more());
@@ -67,9 +92,10 @@ export function verifyArchive(archive: Archive): { readonly report: string; read
 }
 
 /** The file itself: a copy has new pages. */
-function scrubFile(path: string): void {
+function scrubFile(path: string, savedAt: number): void {
   const file = new StateFile(path, 'read');
   try {
+    requireNotOlder(file, savedAt);
     scrubAll(file.state);
   } finally {
     file.close();
@@ -77,12 +103,13 @@ function scrubFile(path: string): void {
 }
 
 /** @returns how many there are. */
-function verifyManifests(state: State): number {
+export function verifyManifests(state: State): number {
   const condition = `rowid > ? AND kind = 0 ORDER BY rowid ${LIMIT}`;
   for (const row of paged<EntryRow>((last, limit) =>
     state.entries.table.select(null, condition, last?.rowid ?? 0, limit),
   )) {
-    if (Buffer.from(sha256(state.manifests.of(row))).toString('hex') !== row.hash) throw new DamageError('a manifest');
+    if (Buffer.from(sha256(state.manifests.of(row))).toString('hex') !== row.hash)
+      throw new StateDamageError('a manifest');
   }
   return state.storage.number('SELECT count(*) FROM manifests');
 }

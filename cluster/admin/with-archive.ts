@@ -30,7 +30,7 @@ export function explainDamage(dataDir: string, error: unknown): unknown {
   return new MtError(
     'INTEGRITY',
     `${dataDir}: ${error.message}`,
-    'If other trackers run, start this one: it then repairs itself. If not, use a backup.',
+    'Start the tracker: it repairs itself from its log or from the other trackers. If it cannot, use a backup.',
     { cause: error },
   );
 }

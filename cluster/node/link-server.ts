@@ -6,19 +6,21 @@ import { MtError } from '../../codec/errors.ts';
 import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
-import type { History } from '../store/history.ts';
-import type { ManifestTable } from '../store/manifest-table.ts';
+import type { Store } from '../store/store.ts';
+import type { SnapshotReceiver } from './maintenance/snapshot-receiver.ts';
 import type { Member } from './member.ts';
 import { ownRow, type StatusRow, waitingRow } from './membership/cluster-status.ts';
 import type { Formation } from './membership/formation.ts';
-import type { ReceivedSnapshot } from './replication/driver.ts';
+import type { Driver, ReceivedSnapshot } from './replication/driver.ts';
+import type { Standby } from './standby.ts';
 
 export interface LinkServerContext {
   readonly own: () => TrackerHello;
   readonly formation: () => Formation | null;
   readonly member: () => Member | null;
-  readonly manifests: ManifestTable;
-  readonly history: History;
+  readonly standby: () => Standby | null;
+  /** Only a tracker that belongs to a cluster is sure to have one. */
+  readonly store: () => Store;
   readonly join: (clusterId: string) => void;
   /** Sets the trackers to connect to until the log has the membership. */
   readonly meet: (members: readonly TrackerAt[]) => void;
@@ -33,14 +35,21 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
     if (formation) return formation;
     throw new MtError('FORBIDDEN', `Tracker ${context.own().number} belongs to a cluster already`);
   };
-  const requireMember = (): Member => {
+  const requireLog = (): { driver: Driver; receiver: SnapshotReceiver } => {
     const member = context.member();
-    if (member && from.cluster_id === context.own().cluster_id) return member;
+    const keeper = member ? { driver: member.engine.driver, receiver: member.receiver } : context.standby();
+    if (keeper && from.cluster_id === context.own().cluster_id) return keeper;
     throw new MtError('FORBIDDEN', `Tracker ${context.own().number} is not in your cluster`);
+  };
+  const requireMember = (): Member => {
+    requireLog();
+    const member = context.member();
+    if (member) return member;
+    throw new MtError('OVERLOADED', `Tracker ${context.own().number} is repairing its state`);
   };
   const offer = (received: ReceivedSnapshot, term: number): void => {
     const ends = { from: from.incarnation, to: context.own().incarnation };
-    requireMember().engine.driver.offerSnapshot(received, {
+    requireLog().driver.offerSnapshot(received, {
       type: 'install_snapshot',
       ...ends,
       term,
@@ -58,10 +67,8 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
       return {};
     },
     join: ({ cluster_id, members }) => {
-      if (context.own().cluster_id !== cluster_id) {
-        requireForming();
-        context.join(cluster_id);
-      }
+      if (context.own().cluster_id === null) context.join(cluster_id);
+      else if (context.own().cluster_id !== cluster_id) requireForming();
       context.meet(members);
       return {};
     },
@@ -75,33 +82,35 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
     clock: () => ({ now: Date.now() }),
     ...presenceHandlers(from, requireMember),
     checkpoint_begin: (header) =>
-      requireMember()
+      requireLog()
         .receiver.beginCheckpoint(header)
         .then(() => ({})),
     checkpoint_chunk: ({ index, offset, data }) =>
-      requireMember()
+      requireLog()
         .receiver.checkpointChunk(index, offset, data)
         .then(() => ({})),
     checkpoint_end: async ({ index, term }) => {
-      const received = await requireMember().receiver.endCheckpoint(index);
+      const received = await requireLog().receiver.endCheckpoint(index);
       if (received) offer(received, term);
       return { is_verified: received !== null };
     },
+    lend_state: () => requireMember().lender.lend(from.incarnation),
+    read_state: ({ index, offset }) => ({ data: requireMember().lender.read(from.incarnation, index, offset) }),
     snapshot_begin: (header) => {
-      requireMember().receiver.beginReleased(header);
+      requireLog().receiver.beginReleased(header);
       return {};
     },
     snapshot_chunk: ({ index, position, data }) =>
-      requireMember()
+      requireLog()
         .receiver.releasedChunk(index, position, data)
         .then(() => ({})),
     snapshot_end: async ({ index, term }) => {
-      offer(await requireMember().receiver.endReleased(index, from.incarnation), term);
+      offer(await requireLog().receiver.endReleased(index, from.incarnation), term);
       return {};
     },
     get_manifest: ({ hash }) => {
-      requireMember();
-      return { manifest: context.manifests.get(hash) };
+      requireLog();
+      return { manifest: context.store().manifests.get(hash) };
     },
     state_hash_at: ({ index }) => ({ hash: requireMember().stateCheck.hashAt(index) }),
     majority_hash: ({ index, hash }) => {
@@ -109,8 +118,12 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
       return {};
     },
     get_history: ({ from, to }) => {
-      requireMember();
-      return { rows: context.history.read({ from, to }) };
+      requireLog();
+      return { rows: context.store().history.read({ from, to }) };
+    },
+    get_attachments: ({ indexes }) => {
+      requireLog();
+      return { attachments: context.store().history.attachments(indexes) };
     },
   };
 }
@@ -134,8 +147,7 @@ function presenceHandlers(
 }
 
 function statusRow(context: LinkServerContext, requireMember: () => Member): StatusRow {
-  const { number } = context.own();
-  const formation = context.formation();
-  if (!formation) return ownRow(number, requireMember().engine, context.note());
-  return waitingRow(number, context.note() ?? formation.waitingFor);
+  const { number, cluster_id } = context.own();
+  if (cluster_id === null) return waitingRow(number, context.note() ?? context.formation()?.waitingFor ?? '');
+  return context.standby()?.statusRow() ?? ownRow(number, requireMember().engine, context.note());
 }

@@ -12,6 +12,7 @@ import { LEASE_REPORT_MS } from '../../codec/limits.ts';
 import { PACE_SINCE } from '../../codec/tracker/pace.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
+import { SEEN_AT_SINCE } from '../state/base/limits.ts';
 import type { Payloads } from '../state/log/payloads.ts';
 import { onlineSessions } from '../state/lookups.ts';
 import { isWorkDue } from '../state/rules/cluster/job-runner.ts';
@@ -20,10 +21,12 @@ import type { Store } from '../store/store.ts';
 import { COMMAND_MS_DEFAULT, type SnapshotSettings } from './base/settings.ts';
 import { Checkpointer } from './maintenance/checkpointer.ts';
 import { HistoryKeeper } from './maintenance/history-keeper.ts';
+import { Images } from './maintenance/images.ts';
 import { Scrubber } from './maintenance/scrubber.ts';
 import { SnapshotReceiver } from './maintenance/snapshot-receiver.ts';
 import { SnapshotSender } from './maintenance/snapshot-sender.ts';
 import { StateCheck } from './maintenance/state-check.ts';
+import { StateLender } from './maintenance/state-lender.ts';
 import { Administrator } from './membership/administrator.ts';
 import { clockOf, clusterStatus, otherClocks, ownRow } from './membership/cluster-status.ts';
 import { LogClock } from './membership/log-clock.ts';
@@ -66,6 +69,8 @@ export interface MemberOptions {
   readonly note: () => string | null;
   readonly onFatal: (error: unknown) => void;
   readonly onMembership: (membership: Membership) => void;
+  /** At the start, and once a change of the membership is committed. */
+  readonly onCommittedMembership: (membership: Membership) => void;
 }
 
 export class Member {
@@ -78,6 +83,7 @@ export class Member {
   readonly relays = new Relays();
   readonly medianClock: MedianClock;
   readonly receiver: SnapshotReceiver;
+  readonly lender: StateLender;
   readonly stateCheck: StateCheck;
   readonly #options: MemberOptions;
   readonly #sender: SnapshotSender;
@@ -91,11 +97,15 @@ export class Member {
   /** The `expire` commands in flight: one for jobs at most, and one for sessions. */
   #expiringCount = 0;
   #eager: boolean;
+  /** The state's index and time at this tracker's start. */
+  readonly #startedWith: { readonly index: number; readonly at: number };
+  #committedMembership: Membership | null = null;
 
   constructor(options: MemberOptions) {
     const { store, stateFile, links, log, key, number, onFatal } = options;
     this.#options = options;
     this.#eager = options.isFirst;
+    this.#startedWith = { index: stateFile.state.index, at: stateFile.state.now };
     this.engine = new RaftEngine({
       store,
       stateFile,
@@ -130,8 +140,12 @@ export class Member {
     const { driver } = this.engine;
     this.#scrubber = new Scrubber(driver, log);
     this.receiver = new SnapshotReceiver(store, links, log, driver);
-    this.#sender = new SnapshotSender(store, links, log, driver, () => this.#scrubber.start());
-    this.#checkpointer = new Checkpointer(store, driver, log, options.snapshots, options.retainEvents);
+    const images = new Images(driver);
+    this.lender = new StateLender(images);
+    this.#sender = new SnapshotSender(store, links, log, driver, images, () => this.#scrubber.start());
+    this.#checkpointer = new Checkpointer(store, driver, log, options.snapshots, options.retainEvents, () =>
+      this.#sender.neededAfter(),
+    );
     const { cluster_id, founding } = store.identity;
     this.#reconciler = new Reconciler({ engine: this.engine, links, log, clusterId: cluster_id!, founders: founding });
     this.context = {
@@ -168,6 +182,7 @@ export class Member {
   start(): void {
     this.engine.start();
     this.#scrubber.start();
+    this.#noteMembership();
     this.#timer = setInterval(() => this.#everySecond(), LEASE_REPORT_MS);
   }
 
@@ -184,6 +199,7 @@ export class Member {
     this.#scrubber.stop();
     this.#sender.stop();
     this.receiver.stop();
+    this.lender.stop();
     this.engine.stop();
   }
 
@@ -230,8 +246,7 @@ export class Member {
     if (this.engine.state.version >= PACE_SINCE) this.leases.count(onlineSessions(this.engine.state));
     this.#reportLeases();
     this.#reportReaches();
-    if (this.engine.isLeader)
-      void this.#expire(this.leases.expired(onlineSessions(this.engine.state), performance.now()));
+    if (this.engine.isLeader) void this.#expire(this.#expiredSessions());
     else this.leases.prune(performance.now());
     this.reaches.prune(performance.now());
     void this.#reconciler.poll();
@@ -240,6 +255,13 @@ export class Member {
     this.engine.noteRoundTrip(this.#options.links.roundTripMs);
     void this.stateCheck.poll();
     void this.#history.poll();
+    this.#noteMembership();
+  }
+
+  #noteMembership(): void {
+    const { appliedMembership } = this.engine.driver;
+    if (appliedMembership !== this.#committedMembership) this.#options.onCommittedMembership(appliedMembership);
+    this.#committedMembership = appliedMembership;
   }
 
   #reportLeases(): void {
@@ -268,6 +290,19 @@ export class Member {
         rpc?.call('report_reach', { reaches }, { timeoutMs: REPORT_MS }).catch(() => {});
       }
     }
+  }
+
+  /** A daemon that this tracker never heard was last known to be online at the end of the log that it started with. After a restore that is long ago. */
+  #expiredSessions(): Payloads['expire']['sessions'] {
+    const { state } = this.engine;
+    const nowMs = performance.now();
+    const expired = this.leases.expired(onlineSessions(state), nowMs);
+    if (state.version < SEEN_AT_SINCE) return expired;
+    return expired.map((lease) => {
+      const silentMs = this.leases.silentMs(lease.session, nowMs);
+      if (silentMs !== null) return { ...lease, seen_at: Math.max(0, Math.round(this.medianClock.nowMs() - silentMs)) };
+      return lease.epoch <= this.#startedWith.index ? { ...lease, seen_at: this.#startedWith.at } : lease;
+    });
   }
 
   /** Logs `expire` for these sessions, and whenever the state has work that only a command can do. Jobs get one after another. */

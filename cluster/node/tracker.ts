@@ -1,15 +1,18 @@
 // One tracker. It wires together the store, links, engine and servers, and runs their life cycle: listening, forming or
 // joining a cluster, serving, stopping.
+import assert from 'node:assert';
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { ADMIN_NUMBER } from '../../codec/cluster/admin-api.ts';
 import type { Founder, LinkApi, TrackerAt } from '../../codec/cluster/tracker-link.ts';
+import { MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { Membership } from '../raft/types.ts';
-import { isBrokenDisk, isDamage } from '../store/database.ts';
+import { hasLogAside, setLogAside } from '../store/damaged-files.ts';
+import { isDamage, isDiskError } from '../store/database.ts';
 import { openState } from '../store/load-state.ts';
 import { Store } from '../store/store.ts';
 import { AdminServer } from './admin-server.ts';
@@ -19,14 +22,23 @@ import { randomToken } from './base/tokens.ts';
 import { makeLinkHandlers } from './link-server.ts';
 import { Member } from './member.ts';
 import { Formation } from './membership/formation.ts';
+import type { Driver } from './replication/driver.ts';
 import type { RaftEngine } from './replication/raft-engine.ts';
-import { rosterOf } from './replication/roster.ts';
+import { currentMembers, rosterOf, trackersInWords } from './replication/roster.ts';
 import { DaemonServer } from './server/daemon-server.ts';
+import { Standby, type StateLoss } from './standby.ts';
 import { Links } from './transport/links.ts';
 import { type ClusterKey, type Listener, listen, makeIdentity } from './transport/tls.ts';
 
 /** With fewer, the failure of one tracker stops all. */
 const VOTERS_MIN = 3;
+
+/** A damaged log, with what could still be read of it. */
+export interface LogLoss {
+  readonly error: Error;
+  readonly clusterId: string | null;
+  readonly others: readonly TrackerAt[];
+}
 
 export interface TrackerConfig {
   readonly number: number;
@@ -41,8 +53,13 @@ export interface TrackerConfig {
   /** How many events of the past to keep at least; null or absent: all. */
   readonly retainEvents?: number | null;
   readonly connections?: AdmissionLimits;
-  /** Why its data was quarantined. It is shown until the tracker is a voter again. */
-  readonly note?: string;
+  /** It starts in standby, and calls `onRepaired` once it can start with a state. */
+  readonly stateLoss?: StateLoss;
+  readonly onRepaired?: () => void;
+  /** It leaves its files alone until a leader takes it in. */
+  readonly logLoss?: LogLoss;
+  /** Receives every tracker that the cluster has had, at the start and after each change. */
+  readonly onRoster?: (roster: readonly TrackerAt[]) => void;
   /** The cluster removed this tracker: it must stop. */
   readonly onRemoved?: () => void;
   /** An unrecoverable error. */
@@ -53,13 +70,17 @@ export interface TrackerConfig {
 
 export class Tracker {
   readonly #config: TrackerConfig;
-  readonly #store: Store;
+  /** Null while a damaged log is in its place. */
+  #opened: Store | null;
+  /** For a new data directory. */
+  readonly #incarnation: string;
   readonly #links: Links;
   readonly #daemons: DaemonServer;
   readonly #admins: AdminServer;
   #server: Listener | null = null;
   #formation: Formation | null = null;
   #member: Member | null = null;
+  #standby: Standby | null = null;
   /**
    * The members' addresses as the leader sent them, for a learner whose log lacks them and whose tracker file may be
    * outdated.
@@ -72,8 +93,7 @@ export class Tracker {
   /** Opens the data directory, listens, and begins. @throws MtError when it cannot. */
   static async start(config: TrackerConfig): Promise<Tracker> {
     const identity = await makeIdentity(config.key, config.number);
-    const store = new Store(config.dataDir, config.number, randomToken());
-    const tracker = new Tracker(config, store, identity);
+    const tracker = new Tracker(config, identity);
     try {
       await tracker.#begin(identity);
       return tracker;
@@ -83,11 +103,11 @@ export class Tracker {
     }
   }
 
-  private constructor(config: TrackerConfig, store: Store, identity: TlsIdentity) {
+  private constructor(config: TrackerConfig, identity: TlsIdentity) {
     this.#config = config;
-    this.#store = store;
+    this.#incarnation = randomToken();
+    this.#opened = config.logLoss ? null : this.#openStore();
     const { key, log } = config;
-    if (config.onCommit) store.onCommit = config.onCommit;
     const hello = () => this.#hello();
     this.ready = new Promise((resolve) => {
       this.#becameMember = resolve;
@@ -95,12 +115,18 @@ export class Tracker {
     this.#links = new Links(
       { identity, key, log, hello },
       {
-        onMessage: (message) => this.#member?.engine.onMessage(message),
+        onMessage: (message) => {
+          this.#member?.engine.onMessage(message);
+          this.#standby?.driver.input({ type: 'message', message });
+        },
         onProposals: (from, proposals) => this.#member?.engine.onProposals(from, proposals),
         onOutcomes: (outcomes) => this.#member?.engine.onOutcomes(outcomes),
         onUp: (_number, theirs) => this.#member?.onLinkUp(theirs.incarnation),
-        onDown: (_number, theirs) => this.#member?.engine.onLinkDown(theirs.incarnation),
-        onBusy: (node) => this.#member?.engine.driver.input({ type: 'busy', node }),
+        onBusy: (node) => this.#driver?.input({ type: 'busy', node }),
+        onDown: (_number, { incarnation: node }) => {
+          this.#member?.engine.onLinkDown(node);
+          this.#standby?.driver.input({ type: 'unreachable', node });
+        },
         linkHandlers: (from) => this.#linkHandlers(from),
         attachment: (entry) => this.#store.log.attachment(entry),
         onInternalError: (error) => this.#onInternalError(error),
@@ -109,7 +135,7 @@ export class Tracker {
     const served = {
       hello,
       onInternalError: (error: unknown) => this.#onInternalError(error),
-      whyNot: () => this.#formation?.waitingFor ?? '',
+      whyNot: () => this.waitingFor,
     };
     this.#daemons = new DaemonServer({
       ...served,
@@ -117,6 +143,22 @@ export class Tracker {
       isStale: () => this.#member?.isStale ?? false,
     });
     this.#admins = new AdminServer({ ...served, member: () => this.#member });
+  }
+
+  get #store(): Store {
+    assert(this.#opened, 'the log is open');
+    return this.#opened;
+  }
+
+  get #driver(): Driver | null {
+    return this.#member?.engine.driver ?? this.#standby?.driver ?? null;
+  }
+
+  #openStore(): Store {
+    const { dataDir, number, onCommit } = this.#config;
+    const store = new Store(dataDir, number, this.#incarnation);
+    store.onCommit = onCommit ?? null;
+    return store;
   }
 
   /** See Store.limitPages: a quota for this tracker's disk. */
@@ -135,8 +177,14 @@ export class Tracker {
     return this.#member?.engine ?? null;
   }
 
-  /** What it waits for, while its cluster has not formed. */
+  /** What it waits for, while it cannot serve daemons. */
   get waitingFor(): string {
+    const { logLoss, number } = this.#config;
+    if (this.#standby) return `Tracker ${number} ${this.#standby.note}`;
+    if (logLoss && !this.#opened) {
+      const others = trackersInWords(logLoss.others);
+      return `Tracker ${number} has a damaged log and does not vote. It waits for ${others} to lead and refill it. If none can lead: mt trackerd recover`;
+    }
     return this.#formation?.waitingFor ?? '';
   }
 
@@ -156,14 +204,15 @@ export class Tracker {
   async abort(): Promise<void> {
     this.#formation?.stop();
     this.#member?.stop();
+    this.#standby?.stop();
     // Before the links are cut: daemons that lose theirs dial again within milliseconds.
     const closed = this.#server?.close();
     this.#daemons.close();
     this.#admins.close();
     this.#links.close();
     await closed;
-    this.#member?.engine.driver.stateFile.close();
-    this.#store.close();
+    this.#driver?.closeState();
+    this.#opened?.close();
   }
 
   async #begin(identity: TlsIdentity): Promise<void> {
@@ -173,11 +222,17 @@ export class Tracker {
       else if (role.role === 'tracker') this.#links.accept(socket, role.number);
       else this.#daemons.accept(socket, role.fingerprint, known);
     });
-    if (addresses.length < VOTERS_MIN) log.warn(noFailoverWarning(addresses.length));
-    if (this.#store.identity.cluster_id !== null) {
-      this.#startMember(false);
-      return;
+    const { logLoss, stateLoss } = this.#config;
+    if (logLoss) {
+      this.#links.setPeers(new Map(logLoss.others.map(({ number: other, host, port }) => [other, { host, port }])));
+      return log.error({ why: logLoss.error.message }, this.waitingFor);
     }
+    const isMember = this.#store.identity.cluster_id !== null;
+    if (isMember && stateLoss) return this.#startStandby(stateLoss);
+    if (isMember) this.#startMember(false);
+    const count = (this.engine && currentMembers(this.engine.membership).length) || addresses.length;
+    if (count < VOTERS_MIN) log.warn(noFailoverWarning(count));
+    if (isMember) return;
     this.#links.setPeers(peersOf(addresses, number));
     this.#formation = new Formation({
       number,
@@ -192,6 +247,7 @@ export class Tracker {
 
   #whyOnlyJoins(): string | null {
     if (this.#store.origin) return 'holds a backup: it cannot found a cluster, except by mt trackerd recover';
+    if (hasLogAside(this.#config.dataDir)) return 'has set a damaged log aside: it cannot found a cluster';
     return this.#config.addresses[this.#config.number - 1] ? null : 'is not in the tracker file';
   }
 
@@ -199,16 +255,17 @@ export class Tracker {
   #note(): string | null {
     if (this.#member?.engine.driver.isDiskFull) return 'its disk is full: it only reads';
     if (this.#member?.receiver.hasNoRoom) return 'its disk is full: it cannot catch up';
-    if (this.#config.note !== undefined && !this.#isVoter()) return this.#config.note;
+    const { logLoss } = this.#config;
+    if (logLoss && !this.#isVoter()) return `refills after damage was found (${logLoss.error.message})`.slice(0, 500);
     return this.#member?.medianClock.note ?? null;
   }
 
   #isVoter(): boolean {
-    return this.#member?.engine.membership.voters.includes(this.#store.identity.incarnation) ?? false;
+    return this.engine?.membership.voters.includes(this.engine.id) ?? false;
   }
 
   #onRemoved(): void {
-    if (this.#member) {
+    if (this.#driver) {
       this.#store.noteRemoved();
       this.#config.onRemoved?.();
     } else this.#config.log.warn(`the cluster has removed tracker ${this.#config.number}: a new one gets a new number`);
@@ -216,25 +273,45 @@ export class Tracker {
 
   /** A failed request is logged. A failing disk is fatal. */
   #onInternalError(error: unknown): void {
-    if (isDamage(error) || isBrokenDisk(error)) this.#config.onFatal(error);
+    if (isDamage(error) || (isDiskError(error) && !this.#opened?.isFull(error))) this.#config.onFatal(error);
     else this.#config.log.error({ err: error }, 'a request failed');
   }
 
   /** This tracker belongs to a cluster from now on. */
   #join(clusterId: string, founders: readonly Founder[] | null): void {
+    this.#opened ??= this.#replaceDamagedLog(clusterId);
     this.#store.joinCluster(clusterId, founders); // on a full disk this throws, and the request is repeated
     this.#formation?.stop();
     this.#formation = null;
-    this.#startMember(founders !== null && this.#config.number === 1);
+    try {
+      this.#startMember(founders !== null && this.#config.number === 1);
+    } catch (error) {
+      return this.#config.onFatal(error);
+    }
     this.#config.log.info({ cluster: clusterId }, founders ? 'the cluster has formed' : 'taken in as a learner');
     // Send the new hello, after the pending answer.
     setTimeout(() => this.#links.redial(), 50);
   }
 
+  /** The leader has committed this incarnation as a learner, so a majority without this tracker has every acknowledged entry. */
+  #replaceDamagedLog(clusterId: string): Store {
+    const { logLoss, dataDir, number, log } = this.#config;
+    if ((logLoss!.clusterId ?? clusterId) !== clusterId) {
+      throw new MtError(
+        'UNTRUSTED_CLUSTER',
+        `Tracker ${number} has the damaged data of another cluster`,
+        'With an empty data directory it would join this one.',
+      );
+    }
+    const found = { why: logLoss!.error.message, aside: setLogAside(dataDir) };
+    log.error(found, 'damaged data was set aside; it is refilled from the other trackers');
+    return this.#openStore();
+  }
+
   #meet(members: readonly TrackerAt[]): void {
     const { number, addresses } = this.#config;
     this.#told = members;
-    const membership = this.#member?.engine.membership;
+    const membership = this.#driver?.status().membership;
     if (membership) this.#links.setPeers(this.#peersIn(membership, addresses, number));
   }
 
@@ -255,9 +332,25 @@ export class Tracker {
       snapshots,
       onFatal,
       onMembership: (membership) => this.#links.setPeers(this.#peersIn(membership, addresses, number)),
+      onCommittedMembership: (membership) => this.#config.onRoster?.(rosterOf(membership)),
     });
     this.#member.start();
     this.#becameMember();
+  }
+
+  #startStandby(loss: StateLoss): void {
+    const { number, addresses, log, onFatal, onRepaired = () => {} } = this.#config;
+    const onMembership = (membership: Membership) => this.#links.setPeers(this.#peersIn(membership, addresses, number));
+    this.#standby = new Standby({
+      store: this.#store,
+      links: this.#links,
+      log,
+      loss,
+      onMembership,
+      onRepaired,
+      onFatal,
+    });
+    this.#standby.start();
   }
 
   /** The log has the members. The tracker file adds the rest, such as a tracker that waits to be added. */
@@ -271,7 +364,8 @@ export class Tracker {
   }
 
   #hello(): TrackerHello {
-    const { number, incarnation, cluster_id } = this.#store.identity;
+    const { number } = this.#config;
+    const { incarnation = this.#incarnation, cluster_id = null } = this.#opened?.identity ?? {};
     return { role: 'tracker', number, incarnation, cluster_id };
   }
 
@@ -280,8 +374,8 @@ export class Tracker {
       own: () => this.#hello(),
       formation: () => this.#formation,
       member: () => this.#member,
-      manifests: this.#store.manifests,
-      history: this.#store.history,
+      standby: () => this.#standby,
+      store: () => this.#store,
       join: (clusterId) => this.#join(clusterId, null),
       meet: (members) => this.#meet(members),
       onRemoved: () => this.#onRemoved(),

@@ -1,6 +1,8 @@
-// Reads the tracker file that a user names.
-import { readFileSync } from 'node:fs';
+// Reads the tracker file that a user names, and appends the trackers that were added since it was written.
+import { closeSync, fsyncSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { parseTrackerInfo, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
+import type { TrackerAt } from '../../codec/cluster/tracker-link.ts';
+import { formatAddress } from '../../codec/ids.ts';
 import { fileError } from '../../codec/system/file-error.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
 
@@ -13,4 +15,47 @@ export function readTrackerInfo(path: string, shown: string): TrackerInfo {
     throw fileError(cause, `The tracker info file ${shown} cannot be read`);
   }
   return parseTrackerInfo(text, shown);
+}
+
+/**
+ * Appends the trackers that the file lacks. A tracker without data founds a cluster of all that its file names, so a file that names too
+ * few would let it found a second one.
+ * @param roster every tracker that the cluster has had, by number. Removed ones keep their line, since the order gives the numbers.
+ * @returns whether it appended anything, or a warning.
+ */
+export function extendTrackerInfo(path: string, roster: readonly TrackerAt[]): boolean | string {
+  try {
+    const bytes = readFileSync(path);
+    const text = decodeText(bytes);
+    const count = parseTrackerInfo(text, path).addresses.length;
+    const missing = roster.filter(({ number }) => number > count);
+    if (missing.length === 0) return false;
+    if (missing.some(({ number }, at) => number !== count + 1 + at)) throw new Error('a number is unknown');
+    const newline = text.includes('\r\n') ? '\r\n' : '\n';
+    const tail = (/[\r\n]$/.test(text) ? '' : newline) + missing.map((one) => formatAddress(one) + newline).join('');
+    parseTrackerInfo(text + tail, path);
+    const utf16 = Buffer.from(tail, 'utf16le');
+    const encodings = [Buffer.from(tail), utf16, Buffer.from(utf16).swap16()];
+    const encoded = encodings.find((more) => decodeText(Buffer.concat([bytes, more])) === text + tail);
+    if (!encoded) throw new Error('its encoding is not known');
+    writeAt(path, encoded, bytes.length);
+    return true;
+  } catch (error) {
+    const all = roster.map((one) => `${one.number}: ${formatAddress(one)}`).join(', ');
+    return `The tracker file ${path} could not be brought up to date (${(error as Error).message}). Before a tracker starts with an empty data directory, its file must name the others (${all}), or it founds a second cluster.`;
+  }
+}
+
+/** At a position, not at the end: programs that share the file then write the same bytes to the same place. */
+function writeAt(path: string, bytes: Buffer, position: number): void {
+  const fd = openSync(path, 'r+');
+  try {
+    if (writeSync(fd, bytes, 0, bytes.length, position) < bytes.length) {
+      ftruncateSync(fd, position);
+      throw new Error('the disk is full');
+    }
+    fsyncSync(fd);
+  } finally {
+    closeSync(fd);
+  }
 }

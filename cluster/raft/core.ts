@@ -252,7 +252,7 @@ function onStaleMessage(s: RaftState, m: Message): void {
   if (m.type !== 'append' && m.type !== 'heartbeat' && m.type !== 'install_snapshot') return;
   const { boot } = s.config;
   const reply = { type: 'heartbeat_reply', from: s.id, to: m.from, term: s.term, boot, round: 0 } as const;
-  s.out.sendNow.push({ ...reply, fit: !s.diskFull, commit: s.commit });
+  s.out.sendNow.push({ ...reply, fit: s.isFit, commit: s.commit });
 }
 
 function onPersisted(s: RaftState, writeId: number): void {

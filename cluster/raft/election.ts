@@ -52,7 +52,7 @@ export function onBusy(s: RaftState, node: NodeId): void {
 }
 
 function isElectable(s: RaftState): boolean {
-  return s.mayStand && !s.diskFull && s.heldSnapshot === null;
+  return s.mayStand && s.isFit && s.heldSnapshot === null;
 }
 
 function campaign(s: RaftState, transfer: boolean): void {

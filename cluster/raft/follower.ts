@@ -28,7 +28,7 @@ export function onHeartbeat(s: RaftState, m: Heartbeat): void {
     term: s.term,
     boot: s.config.boot,
     round: m.round,
-    fit: !s.diskFull,
+    fit: s.isFit,
     commit: s.commit,
   });
 }

@@ -66,7 +66,7 @@ export interface HeartbeatReply extends Envelope {
   readonly type: 'heartbeat_reply';
   readonly boot: number;
   readonly round: number;
-  /** False: the follower's disk is full; do not hand it leadership. */
+  /** False: the follower's disk is full, or it has no state; do not hand it leadership. */
   readonly fit: boolean;
   /** The follower's commit index, so that a missed update can be sent again. */
   readonly commit: Index;

@@ -70,6 +70,7 @@ export class RaftState {
   role: Role = 'follower';
   leader: NodeId | null = null;
   diskFull = false;
+  readonly isStateless: boolean;
   /** As measured. */
   roundTripTicks = 0;
 
@@ -124,6 +125,7 @@ export class RaftState {
     this.term = initial.hardState.term;
     this.vote = initial.hardState.vote;
     this.emittedHardState = initial.hardState;
+    this.isStateless = initial.isStateless ?? false;
     this.applied = initial.applied;
     this.commit = Math.min(Math.max(snapshot.index, initial.commit, initial.applied), this.log.last);
     this.handedOut = this.applied;
@@ -149,6 +151,11 @@ export class RaftState {
    */
   get mayStand(): boolean {
     return this.memberships.hasVoter(this.id);
+  }
+
+  /** It could serve as the leader. */
+  get isFit(): boolean {
+    return !this.diskFull && !this.isStateless;
   }
 
   /** This leader has committed an entry of its own term: its commit index is now the cluster's (scenarios 25, 31). */

@@ -117,6 +117,8 @@ export interface InitialState {
   readonly commit: Index;
   /** How far the state machine is: never before the snapshot, nor after the log (scenario 40). */
   readonly applied: Index;
+  /** The state machine is being repaired: this node votes and appends, but never leads (scenario 41). */
+  readonly isStateless?: boolean;
 }
 
 export interface Proposal {
@@ -264,7 +266,7 @@ export interface PeerStatus {
   readonly state: ProgressState;
   /** Heard from within the current check-quorum window. */
   readonly active: boolean;
-  /** Its disk is not full. */
+  /** It could lead: its disk is not full, and it has a state. */
   readonly fit: boolean;
 }
 

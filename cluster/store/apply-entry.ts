@@ -3,15 +3,41 @@
 import { MtError } from '../../codec/errors.ts';
 import { apply, refuse } from '../state/apply.ts';
 import { toHex } from '../state/base/bytes.ts';
+import { UnknownCommandError } from '../state/log/commands.ts';
 import { readEntry } from '../state/log/gate.ts';
 import type { Applied, Command } from '../state/log/types.ts';
 import type { ManifestSource } from '../state/model/manifests.ts';
 import type { State } from '../state/model/state.ts';
+import { StateDamageError } from '../state/storage/database.ts';
+import { isDamage, isDiskError } from './database.ts';
 import { unpackManifests } from './manifest-pack.ts';
+
+/** A bug: `apply` cannot handle a well-formed entry. The state is half changed, and the tracker must stop. */
+export class ApplyError extends MtError {
+  readonly index: number;
+
+  constructor(index: number, what: string, cause: unknown) {
+    super(
+      'INTERNAL',
+      `Log entry ${index} (${what}) cannot be applied: ${cause instanceof Error ? cause.message : cause}`,
+      'This is a bug: please report it. If another tracker has applied the entry, start this one again while that one runs. ' +
+        `If none has, stop the daemon that sent it (see docs/recovery.md), then run: mt trackerd recover <tracker_info_file> <tracker_number> --before ${index}`,
+      { cause },
+    );
+    this.index = index;
+  }
+}
+
+const failures = new WeakMap<object, ApplyError>();
+
+/** If this damage was noticed while an entry was applied: what to report once it proves to be a bug. */
+export function applyErrorOf(damage: StateDamageError): ApplyError | undefined {
+  return failures.get(damage);
+}
 
 /**
  * @param manifests the entry's attachment, or another source of its manifests.
- * @returns `command` null for a malformed entry, which is refused. @throws UnknownCommandError
+ * @returns `command` null for a malformed entry, which is refused. @throws ApplyError @throws UnknownCommandError
  */
 export function applyEntry(
   state: State,
@@ -21,8 +47,20 @@ export function applyEntry(
 ): { readonly command: Command | null; readonly applied: Applied } {
   const command = readEntry(data, state.version);
   if (command instanceof MtError) return { command: null, applied: refuse(state, index, command) };
-  const source = manifests instanceof Uint8Array ? manifestsOf(command, manifests) : manifests;
-  return { command, applied: apply(state, index, command, source) };
+  const userId = state.sessions.get(command.actor.session ?? '')?.daemon.user.id;
+  try {
+    const source = manifests instanceof Uint8Array ? manifestsOf(command, manifests) : manifests;
+    return { command, applied: apply(state, index, command, source) };
+  } catch (error) {
+    const failure = new ApplyError(index, describe(command, userId), error);
+    if (error instanceof StateDamageError) failures.set(error, failure);
+    throw isDamage(error) || isDiskError(error) || error instanceof UnknownCommandError ? error : failure;
+  }
+}
+
+function describe({ type, actor }: Command, userId: string | undefined): string {
+  if (actor.fingerprint === null) return `${type}, from the trackers`;
+  return `${type}, from the computer ${actor.fingerprint}${userId === undefined ? '' : ` of user ${userId}`}`;
 }
 
 /** The manifests in a command's attachment. */

@@ -4,7 +4,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { openReadOnly } from './database.ts';
+import { decodeMembership } from '../raft/membership.ts';
+import type { Membership } from '../raft/types.ts';
+import { type Db, openReadOnly } from './database.ts';
 import { markedCommit } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { History } from './history.ts';
@@ -12,7 +14,7 @@ import { ManifestTable } from './manifest-table.ts';
 import { type Identity, type RecordOf, RecordTable } from './record-table.ts';
 import { SnapshotTable } from './snapshot-table.ts';
 import { STATE_FILE, StateFile } from './state-file.ts';
-import { DATABASE_FILE, MARK_FILE } from './store.ts';
+import { DATABASE_FILE, MARK_FILE, membershipOf } from './store.ts';
 
 export interface Archive {
   /** In a backup. */
@@ -24,6 +26,8 @@ export interface Archive {
   readonly manifests: ManifestTable;
   /** Null for a backup, and for the data of an earlier release. */
   readonly statePath: string | null;
+  /** As `Store.stateSavedAt`, when the archive was opened. */
+  readonly stateSavedAt: number;
   /** As `StateFile.scratch`. The file is closed with the archive. */
   readonly scratch: typeof StateFile.scratch;
   /** Known to be committed at this moment. */
@@ -41,6 +45,23 @@ export function openArchive(dataDir: string): Archive {
   const path = isFile ? dataDir : join(dataDir, DATABASE_FILE);
   if (!existsSync(path)) throw new MtError('PATH_NOT_FOUND', `The directory ${dataDir} has no data of a tracker`);
   const db = openReadOnly(path);
+  try {
+    return archiveOf(db, dataDir, isFile);
+  } catch (error) {
+    db.close();
+    throw error;
+  }
+}
+
+/** The newest membership before entry `before`. Empty in a backup of a cluster whose trackers have never changed. */
+export function membershipOfLog({ log, snapshots, identity }: Archive, before = Number.POSITIVE_INFINITY): Membership {
+  const config = log.configEntries(0).findLast(({ index }) => index < before);
+  const snapshot = snapshots.all().findLast(({ meta }) => meta.index < before)?.meta;
+  const fromConfig = config && config.index > (snapshot?.index ?? 0) ? decodeMembership(config.data) : null;
+  return fromConfig ?? snapshot?.membership ?? membershipOf(identity?.founding ?? []);
+}
+
+function archiveOf(db: Db, dataDir: string, isFile: boolean): Archive {
   if (db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'attachments'").get() === undefined) {
     db.exec('CREATE TEMP TABLE attachments (log_index INTEGER PRIMARY KEY, data BLOB)'); // the earlier releases have none
   }
@@ -58,6 +79,7 @@ export function openArchive(dataDir: string): Archive {
     log,
     history: new History(db, log, snapshots),
     statePath: !isFile && existsSync(join(dataDir, STATE_FILE)) ? join(dataDir, STATE_FILE) : null,
+    stateSavedAt: records.read('state_saved')?.index ?? 0,
     scratch: (fill) => scratches[scratches.push(StateFile.scratch(fill)) - 1]!,
     commit: () => Math.max(marked(), records.read('hard_state')?.commit ?? 0, snapshots.newest().meta.index),
     isBehindGap: (index) => {

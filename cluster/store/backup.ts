@@ -73,7 +73,7 @@ function strip(path: string, nowMs: number, commit: number): void {
     db.transaction(() => {
       records.write('origin', { number: identity.number, cluster_id: identity.cluster_id!, at: nowMs });
       records.write('hard_state', { ...hardState, vote: null, commit: Math.max(hardState.commit, commit) });
-      for (const name of ['identity', 'removed'] as const) records.drop(name);
+      for (const name of ['identity', 'removed', 'state_saved'] as const) records.drop(name);
     })();
   } finally {
     db.close();

@@ -10,6 +10,7 @@ import { FULL_SYNC } from '../../codec/system/durable.ts';
 import { explainOldSystem } from '../../codec/system/libraries.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
 import { StateDamageError } from '../state/storage/database.ts';
+import { isDiskFull } from './disk-full.ts';
 
 export type Db = Database.Database;
 
@@ -24,8 +25,9 @@ const SYNCHRONOUS_FULL = 2;
  * @throws MtError DISK_FULL or PERMISSION when the file cannot be made or written.
  */
 export function openDatabase(path: string): Db {
+  let db: Db | undefined;
   try {
-    const db = connect(path, {}, (opened) => opened.pragma('journal_mode = WAL'));
+    db = connect(path, {}, (opened) => opened.pragma('journal_mode = WAL'));
     db.pragma('synchronous = FULL'); // after journal_mode: WAL resets it on a new file
     db.pragma(FULL_SYNC);
     db.pragma(`wal_autocheckpoint = ${WAL_AUTOCHECKPOINT_PAGES}`);
@@ -34,25 +36,27 @@ export function openDatabase(path: string): Db {
     proveDurable(db);
     return db;
   } catch (error) {
-    throw explainSqlite(error, path);
+    const isFull = isDiskFull(error, path);
+    db?.close();
+    throw isFull ? noRoomToOpen(path) : explainSqlite(error, path);
   }
 }
 
 /**
- * WAL shares its index through a mapped file, which some network file systems do not support. There the database must be locked
- * exclusively, which puts the index on the heap. Only there, because `backup` and `events` cannot read a running tracker then.
+ * WAL shares its index through a mapped file, which some network file systems do not support, and for which a full disk has no room. The
+ * database must then be locked exclusively, which puts the index on the heap. Only then, because `backup` and `events` cannot read a running tracker then.
  * @param start what the caller does first with a connection.
  */
 export function connect(path: string, options: Database.Options, start: (db: Db) => void): Db {
   const shared = new Database(path, options);
   try {
     start(shared);
-    if (mayBeRemote(path)) shared.pragma('user_version'); // the first read maps the index
+    shared.pragma('user_version'); // the first read maps the index
     return shared;
   } catch (error) {
     shared.close();
-    if (!(error instanceof Database.SqliteError && error.code === 'SQLITE_IOERR_SHMMAP' && mayBeRemote(path)))
-      throw error;
+    const code = error instanceof Database.SqliteError ? error.code : '';
+    if (code !== 'SQLITE_IOERR_SHMSIZE' && !(code === 'SQLITE_IOERR_SHMMAP' && mayBeRemote(path))) throw error;
   }
   // An exclusive lock needs a file that is open for writing.
   const exclusive = new Database(path, { ...options, readonly: false });
@@ -70,10 +74,14 @@ export function openReadOnly(path: string): Db {
   }
 }
 
-/** Writes one row, then reads back that commits are synchronous. */
+/** Writes one row, then reads back that commits are synchronous. A full disk still serves reads. */
 function proveDurable(db: Db): void {
-  db.exec(`INSERT INTO records (name, value, checksum) VALUES ('opened', x'00', 0)
-           ON CONFLICT (name) DO UPDATE SET value = excluded.value`);
+  try {
+    db.exec(`INSERT INTO records (name, value, checksum) VALUES ('opened', x'00', 0)
+             ON CONFLICT (name) DO UPDATE SET value = excluded.value`);
+  } catch (error) {
+    if (!isDiskFull(error, db.name)) throw error;
+  }
   db.pragma('synchronous = FULL');
   assert.equal(db.pragma('journal_mode', { simple: true }), 'wal');
   assert.equal(db.pragma('synchronous', { simple: true }), SYNCHRONOUS_FULL);
@@ -106,29 +114,19 @@ export function isBlob(value: unknown): value is Buffer {
   return value instanceof Uint8Array;
 }
 
-/** After this nobody knows what the disk holds: the process must end (scenario 37). */
-export function isBrokenDisk(error: unknown): boolean {
-  return (
-    error instanceof Database.SqliteError &&
-    /^SQLITE_(IOERR|READONLY|CANTOPEN|FULL)/.test(error.code) &&
-    !isDiskFull(error)
-  );
+/** Unless the disk is only full, nobody knows after this what it holds: the process must end (scenario 37). */
+export function isDiskError(error: unknown): boolean {
+  return error instanceof Database.SqliteError && /^SQLITE_(IOERR|READONLY|CANTOPEN|FULL)/.test(error.code);
 }
 
-/** The only SQLite error that a tracker survives. Every other write error ends the process (scenario 37). */
-export function isDiskFull(error: unknown): boolean {
-  return error instanceof Database.SqliteError && error.code === 'SQLITE_FULL';
+function noRoomToOpen(path: string): MtError {
+  const message = `The disk is full, so the database ${path} cannot be opened`;
+  return new MtError('DISK_FULL', message, 'Free some space and start again.');
 }
 
 function explainSqlite(error: unknown, path: string): unknown {
   if (!(error instanceof Database.SqliteError)) return explainOldSystem(error) ?? error;
-  if (error.code === 'SQLITE_FULL') {
-    return new MtError(
-      'DISK_FULL',
-      `The disk is full, so the database ${path} cannot be opened`,
-      'Free some space and start again.',
-    );
-  }
+  if (isDiskFull(error)) return noRoomToOpen(path);
   if (error.code === 'SQLITE_READONLY' && isOfLaterFormat(path)) {
     return new DamageError(`${path} is marked as read-only`, { cause: error });
   }
@@ -139,7 +137,7 @@ function explainSqlite(error: unknown, path: string): unknown {
 }
 
 /** SQLite only reads a file whose header asks for a later version of it. We write no such file, so the disk changed the header. */
-function isOfLaterFormat(path: string): boolean {
+export function isOfLaterFormat(path: string): boolean {
   const writeVersion = Buffer.alloc(1);
   const fd = openSync(path, 'r');
   readSync(fd, writeVersion, 0, 1, 18);

@@ -25,6 +25,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { crc32 } from 'node:zlib';
+import { isDiskFull } from './disk-full.ts';
 
 export interface Promised {
   /** Last log index and its term. */
@@ -55,8 +56,8 @@ export class DurableMark {
   constructor(path: string) {
     closeSync(openSync(path, 'a', 0o600));
     this.#fd = openSync(path, 'r+');
-    // Room for both slots is taken once: a full disk is noticed by the database, never here.
-    if (fstatSync(this.#fd).size < 2 * SLOT_SIZE) writeSync(this.#fd, Buffer.alloc(2 * SLOT_SIZE), 0, 2 * SLOT_SIZE, 0);
+    // Room for both slots is taken once. Only a copy-on-write file system needs more later.
+    if (fstatSync(this.#fd).size < 2 * SLOT_SIZE) this.#put(Buffer.alloc(2 * SLOT_SIZE), 0);
   }
 
   /** The newest mark that is whole; null for a new file. */
@@ -66,13 +67,13 @@ export class DurableMark {
     return promised;
   }
 
-  /** @throws when the disk failed, now or since the last one: the process must end (scenario 37). */
-  write({ index, term, hardTerm, vote, commit }: Promised): void {
+  /** @returns false when the disk is full. @throws when the disk failed, now or since the last one: the process must end (scenario 37). */
+  write({ index, term, hardTerm, vote, commit }: Promised): boolean {
     if (this.#syncError) throw this.#syncError;
     const slot = this.#slot;
-    this.#serial++;
+    const serial = this.#serial + 1;
     MAGIC.copy(slot);
-    slot.writeBigUInt64BE(BigInt(this.#serial), 8);
+    slot.writeBigUInt64BE(BigInt(serial), 8);
     slot.writeBigUInt64BE(BigInt(index), 16);
     slot.writeBigUInt64BE(BigInt(term), 24);
     slot.writeBigUInt64BE(BigInt(hardTerm), 32);
@@ -80,8 +81,10 @@ export class DurableMark {
     if (vote !== null) slot.write(vote, 40, 'hex');
     slot.writeBigUInt64BE(BigInt(commit), 56);
     slot.writeUInt32BE(crc32(slot.subarray(8)), 4);
-    writeSync(this.#fd, slot, 0, SLOT_SIZE, (this.#serial % 2) * SLOT_SIZE);
+    if (!this.#put(slot, (serial % 2) * SLOT_SIZE)) return false;
+    this.#serial = serial;
     this.#syncing ??= setTimeout(() => this.#sync(), SYNC_MS).unref();
+    return true;
   }
 
   /** Waits until the newest mark is on the disk. */
@@ -97,11 +100,22 @@ export class DurableMark {
     closeSync(this.#fd);
   }
 
+  #put(bytes: Buffer, position: number): boolean {
+    try {
+      writeSync(this.#fd, bytes, 0, bytes.length, position);
+      return true;
+    } catch (error) {
+      if (isDiskFull(error)) return false;
+      throw error;
+    }
+  }
+
   #sync(): void {
     this.#syncing = null;
     if (this.#closed) return;
     fdatasync(this.#fd, (error) => {
-      this.#syncError ??= error;
+      // Without its code: a sync that failed for lack of room has lost the write all the same.
+      if (error) this.#syncError ??= new Error(`The mark could not be synced: ${error.message}`, { cause: error });
     });
   }
 }

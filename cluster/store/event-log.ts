@@ -116,8 +116,8 @@ export class EventLog implements LogReader {
     return entries;
   }
 
-  configEntries(): Entry[] {
-    return this.#configs.all(this.#start.purged_index).map((row) => this.#toEntry(row, row.log_index));
+  configEntries(after: number = this.#start.purged_index): Entry[] {
+    return this.#configs.all(after).map((row) => this.#toEntry(row, row.log_index));
   }
 
   snapshot(): SnapshotMeta {

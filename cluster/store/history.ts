@@ -2,6 +2,7 @@
 // audit unless the user shortens them, and fetched from other trackers where a snapshot took their place. Rows from elsewhere
 // count once the hash chain through them ends in the one that is here.
 
+import { hash } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';
 import type { HistoryRow } from '../../codec/cluster/tracker-link.ts';
 import { CHAIN_START, checksumRow, type RowContent, sumRow } from './checksum.ts';
@@ -14,6 +15,12 @@ import { holdsState } from './snapshot-table.ts';
 export interface Gap {
   readonly from: number;
   readonly to: number;
+}
+
+/** A row of the history that came without its manifests. */
+export interface Unattached {
+  readonly index: number;
+  readonly hash: Uint8Array;
 }
 
 /** The most rows in one answer, and in one transaction. */
@@ -31,6 +38,8 @@ export class History {
   readonly #deleteBefore: Statement<[number]>;
   readonly #deleteSome: Statement<[number, number]>;
   readonly #deleteAttachments: Statement<[]>;
+  readonly #unattached: Statement<[number, number], Unattached>;
+  readonly #attach: Statement<[number, Uint8Array]>;
 
   constructor(db: Db, log: EventLog, snapshots: SnapshotTable) {
     this.#db = db;
@@ -48,6 +57,11 @@ export class History {
     this.#deleteAttachments = db.prepare(
       'DELETE FROM attachments WHERE log_index < (SELECT min(log_index) FROM entries)',
     );
+    this.#unattached = db.prepare(`SELECT log_index AS "index", manifest_hash AS hash FROM entries AS e
+      WHERE log_index > ? AND log_index <= ? AND attachment_size > 0
+        AND NOT EXISTS (SELECT 1 FROM attachments WHERE log_index = e.log_index)
+        AND NOT EXISTS (SELECT 1 FROM manifests WHERE hash = e.manifest_hash) ORDER BY log_index`);
+    this.#attach = db.prepare('REPLACE INTO attachments (log_index, data) VALUES (?, ?)');
   }
 
   /** First of the rows that reach without a gap to the end of the log; one after the end when there are none. */
@@ -101,6 +115,32 @@ export class History {
       this.#deleteBefore.run(gap.to + 1);
       return false;
     })();
+  }
+
+  /** The rows after `from` through `to` that lack their manifests. A state cannot be rebuilt without them. */
+  unattached(from: number, to: number): Unattached[] {
+    return this.#unattached.all(from, to);
+  }
+
+  /** For another tracker: the attachments of the first of these rows, as many as fit one answer. Null for one that is not here. */
+  attachments(indexes: readonly number[]): (Uint8Array | null)[] {
+    const found: (Uint8Array | null)[] = [];
+    let bytes = 0;
+    for (const index of indexes) {
+      const [row] = this.#log.rows(index, index + 1);
+      const attachment = row ? this.#log.attachmentOf(row) : null;
+      bytes += attachment?.length ?? 0;
+      if (bytes > BYTES_AT_ONCE && found.length > 0) break;
+      found.push(attachment);
+    }
+    return found;
+  }
+
+  /** Stores an attachment from another tracker. @returns false if it is not the row's. */
+  attach(row: Unattached, attachment: Uint8Array): boolean {
+    if (!same(hash('sha256', attachment, 'buffer'), row.hash)) return false;
+    this.#attach.run(row.index, attachment);
+    return true;
   }
 
   /** Deletes up to `rowsMax` of the oldest rows at or before `upTo`, but none of the live log. @returns how many. */

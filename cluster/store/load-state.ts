@@ -1,50 +1,63 @@
 // Opens a tracker's state at its start. A state file that is missing, or does not belong to the log, is built anew beside it: from the
-// newest stored snapshot and the entries after that. So the data of an earlier release is converted, and a backup is unpacked. Nothing in
-// the log's database changes meanwhile, so a crash only repeats the work.
+// newest stored snapshot and the entries after that. So the data of an earlier release is converted, and a backup is unpacked. The log
+// does not change meanwhile, so a crash only repeats the work.
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Sha256 } from '../state/log/types.ts';
-import { DamageError } from './database.ts';
+import { StateDamageError } from '../state/storage/database.ts';
+import { DamageError, isOfLaterFormat } from './database.ts';
 import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
 import { requireClosedWhole, requireSaved } from './snapshot-forms.ts';
 import { holdsState } from './snapshot-table.ts';
 import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
 import type { Store } from './store.ts';
 
+/** There is no state, and this log's history cannot make one. The part of the log that the consensus core reads is whole. */
+export class NoStateError extends StateDamageError {
+  constructor(why: string) {
+    super(`the state is gone, and cannot be rebuilt from this log (${why})`);
+  }
+}
+
 /** Where the state for a snapshot is built or received, until it replaces the tracker's. */
 export function incomingStatePath({ dataDir }: Store, name: number | 'new'): string {
   return join(dataDir, `${STATE_FILE}.${name}`);
 }
 
-/**
- * The state as far as it is known to be committed. Every row that the consensus core can see is verified before anybody votes by it.
- * @param onRebuild called before a state is built that is not empty.
- * @throws DamageError @throws StateDamageError @throws UnknownCommandError @throws MtError DISK_FULL
- */
-export function openState(store: Store, sha256: Sha256, onRebuild: () => void = () => {}): StateFile {
-  const { snapshots, log, dataDir } = store;
+/** Verifies every row that the consensus core can see, before anybody votes by it. @throws DamageError */
+export function verifyLog({ snapshots, log }: Store): void {
   const snapshot = snapshots.newest();
   const first = log.firstIndex();
   const chain = verifyRows(log, log.chainAt(first - 1), first, snapshot.meta.index);
   if (Buffer.compare(chain, snapshot.chain) !== 0) throw new DamageError('the log does not lead to the snapshot');
   verifyRows(log, chain, snapshot.meta.index + 1, log.lastIndex());
+}
 
+/**
+ * The state as far as it is known to be committed.
+ * @param onRebuild called before a state is built that is not empty.
+ * @throws DamageError of the log @throws StateDamageError @throws ApplyError @throws UnknownCommandError @throws MtError DISK_FULL
+ */
+export function openState(store: Store, sha256: Sha256, onRebuild: () => void = () => {}): StateFile {
+  const { snapshots, log, dataDir } = store;
+  verifyLog(store);
   const path = join(dataDir, STATE_FILE);
   let file = openFitting(store, path);
   if (file === null) {
     // A crash may have come between the log's record of a received snapshot and the renaming of its file.
-    const received =
-      snapshot.meta.index === 0 ? null : openFitting(store, incomingStatePath(store, snapshot.meta.index));
+    const { index } = snapshots.newest().meta;
+    const received = index === 0 ? null : openFitting(store, incomingStatePath(store, index));
     if (received === null && log.lastIndex() > 0) onRebuild();
     received?.close();
-    replaceStateFile(received?.path ?? rebuild(store, sha256), path);
+    if (received) installState(store, received.path);
+    else for (const _ of rebuildState(store, sha256));
     file = new StateFile(path);
   }
   try {
+    requireNotOlder(file, store.stateSavedAt);
     for (const name of readdirSync(dataDir)) if (name.startsWith(`${STATE_FILE}.`)) rmSync(join(dataDir, name));
-    for (const _ of applyRows(store, file.state, log.chainAt(file.state.index), store.commitIndex, 'required')) {
-      if (file.isSaveDue) requireSaved(file, store.positionAt(file.state.index));
-    }
+    file.compactOnce();
+    catchUp(store, file);
     return file;
   } catch (error) {
     file.close();
@@ -52,39 +65,79 @@ export function openState(store: Store, sha256: Sha256, onRebuild: () => void = 
   }
 }
 
+/** SQLite lays a stale or cut WAL over newer pages without an error, and every row of such a mixture has a right checksum. */
+export function requireNotOlder({ state }: StateFile, savedAt: number): void {
+  if (state.index < savedAt)
+    throw new StateDamageError(`the state is at entry ${state.index}, but was saved at ${savedAt}`);
+}
+
+/** A save that finds the disk full takes the entries back. They are applied again, and stay in memory. */
+function catchUp(store: Store, file: StateFile): void {
+  const rows = () => applyRows(store, file.state, store.log.chainAt(file.state.index), store.commitIndex, 'required');
+  for (const _ of rows()) {
+    if (!file.isSaveDue) continue;
+    if (!file.save(store.positionAt(file.state.index))) break;
+    store.noteStateSaved(file.state.index);
+  }
+  for (const _ of rows());
+}
+
 function openFitting(store: Store, path: string): StateFile | null {
   if (!existsSync(path)) return null;
+  if (isOfLaterFormat(path)) throw new StateDamageError('the state file is marked as read-only');
   const file = new StateFile(path);
   if (fitsLog(store, file.position)) return file;
   file.close();
   return null;
 }
 
-/** Builds the state at the newest snapshot. @returns its file. @throws DamageError when the log does not have all that is needed. */
-function rebuild(store: Store, sha256: Sha256): string {
-  const { snapshots, history, log } = store;
+/**
+ * Builds the state at the newest snapshot from the log's history, and installs it. It pauses after each entry.
+ * @throws NoStateError @throws DamageError when the newest snapshot is damaged.
+ */
+export function* rebuildState(store: Store, sha256: Sha256): Generator<void> {
+  const { snapshots, history } = store;
   const path = incomingStatePath(store, 'new');
-  const { index } = snapshots.newest().meta;
   const start = snapshots.all().findLast(holdsState) ?? null;
-  if (history.first() > (start?.meta.index ?? 0) + 1)
-    throw new DamageError('the state is gone, and the log no longer leads to it');
+  if (history.first() > (start?.meta.index ?? 0) + 1) throw new NoStateError(`it begins at entry ${history.first()}`);
   removeStateFile(path);
-  const file = restoreSnapshot(store, start, sha256, (fill) => {
-    fill?.(path);
-    return new StateFile(path, 'durable', fill === undefined);
-  });
   try {
-    for (const _ of applyRows(store, file.state, start?.chain ?? log.chainAt(0), index, 'optional')) {
+    const file = restoreSnapshot(store, start, sha256, (fill) => {
+      fill?.(path);
+      return new StateFile(path, 'durable', fill === undefined);
+    });
+    yield* completeState(store, file);
+  } catch (error) {
+    removeStateFile(path);
+    const isOfHistory = error instanceof DamageError && start?.meta.index !== snapshots.newest().meta.index;
+    throw isOfHistory ? new NoStateError(error.message) : error;
+  }
+}
+
+/**
+ * Applies the history to a state of this log until it reaches the newest snapshot, closes it, and installs it. It pauses after each entry.
+ * @throws DamageError when the history does not have all that is needed.
+ */
+export function* completeState(store: Store, file: StateFile): Generator<void> {
+  const { state } = file;
+  const index = Math.max(state.index, store.snapshots.newest().meta.index);
+  try {
+    const chain = file.position?.chain ?? store.chainOfHistory(state.index)!;
+    for (const _ of applyRows(store, state, chain, index, 'optional')) {
       if (file.isSaveDue) requireSaved(file, null);
+      yield;
     }
-    if (file.state.index !== index) throw new DamageError(`log row ${file.state.index + 1} is missing`);
-    if (file.state.manifests.areMissing()) throw new DamageError('a manifest is missing');
+    if (state.index !== index) throw new DamageError(`log row ${state.index + 1} is missing`);
+    if (state.manifests.areMissing()) throw new DamageError('a manifest is missing');
     requireSaved(file, store.positionAt(index));
     requireClosedWhole(file);
-    return path;
-  } catch (error) {
+  } finally {
     file.close();
-    removeStateFile(path);
-    throw error;
   }
+  installState(store, file.path);
+}
+
+function installState(store: Store, path: string): void {
+  store.forgetStateSaved();
+  replaceStateFile(path, join(store.dataDir, STATE_FILE));
 }

@@ -27,6 +27,8 @@ const SCHEMAS = {
   }),
   hard_state: v.strictObject({ term: countSchema, vote: v.nullable(tokenSchema), commit: countSchema }),
   log_start: v.strictObject({ purged_index: countSchema, purged_term: countSchema }),
+  /** The state file was durable at this index, or at a later one. */
+  state_saved: v.strictObject({ index: countSchema }),
   /** In a copy made by `backup`, in place of an identity: a copy has forgotten what its tracker promised after it. */
   origin: v.strictObject({ number: countSchema, cluster_id: tokenSchema, at: countSchema }),
   /** This tracker was removed from its cluster. */

@@ -6,6 +6,7 @@ import { LIVE_LINKS_SINCE } from '../../codec/tracker/link-api.ts';
 import { encodeMembership } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
 import { encodeCommand } from '../state/log/commands.ts';
+import { type Cut, cutLog } from './cut-log.ts';
 import { openDatabase } from './database.ts';
 import { EventLog } from './event-log.ts';
 import { ManifestTable } from './manifest-table.ts';
@@ -24,19 +25,20 @@ export interface NewCluster {
 }
 
 /** In one transaction. Everything in the log counts as decided: whatever was acknowledged is in it, as far as this tracker had it. */
-export function foundNewCluster(dataDir: string, cluster: NewCluster): void {
+export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut): void {
   const { number, incarnation, clusterId, membership, atMs } = cluster;
   const db = openDatabase(join(dataDir, DATABASE_FILE));
   try {
     const records = new RecordTable(db);
     const snapshots = new SnapshotTable(db, { voters: [], learners: [], info: {} });
     const log = new EventLog(db, records, new ManifestTable(db), snapshots);
-    const index = log.lastIndex() + 1;
-    const term = Math.max(records.read('hard_state')?.term ?? 0, log.term(index - 1) ?? 0) + 1;
+    const index = cut?.before ?? log.lastIndex() + 1;
+    const term = Math.max(records.read('hard_state')?.term ?? 0, log.term(log.lastIndex()) ?? 0) + 1;
     const data = encodeMembership(membership);
     // The mark's promises were made to the old cluster.
     rmSync(join(dataDir, MARK_FILE), { force: true });
     db.transaction(() => {
+      if (cut) cutLog(records, snapshots, log, cut);
       const boot = (records.read('identity')?.boot ?? 0) + 1;
       records.write('identity', { number, incarnation, cluster_id: clusterId, founding: null, boot });
       for (const name of ['origin', 'removed'] as const) records.drop(name);

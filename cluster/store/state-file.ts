@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as v from 'valibot';
 import { snapshotMetaSchema } from '../../codec/cluster/raft-messages.ts';
+import { MtError } from '../../codec/errors.ts';
 import { sha256Schema } from '../../codec/ids.ts';
 import { FULL_SYNC, syncDirectorySync } from '../../codec/system/durable.ts';
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
@@ -13,7 +14,8 @@ import type { SnapshotMeta } from '../raft/types.ts';
 import type { State } from '../state/model/state.ts';
 import { createState, loadState } from '../state/open.ts';
 import { type Database, StateDamageError } from '../state/storage/database.ts';
-import { connect, type Db, isBlob, isDamage, isDiskFull, openReadOnly } from './database.ts';
+import { connect, type Db, isBlob, isDamage, isDiskError, openReadOnly } from './database.ts';
+import { isDiskFull } from './disk-full.ts';
 
 export const STATE_FILE = 'state.sqlite';
 /** The rows after which the state is saved. It bounds the time of a commit, and that of a restart: about 2,000 new files, or 1 MiB of manifests. */
@@ -22,6 +24,10 @@ const CACHE_KIB = 32 * 1024;
 /** The WAL is copied into the file once it has 4 MiB, and cut back to 32 MiB after a reader has made it grow. */
 const WAL_AUTOCHECKPOINT_PAGES = 1_024;
 const WAL_BYTES_KEPT = 32 * 1024 * 1024;
+/** Free pages beyond the first figure go back to the file system, at most the second figure (4 MiB) with each save. */
+const FREE_PAGES_KEPT = 64;
+const FREE_PAGES_AT_ONCE = 1_024;
+const AUTO_VACUUM_NONE = 0;
 
 /** The log entry whose state a file holds. */
 export interface Position {
@@ -48,6 +54,7 @@ export class StateFile {
   /** Null for a state that is still being built. */
   position: Position | null;
   readonly #db: Db;
+  readonly #isScratch: boolean;
   /** Closing any descriptor of a file ends the process's locks on it, so this one stays open as long as the database. */
   #fd: number | null = null;
   #frozen: { readonly position: Position; readonly size: number; users: number } | null = null;
@@ -57,7 +64,8 @@ export class StateFile {
   constructor(path: string, mode: Mode = 'durable', isNew = false) {
     this.path = path;
     if (isNew) closeSync(openSync(path, 'wx', 0o600));
-    this.#db = asStateDamage(() => (mode === 'read' ? openReadOnly(path) : openFor(mode, path)));
+    this.#isScratch = mode === 'scratch';
+    this.#db = asStateDamage(() => (mode === 'read' ? openReadOnly(path) : openFor(mode, path, isNew)));
     try {
       this.#db.exec('BEGIN');
       if (isNew) this.#db.exec('CREATE TABLE position (value BLOB, checksum INTEGER)');
@@ -72,9 +80,10 @@ export class StateFile {
 
   /** A temporary state. @param fill writes the file; without it the state is empty. */
   static scratch(fill?: (path: string) => void): StateFile {
-    const directory = mkdtempSync(join(tmpdir(), 'mt-state-'));
-    const remove = (): void => rmSync(directory, { recursive: true, force: true });
+    let directory: string | undefined;
+    const remove = (): void => void (directory && rmSync(directory, { recursive: true, force: true }));
     try {
+      directory = mkdtempSync(join(tmpdir(), 'mt-state-'));
       const path = join(directory, STATE_FILE);
       fill?.(path);
       const file = new StateFile(path, 'scratch', fill === undefined);
@@ -86,7 +95,7 @@ export class StateFile {
       return file;
     } catch (error) {
       remove();
-      throw error;
+      throw explainTemporary(error);
     }
   }
 
@@ -102,6 +111,28 @@ export class StateFile {
     return statSync(this.path).size;
   }
 
+  /** The size of the WAL while the file is frozen, when nothing empties it; otherwise 0. */
+  get frozenWalSize(): number {
+    return this.#frozen ? (statSync(`${this.path}-wal`, { throwIfNoEntry: false })?.size ?? 0) : 0;
+  }
+
+  /**
+   * Rewrites a file of release 0.4.0 that has free pages: such a file cannot give them back one by one, and they hold deleted rows.
+   * Nothing may have been applied yet. Without room for that, the file stays as it is.
+   */
+  compactOnce(): void {
+    if (!asStateDamage(() => this.#number('auto_vacuum') === AUTO_VACUUM_NONE && this.#number('freelist_count') > 0))
+      return;
+    try {
+      asStateDamage(() => this.#db.exec('COMMIT; PRAGMA temp_store = FILE; PRAGMA auto_vacuum = INCREMENTAL; VACUUM'));
+    } catch (error) {
+      if (!isDiskError(error)) throw error; // the temporary directory's too
+    } finally {
+      this.#db.exec('PRAGMA temp_store = MEMORY; BEGIN');
+    }
+    this.#checkpoint();
+  }
+
   /**
    * Makes the state durable.
    * @returns false when the disk is full: `state` is then the one that was saved last.
@@ -111,13 +142,18 @@ export class StateFile {
       this.state.save();
       if (position !== null) {
         const value = encodeCbor(position);
-        this.#db.prepare('REPLACE INTO position (rowid, value, checksum) VALUES (1, ?, ?)').run(value, crc32(value));
+        const sql = 'REPLACE INTO position (rowid, value, checksum) VALUES (1, ?, ?)';
+        asStateDamage(() => this.#db.prepare(sql).run(value, crc32(value)));
       }
-      asStateDamage(() => this.#db.exec('COMMIT; BEGIN'));
+      asStateDamage(() => {
+        this.#shrink();
+        this.#db.exec('COMMIT; BEGIN');
+      });
       this.position = position;
       return true;
     } catch (error) {
-      if (!isDiskFull(error)) throw error;
+      if (this.#isScratch) throw explainTemporary(error);
+      if (!isDiskFull(error, this.path)) throw error;
       this.#db.exec(this.#db.inTransaction ? 'ROLLBACK; BEGIN' : 'BEGIN');
       this.state = loadState(databaseOf(this.#db));
       return false;
@@ -141,7 +177,7 @@ export class StateFile {
       ...frozen.position,
       size: frozen.size,
       read: (offset, length) => {
-        if (this.#fd === null) throw new Error('the state was replaced');
+        if (this.#fd === null) throw new MtError('CANCELLED', 'The state was replaced');
         const bytes = Buffer.allocUnsafe(Math.min(length, frozen.size - offset));
         return bytes.subarray(0, readSync(this.#fd, bytes, 0, bytes.length, offset));
       },
@@ -176,13 +212,23 @@ export class StateFile {
     this.#onClose();
   }
 
+  #shrink(): void {
+    const pageCount = Math.min(this.#number('freelist_count') - FREE_PAGES_KEPT, FREE_PAGES_AT_ONCE);
+    if (pageCount > 0) this.#db.exec(`PRAGMA incremental_vacuum(${pageCount})`);
+  }
+
+  #number(pragma: string): number {
+    return this.#db.pragma(pragma, { simple: true }) as number;
+  }
+
   #checkpoint(): boolean {
     this.#db.exec('COMMIT');
     try {
-      const [result] = this.#db.pragma('wal_checkpoint(PASSIVE)') as { log: number; checkpointed: number }[];
+      const rows = asStateDamage(() => this.#db.pragma('wal_checkpoint(PASSIVE)'));
+      const [result] = rows as { log: number; checkpointed: number }[];
       return result!.log === result!.checkpointed;
     } catch (error) {
-      if (isDiskFull(error)) return false;
+      if (isDiskFull(error, this.path)) return false;
       throw error;
     } finally {
       this.#db.exec('BEGIN');
@@ -242,9 +288,10 @@ export function replaceStateFile(from: string, to: string): void {
   syncDirectorySync(dirname(to));
 }
 
-function openFor(mode: 'durable' | 'scratch', path: string): Db {
+function openFor(mode: 'durable' | 'scratch', path: string, isNew: boolean): Db {
   const isDurable = mode === 'durable';
   const db = connect(path, { fileMustExist: true }, (opened) => {
+    if (isNew) opened.pragma('auto_vacuum = INCREMENTAL'); // before the first page is written
     if (!isDurable) opened.pragma('locking_mode = EXCLUSIVE');
     opened.pragma(`journal_mode = ${isDurable ? 'WAL' : 'MEMORY'}`);
   });
@@ -256,7 +303,19 @@ function openFor(mode: 'durable' | 'scratch', path: string): Db {
   // Applying a command then writes nothing, so only a save can meet a full disk.
   db.pragma('cache_spill = OFF');
   db.pragma('temp_store = MEMORY');
+  // The file's bytes are sent as checkpoints and stored in the log, and a purged name must not travel in them.
+  db.pragma('secure_delete = ON');
   return db;
+}
+
+/** A failure of the temporary directory must not be blamed on the data, or on the destination of a backup. */
+function explainTemporary(error: unknown): unknown {
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  const isFull = isDiskFull(error) || code === 'SQLITE_IOERR_WRITE';
+  if (!isFull && syscall !== 'mkdtemp') return error;
+  const problem = isFull ? 'has no room for a copy of the state' : `cannot be used (${code})`;
+  const suggestion = 'Name another one with the environment variable TMPDIR.';
+  return new MtError(isFull ? 'DISK_FULL' : 'PERMISSION', `The temporary directory ${tmpdir()} ${problem}`, suggestion);
 }
 
 /** A tracker can rebuild a damaged state from its log, so it must know which of its two databases SQLite complains about. */

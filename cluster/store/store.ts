@@ -3,12 +3,14 @@
 // (scenario 37).
 
 import assert from 'node:assert';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { decodeMembership } from '../raft/membership.ts';
 import type { Entry, HardState, Index, Membership, NodeInfo, Write } from '../raft/types.ts';
 import { detach } from './attachments.ts';
-import { DamageError, type Db, isDiskFull, openDatabase } from './database.ts';
+import { DamageError, type Db, openDatabase } from './database.ts';
+import { isDiskFull } from './disk-full.ts';
 import type { Promised } from './durable-mark.ts';
 import { DurableMark } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
@@ -16,7 +18,7 @@ import { History } from './history.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { type Identity, type Member, type RecordOf, RecordTable } from './record-table.ts';
 import { type Snapshot, SnapshotTable } from './snapshot-table.ts';
-import type { Position } from './state-file.ts';
+import { type Position, STATE_FILE } from './state-file.ts';
 
 export const DATABASE_FILE = 'tracker.sqlite';
 export const MARK_FILE = 'promised';
@@ -40,6 +42,7 @@ export class Store {
   #identity: Identity;
   #hardState: HardState & { commit: Index };
   #commitIndex: Index;
+  #isBootRecorded = false;
   /** See `limitPages`. */
   bytesMax = Number.POSITIVE_INFINITY;
   readonly snapshots: SnapshotTable;
@@ -56,30 +59,71 @@ export class Store {
   constructor(dataDir: string, number: number, newIncarnation: string) {
     this.dataDir = dataDir;
     this.#db = openDatabase(join(dataDir, DATABASE_FILE));
-    this.#records = new RecordTable(this.#db);
-    this.manifests = new ManifestTable(this.#db);
-    const known = this.#records.read('identity');
-    if (known && known.number !== number) {
-      throw new MtError(
-        'INVALID_ARGUMENT',
-        `The data in ${dataDir} belongs to tracker ${known.number}, not to tracker ${number}`,
-        'Give each tracker a data directory of its own with --data-dir DIR.',
-      );
+    let mark: DurableMark | undefined;
+    try {
+      this.#records = new RecordTable(this.#db);
+      this.manifests = new ManifestTable(this.#db);
+      const known = this.#records.read('identity');
+      if (known && known.number !== number) throw ofOtherTracker(dataDir, known.number, number);
+      if (this.#records.read('removed')) throw wasRemoved(number);
+      this.#identity = known
+        ? { ...known, boot: known.boot + 1 }
+        : { number, incarnation: newIncarnation, cluster_id: null, founding: null, boot: 1 };
+      this.#hardState = this.#records.read('hard_state') ?? { term: 0, vote: null, commit: 0 };
+      this.snapshots = new SnapshotTable(this.#db, this.#foundingMembership());
+      this.log = new EventLog(this.#db, this.#records, this.manifests, this.snapshots);
+      this.history = new History(this.#db, this.log, this.snapshots);
+      const hasRun = this.log.lastIndex() > 0 || existsSync(join(dataDir, STATE_FILE));
+      if (!known && !this.origin && hasRun) throw new DamageError('the identity is gone');
+      this.#mark = mark = new DurableMark(join(dataDir, MARK_FILE));
+      const promised = mark.read();
+      if (promised) this.#checkMark(promised);
+      this.#commitIndex = Math.min(Math.max(this.#hardState.commit, promised?.commit ?? 0), this.log.lastIndex());
+      // Only now: a new identity would hide the damage from the next start.
+      this.recordBoot();
+    } catch (error) {
+      mark?.close();
+      this.#db.close();
+      throw error;
     }
-    if (this.#records.read('removed')) throw wasRemoved(number);
-    this.#identity = known
-      ? { ...known, boot: known.boot + 1 }
-      : { number, incarnation: newIncarnation, cluster_id: null, founding: null, boot: 1 };
-    this.#records.write('identity', this.#identity);
-    this.#hardState = this.#records.read('hard_state') ?? { term: 0, vote: null, commit: 0 };
-    this.snapshots = new SnapshotTable(this.#db, this.#foundingMembership());
-    this.log = new EventLog(this.#db, this.#records, this.manifests, this.snapshots);
-    this.history = new History(this.#db, this.log, this.snapshots);
-    if (!known && !this.origin && this.log.lastIndex() > 0) throw new DamageError('the identity is gone');
-    this.#mark = new DurableMark(join(dataDir, MARK_FILE));
-    const promised = this.#mark.read();
-    if (promised) this.#checkMark(promised);
-    this.#commitIndex = Math.min(Math.max(this.#hardState.commit, promised?.commit ?? 0), this.log.lastIndex());
+  }
+
+  /** Until this start is recorded, the next one would get the same number, so no Raft message may carry it. */
+  get isBootRecorded(): boolean {
+    return this.#isBootRecorded;
+  }
+
+  /** @returns false when the disk is full. */
+  recordBoot(): boolean {
+    this.#isBootRecorded ||= this.#unlessFull(() => this.#records.write('identity', this.#identity));
+    return this.#isBootRecorded;
+  }
+
+  /** Whether a write failed only for lack of room. */
+  isFull(error: unknown): boolean {
+    return isDiskFull(error, this.#db.name);
+  }
+
+  /** The state file has been durable at this index. If it is found at an earlier one, it has lost a part of its WAL. */
+  get stateSavedAt(): Index {
+    return this.#records.read('state_saved')?.index ?? 0;
+  }
+
+  /** After a save of the state. It is a lower bound, so it needs no flush. */
+  noteStateSaved(index: Index): void {
+    this.#unlessFull(() => this.transactionUnsynced(() => this.#records.write('state_saved', { index })));
+  }
+
+  /** Before the state file is replaced by an earlier one. */
+  forgetStateSaved(): void {
+    if (this.stateSavedAt > 0) this.#records.drop('state_saved');
+  }
+
+  /** The chain hash at any index of the log or its history; null if that is not here. */
+  chainOfHistory(index: Index): Uint8Array | null {
+    if (index === 0) return this.log.chainAt(0);
+    const known = this.snapshots.all().find(({ meta }) => meta.index === index);
+    return (known ?? this.log.rows(index, index + 1).next().value)?.chain ?? null;
   }
 
   get identity(): Identity {
@@ -119,6 +163,7 @@ export class Store {
       this.#records.drop('origin');
     });
     this.#identity = identity;
+    this.#isBootRecorded = true;
     this.#reload();
   }
 
@@ -127,9 +172,9 @@ export class Store {
    * @returns false when the disk is full: nothing was written, the same batch may be tried again.
    */
   commit(batch: Batch): boolean {
-    this.#promiseLess(batch.writes);
-    this.#db.exec('BEGIN IMMEDIATE');
+    if (!this.#promiseLess(batch.writes)) return false;
     try {
+      this.#db.exec('BEGIN IMMEDIATE');
       for (const write of batch.writes) this.#write(write, batch);
       if (this.#commitIndex >= this.#hardState.commit + COMMIT_NOTED_EVERY)
         this.#writeHardState(this.#hardState, this.#commitIndex);
@@ -140,7 +185,7 @@ export class Store {
       for (const { append } of batch.writes) dropAttachments(append);
       return true;
     } catch (error) {
-      if (!isDiskFull(error)) throw error;
+      if (!this.isFull(error)) throw error;
       if (this.#db.inTransaction) this.#db.exec('ROLLBACK');
       this.#hardState = this.#records.read('hard_state') ?? { term: 0, vote: null, commit: 0 };
       this.#reload(); // the cached state includes the rolled-back batch
@@ -157,20 +202,26 @@ export class Store {
 
   /** Before a planned stop: the database alone then has the commit index too. */
   storeCommit(): void {
-    try {
-      if (this.#commitIndex > this.#hardState.commit) this.#writeHardState(this.#hardState, this.#commitIndex);
-    } catch (error) {
-      if (!isDiskFull(error)) throw error; // the mark has it
-    }
+    if (this.#commitIndex <= this.#hardState.commit) return;
+    this.#unlessFull(() => this.#writeHardState(this.#hardState, this.#commitIndex)); // the mark has it anyway
   }
 
-  /** The state file is durable at this snapshot. @param kept the most that stays readable before it, for followers that are a little behind. */
-  completeSnapshot(snapshot: Snapshot, kept: { readonly entries: number; readonly bytes: number }): void {
+  /**
+   * The state file is durable at this snapshot.
+   * @param kept the most that stays readable before it, for followers that are a little behind.
+   * @param neededAfter the entries after this index stay readable in any case. It must be in the log.
+   */
+  completeSnapshot(
+    snapshot: Snapshot,
+    kept: { readonly entries: number; readonly bytes: number },
+    neededAfter: Index = Number.POSITIVE_INFINITY,
+  ): void {
     const { index } = snapshot.meta;
     try {
       this.transaction(() => {
         // Always at least one entry later: only the snapshot that is replaced here may have the chain hash of the old start.
-        const start = this.log.startWithin(Math.max(index - kept.entries, this.log.firstIndex()), index, kept.bytes);
+        const from = Math.max(index - kept.entries, this.log.firstIndex());
+        const start = Math.min(this.log.startWithin(from, index, kept.bytes), neededAfter);
         this.log.startAfter(start, this.log.term(start)!, this.log.chainAt(start));
         this.snapshots.complete(snapshot);
       });
@@ -216,6 +267,17 @@ export class Store {
     this.#db.close();
   }
 
+  /** @returns false when the disk is full. */
+  #unlessFull(write: () => void): boolean {
+    try {
+      write();
+      return true;
+    } catch (error) {
+      if (this.isFull(error)) return false;
+      throw error;
+    }
+  }
+
   #write(write: Write, { received, asReleased }: Batch): void {
     if (write.hardState) this.#writeHardState(write.hardState, this.#hardState.commit);
     // Before the snapshot: what it cuts off is not committed history either.
@@ -231,23 +293,24 @@ export class Store {
 
   /**
    * Truncation lowers the durable mark, which must be flushed first. A crash in between would otherwise leave a log
-   * that is shorter than the mark, which looks like damage.
+   * that is shorter than the mark, which looks like damage. @returns false when the disk is full.
    */
-  #promiseLess(writes: readonly Write[]): void {
+  #promiseLess(writes: readonly Write[]): boolean {
     let end = this.log.lastIndex();
     for (const { truncateFrom, snapshot } of writes) {
       if (truncateFrom !== null) end = Math.min(end, truncateFrom - 1);
       if (snapshot) end = Math.min(end, snapshot.index); // a diverging log ends at the snapshot
     }
-    if (end === this.log.lastIndex()) return;
-    this.#promise(end);
+    if (end === this.log.lastIndex()) return true;
+    if (!this.#promise(end)) return false;
     this.#mark.sync();
+    return true;
   }
 
-  /** Marks that the log is durable through `index`, and so is the hard state. */
-  #promise(index: Index): void {
+  /** Marks that the log is durable through `index`, and so is the hard state. A mark that finds no room stays as it was. */
+  #promise(index: Index): boolean {
     const { term: hardTerm, vote } = this.#hardState;
-    this.#mark.write({ index, term: this.log.term(index) ?? 0, hardTerm, vote, commit: this.#commitIndex });
+    return this.#mark.write({ index, term: this.log.term(index) ?? 0, hardTerm, vote, commit: this.#commitIndex });
   }
 
   /** @throws DamageError when something that was promised is not there any more. */
@@ -278,6 +341,14 @@ export class Store {
   }
 }
 
+function ofOtherTracker(dataDir: string, owner: number, number: number): MtError {
+  return new MtError(
+    'INVALID_ARGUMENT',
+    `The data in ${dataDir} belongs to tracker ${owner}, not to tracker ${number}`,
+    'Give each tracker a data directory of its own with --data-dir DIR.',
+  );
+}
+
 function wasRemoved(number: number): MtError {
   return new MtError(
     'FORBIDDEN',
@@ -295,7 +366,7 @@ function otherOrigin(): MtError {
 }
 
 /** The first configuration: all founders vote. */
-function membershipOf(members: readonly Member[]): Membership {
+export function membershipOf(members: readonly Member[]): Membership {
   const info: Record<string, NodeInfo> = {};
   for (const { number, incarnation, host, port } of members) info[incarnation] = { number, host, port };
   return { voters: members.map((member) => member.incarnation), learners: [], info };

@@ -27,6 +27,7 @@ const LEASES_ACCEPTED_MAX = 5_000;
 export const PROGRESS_PER_REPORT_MAX = 1_000;
 /** Each takes at most about 400 bytes. */
 export const REACHES_PER_REPORT_MAX = 1_000;
+export const ATTACHMENTS_PER_CALL_MAX = 500;
 
 const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array, 'bytes');
 const sha256Schema = v.pipe(
@@ -143,7 +144,14 @@ export const linkApi = {
     result: v.strictObject({ is_verified: v.boolean() }),
   },
 
-  /** The same under rules 1 to 3, in the snapshot format of their releases. The follower asks for the manifests. */
+  /** From a tracker without a state: the receiver holds its state file as it is, until the last byte is read or the caller stops reading. */
+  lend_state: { params: nothing, result: checkpointHeaderSchema },
+  read_state: {
+    params: v.strictObject({ index: countSchema, offset: countSchema }),
+    result: v.strictObject({ data: bytes }),
+  },
+
+  /** The same as a checkpoint under rules 1 to 3, in the snapshot format of their releases. The follower asks for the manifests. */
   snapshot_begin: { params: snapshotHeaderSchema, result: nothing },
   snapshot_chunk: {
     params: v.strictObject({ index: countSchema, position: countSchema, data: bytes }),
@@ -168,6 +176,11 @@ export const linkApi = {
   get_history: {
     params: v.strictObject({ from: countSchema, to: countSchema }),
     result: v.strictObject({ rows: v.array(historyRowSchema) }),
+  },
+  /** The manifests of these log rows, in order, as many as fit. Null for one that the receiver does not have. */
+  get_attachments: {
+    params: v.strictObject({ indexes: v.pipe(v.array(countSchema), v.maxLength(ATTACHMENTS_PER_CALL_MAX)) }),
+    result: v.strictObject({ attachments: v.array(v.nullable(bytes)) }),
   },
 } as const satisfies Api;
 export type LinkApi = typeof linkApi;

@@ -21,6 +21,7 @@ export function holdPrivateDir(
   const lock = openLock(files.lock);
   try {
     lock.pragma('locking_mode = EXCLUSIVE');
+    lock.pragma('journal_mode = MEMORY'); // a full disk has no room for a journal
     lock.exec('BEGIN EXCLUSIVE');
     return () => lock.close();
   } catch (error) {

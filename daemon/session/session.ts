@@ -4,6 +4,9 @@
 //   none ──login──▶ logged in ──logout, or ended elsewhere──▶ none
 //                    │   ▲
 //     lease ran out  └───┘ resume (also after a restart)
+//
+// A cluster with another id than the one that accepted the session cannot end it: it may be a second one, founded by mistake. The daemon
+// is logged out while it talks to that cluster, and keeps the token.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError, MtError, notLoggedIn, toMtError } from '../../codec/errors.ts';
@@ -74,6 +77,8 @@ export class Session {
   readonly #heartbeats: Heartbeats;
   /** The pending login. It may replace the very session whose end is being reported. */
   #login: Promise<unknown> = Promise.resolve();
+  /** The other cluster that has refused the stored session; undefined if none has. */
+  #refusedBy: string | null | undefined;
 
   constructor(parts: SessionParts) {
     this.#parts = parts;
@@ -97,6 +102,15 @@ export class Session {
   /** Resumes the stored session, without waiting for the trackers. */
   start(): void {
     if (this.#current) this.#enter(this.#current, null);
+  }
+
+  /** Called when a tracker connects. A session that another cluster refused is tried again. */
+  onTracker(): void {
+    const { client, settings } = this.#parts;
+    const clusterId = client.tracker?.clusterId;
+    if (this.#refusedBy === undefined || !clusterId || clusterId === this.#refusedBy) return;
+    const session = settings.get('session');
+    if (session) this.#enter(session, null);
   }
 
   /** @throws MtError ALREADY_LOGGED_IN if another user is; or the trackers' refusal, such as BAD_CREDENTIALS. */
@@ -126,7 +140,10 @@ export class Session {
   async logout(timeoutMs?: number): Promise<void> {
     const { db, settings, outbox, log } = this.#parts;
     const session = this.#current;
-    if (!session) throw notLoggedIn();
+    if (!session) {
+      settings.delete('session'); // one that another cluster refused must not come back
+      throw notLoggedIn();
+    }
     const row = db.transaction(() => {
       settings.delete('session');
       return outbox.add({ session: session.token, method: 'logout', userId: session.userId, file: null });
@@ -171,6 +188,7 @@ export class Session {
     const { session, epoch } = await make(address);
     const current = { userId, token: session };
     settings.set('session', current);
+    this.#noteAccepted();
     this.#loggedAddress = formatAddress(address);
     this.#enter(current, epoch);
     log.info({ user: userId }, 'logged in');
@@ -184,6 +202,7 @@ export class Session {
     clearTimeout(this.#comparing ?? undefined);
     this.#comparing = null;
     this.#current = session;
+    this.#refusedBy = undefined;
     this.#groupEpochs.clear();
     this.#parts.client.setSession(session.token);
     this.#parts.shares.session = session;
@@ -209,11 +228,33 @@ export class Session {
 
   /** The trackers no longer know this session: logged out elsewhere, revoked, or replaced. */
   async #endedElsewhere(session: StoredSession): Promise<void> {
+    const { client, settings, log } = this.#parts;
+    const cluster = client.tracker?.clusterId ?? null;
     await this.#login.catch(() => {});
     if (this.#current?.token !== session.token) return;
-    this.#parts.log.warn({ user: session.userId }, 'the session was ended by the trackers; log in again');
-    this.#parts.settings.delete('session');
+    // Earlier releases recorded only the cluster that had the shares.
+    const accepted = settings.get('session_cluster') ?? settings.get('cluster_id') ?? cluster;
+    const user = session.userId;
+    if (accepted === cluster) {
+      log.warn({ user }, 'the session was ended by the trackers; log in again');
+      settings.delete('session');
+    } else {
+      const why =
+        'logged out: these trackers are another cluster, which does not know the session. It is kept for its own';
+      log.warn({ user, cluster, accepted }, why);
+      this.#refusedBy = cluster;
+      if (client.tracker?.clusterId === cluster)
+        client.leaveTracker(new MtError('CLOSED', 'This tracker is of another cluster'));
+    }
     this.#leave();
+    this.onTracker();
+  }
+
+  #noteAccepted(): void {
+    const { client, settings } = this.#parts;
+    const cluster = client.tracker?.clusterId;
+    if (cluster && cluster !== settings.get('session_cluster'))
+      this.#note(() => settings.set('session_cluster', cluster));
   }
 
   #guard(session: StoredSession, work: Promise<void>, signal: AbortSignal): void {
@@ -270,6 +311,7 @@ export class Session {
         const address = localAddresses.main;
         const { epoch, user_id } = await client.command('resume', { address }, { signal });
         this.#loggedAddress = formatAddress(address);
+        this.#noteAccepted();
         log.info({ user: user_id }, 'online again');
         return epoch;
       } catch (error) {
@@ -328,6 +370,7 @@ export class Session {
   #onEvent(session: StoredSession, event: SessionEvent): void {
     if (this.#current?.token !== session.token) return;
     const { shares, client, dataPlane } = this.#parts;
+    if (event.reset && !event.session_ended) this.#noteAccepted();
     if (event.trackers) this.#note(() => client.setMembers(event.trackers!));
     for (const { group_id, epoch } of event.epochs) {
       this.#groupEpochs.set(group_id, epoch);

@@ -12,6 +12,8 @@ export type StoredSession = v.InferOutput<typeof sessionSchema>;
 const SETTINGS = {
   /** Who is logged in here. Kept until logout. */
   session: sessionSchema,
+  /** The cluster that last accepted the session. Only that one can end it. */
+  session_cluster: tokenSchema,
   /** The session's token and the computer's name, once the trackers have that name. */
   announced_name: v.string(),
   /** The trusted cluster keys, as SPKI PEM with their fingerprints. */

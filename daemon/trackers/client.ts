@@ -123,6 +123,12 @@ export class TrackerClient {
       connection.rpc.close(new MtError('CLOSED', 'This computer has changed its network'));
   }
 
+  /** Moves on to another tracker, if one is known. */
+  leaveTracker(why: MtError): void {
+    const connection = this.#connector.current;
+    if (connection) this.#connector.leave(connection, why);
+  }
+
   /** Why no tracker is connected; null while one is. */
   get connectionError(): MtError | null {
     return this.#connector.lastError;

@@ -18,11 +18,11 @@ test.before.each(async (context) => {
 });
 test.after.each(({ cluster }) => cluster.stop());
 
-/** Tracker 3 said so, is a voter again under a new incarnation, and has everything. */
-async function isWholeAgain(cluster: TestCluster, ann: TestClient): Promise<void> {
+/** Tracker 3 said so, is a voter again, and has everything. */
+async function isWholeAgain(cluster: TestCluster, ann: TestClient, said = /damaged data was set aside/): Promise<void> {
   const third = cluster.tracker(3);
   await until('tracker 3 is whole again', async () => {
-    if (!third.isReady || !/damaged data was set aside/.test(third.stderr)) return false;
+    if (!third.isReady || !said.test(third.stderr)) return false;
     const { trackers } = await ann.call('tracker_status', {});
     return trackers.length === 3 && trackers[2]!.role === 'follower' && trackers[2]!.lag === 0;
   });
@@ -69,7 +69,7 @@ test('a database that is no database any more', async ({ cluster, ann }) => {
   await isWholeAgain(cluster, ann);
 });
 
-test('damage that the scrub finds while it runs: the process goes on, the data is set aside', async ({
+test('damage that the scrub finds while it runs: the process goes on, the state is rebuilt', async ({
   cluster,
   ann,
 }) => {
@@ -92,7 +92,7 @@ test('damage that the scrub finds while it runs: the process goes on, the data i
   db.prepare('UPDATE manifests SET data = ?').run(data);
   db.close();
   const { pid } = cluster.spawn(3).process!;
-  await isWholeAgain(cluster, ann);
+  await isWholeAgain(cluster, ann, /the state was rebuilt from the log/);
   assert.is(third.process!.pid, pid, 'it was never restarted');
   assert.ok((await served()).equals(manifest));
 });
@@ -112,6 +112,10 @@ test('a refilling tracker says in tracker_status what it is about', async ({ clu
   });
   assert.is(row.role, 'learner');
   assert.match(row.note!, /refills after damage was found.*hard_state/);
+  assert.not.ok(
+    readdirSync(third.dataDir).some((name) => name.startsWith('damaged-')),
+    'no leader has answered yet',
+  );
   cluster.spawn(2);
   await isWholeAgain(cluster, ann);
   assert.is((await cluster.client(1).then((c) => c.call('tracker_status', {}))).trackers[2]!.note, undefined);

@@ -161,7 +161,7 @@ test('a tracker that nobody added waits, and says how it is let in', async ({ cl
   cluster.spawn(4, '--listen', `127.0.0.1:${port}`);
   await until('it is ready', () => fourth.isReady);
   await untilVoters(cluster, [1, 2, 3, 4]);
-  assert.ok(readFileSync(cluster.infoFile, 'utf8').split('\n').length === 4, 'the file was never touched');
+  assert.equal(readFileSync(cluster.infoFile, 'utf8').split('\n').slice(3), [`127.0.0.1:${port}`, ''], 'appended once');
 });
 
 test.run();

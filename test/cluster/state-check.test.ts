@@ -90,17 +90,20 @@ async function healsAfterSpoiling(world: Supervised, victim: number): Promise<vo
   await until('the odd one has set its data aside', () =>
     readdirSync(world.dataDir(victim)).some((name) => name.startsWith('damaged-')),
   );
-  await until('it is a voter again, with the state of the others', () => {
+  await until('it is the same voter, with the state of the others', () => {
     const engine = world.engine(victim);
-    if (!engine || engine.id === before || !engine.membership.voters.includes(engine.id)) return false;
-    return engine.state.groups.get('g0')?.epoch === world.engine((victim % 3) + 1)?.state.groups.get('g0')?.epoch;
+    if (!engine || engine.id !== before || !engine.membership.voters.includes(engine.id)) return false;
+    return (
+      engine.state.groups.has('g0') &&
+      engine.state.groups.get('g0')?.epoch === world.engine((victim % 3) + 1)?.state.groups.get('g0')?.epoch
+    );
   });
   assert.is.not(world.engine(victim)!.state.groups.get('g0')!.epoch, 4_711);
   assert.match(world.log, /is not the one of most trackers/);
   other.close();
 }
 
-test('a follower whose state differs sets it aside and refills', async ({ world }) => {
+test('a follower whose state differs sets it aside and rebuilds it from its log', async ({ world }) => {
   await healsAfterSpoiling(world, ((await leaderOf(world)) % 3) + 1);
 });
 

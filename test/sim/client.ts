@@ -235,7 +235,7 @@ export class SimClient {
     };
     this.#world.after(ATTEMPT_MS, () => settle(null));
     this.#travel(() => {
-      if (!node.isUp) return this.#travel(() => settle(null));
+      if (!node.servesClients) return this.#travel(() => settle(null));
       const stamped = bytes.slice();
       stampCommand(stamped, EPOCH_MS + Math.floor(this.#world.now) + node.clockOffsetMs);
       node.propose(stamped, (answer: Answer) => this.#travel(() => settle(answer.ok ? answer.reply : null)));
@@ -255,7 +255,7 @@ export class SimClient {
     };
     this.#world.after(ATTEMPT_MS, () => settle(undefined));
     this.#travel(() => {
-      if (!node.isUp) return this.#travel(() => settle(undefined));
+      if (!node.servesClients) return this.#travel(() => settle(undefined));
       node.read((answer) => {
         const seen = answer.ok ? ask(node) : undefined;
         this.#travel(() => settle(seen));

@@ -9,6 +9,7 @@ import { Invariants } from './invariants.ts';
 import { CALM, Network } from './network.ts';
 import { SimNode } from './node.ts';
 import type { Prng } from './prng.ts';
+import { repair } from './repairs.ts';
 import type { Pace } from './settings.ts';
 import type { World } from './world.ts';
 
@@ -87,6 +88,21 @@ export class SimCluster {
       this.#hurt.add(node);
       this.invariants.damaged.add(node.id);
     }
+    return text;
+  }
+
+  /** Damages a log however many others are: its tracker leaves it in place, so the cluster may stall, but loses nothing. */
+  rotUnattended(node: SimNode, downMs: number, rottenMs: number): string | null {
+    if (!this.#wanted.has(node.number) || this.#hurt.has(node)) return null;
+    const text = this.rot(node, downMs);
+    if (text === null) return null;
+    const { disk } = node;
+    this.world.after(downMs + rottenMs, () => {
+      disk.unrot();
+      if (node.disk === disk && node.isWaiting && !this.isHealing) node.start();
+    });
+    node.isUnattended = true;
+    this.#hurt.add(node);
     return text;
   }
 
@@ -182,6 +198,7 @@ export class SimCluster {
       node.disk.latencyMs = 1;
       node.disk.stalledUntil = 0;
       node.applyStalledUntil = 0;
+      if (node.isUnattended) node.disk.unrot();
       this.#emptyDisk(node);
       node.resume();
       if (down.has(node)) node.crash();
@@ -200,6 +217,7 @@ export class SimCluster {
       const node = this.nodes[number - 1]!;
       if (!node.isUp) continue;
       if (!status.membership.voters.includes(node.id)) return `${node.id} is no voter`;
+      if (node.isStateless) return `${node.id} has no state`;
       if (node.appliedIndex !== status.appliedIndex) return `${node.id} lags behind`;
       if (node.app.hash() !== leader.app.hash()) return `${node.id} has another state`;
     }
@@ -273,6 +291,7 @@ export class SimCluster {
       const { leader } = this;
       const change = leader && this.#nextChange(leader);
       if (change) leader.request((ref) => ({ type: 'change_membership', ref, change }));
+      for (const node of this.nodes) repair(this, node, this.#random, this.#note);
       this.#recoverHurt();
       this.#keep();
     });
@@ -289,6 +308,8 @@ export class SimCluster {
     }
     for (const number of this.#wanted) {
       const node = this.nodes[number - 1]!;
+      if (node.isWaiting && !learners.includes(node.nextId))
+        return { op: 'add_learner', node: node.nextId, info: { number } };
       if (!node.isUp) continue;
       if (learners.includes(node.id)) return { op: 'promote', node: node.id };
       if (!voters.includes(node.id)) return { op: 'add_learner', node: node.id, info: { number } };
@@ -314,8 +335,9 @@ export class SimCluster {
     if (!leader) return;
     const { voters } = leader.raft!.status().membership;
     for (const node of this.#hurt) {
-      const whole = node.isUp && voters.includes(node.id) && !node.disk.isRotten;
+      const whole = node.isUp && voters.includes(node.id) && !node.disk.isRotten && !node.isStateless;
       const removed = !this.#wanted.has(node.number) && !voters.includes(node.id);
+      if (whole) node.isUnattended = false;
       if (whole || removed) this.#hurt.delete(node);
     }
   }

@@ -34,6 +34,8 @@ export class SimDisk {
   /** No transaction ends before this time: a stalled disk. */
   stalledUntil = 0;
   full = false;
+  /** The snapshot's bytes are damaged. `rebuild`: the log's history can make them again. `borrow`: only another tracker can help. */
+  stateDamage: 'rebuild' | 'borrow' | null = null;
   readonly #world: World;
   readonly #random: Prng;
   #hardState: HardState = { term: 0, vote: null };
@@ -125,6 +127,17 @@ export class SimDisk {
     return index;
   }
 
+  /** The rows read well again, as after a loose cable. Only a log that was left in place can profit. */
+  unrot(): void {
+    this.#rotten.clear();
+  }
+
+  /** A state at an entry of this log takes the place of the damaged one. The log is not cut. */
+  repairState(snapshot: StoredSnapshot): void {
+    this.#snapshot = snapshot;
+    this.stateDamage = null;
+  }
+
   /** Start: reads everything back, checks every row against its checksum and the end against the mark. */
   recover(): Recovered {
     this.#boot += 1;
@@ -189,7 +202,7 @@ export class SimDisk {
   #install(snapshot: StoredSnapshot): void {
     const { index, term } = snapshot.meta;
     const end = this.#first + this.#entries.length - 1;
-    this.#snapshot = snapshot;
+    this.repairState(snapshot);
     if (index + 1 >= this.#first && index < end) return;
     this.#entries = [];
     this.#first = index + 1;

@@ -6,6 +6,7 @@ import type { SimCluster } from './cluster.ts';
 import { COMPOUNDS, type Inject, isolate, RESTARTS } from './compounds.ts';
 import { Violation } from './invariants.ts';
 import { Prng } from './prng.ts';
+import { DAMAGES } from './repairs.ts';
 
 export interface Fault {
   /** Virtual ms. */
@@ -204,10 +205,11 @@ const FAULTS = {
   },
 } satisfies Record<string, Inject>;
 
-export type FaultKind = keyof typeof FAULTS | keyof typeof COMPOUNDS | keyof typeof RESTARTS;
+export type FaultKind = keyof typeof FAULTS | keyof typeof COMPOUNDS | keyof typeof RESTARTS | keyof typeof DAMAGES;
 const KINDS = Object.keys(FAULTS) as FaultKind[];
 const COMPOUND_KINDS = Object.keys(COMPOUNDS) as FaultKind[];
 const RESTART_KINDS = Object.keys(RESTARTS) as FaultKind[];
+const DAMAGE_KINDS = Object.keys(DAMAGES) as FaultKind[];
 const COMPOUND_GAP_MS = 6_000;
 
 export function planFaults(random: Prng, durationMs: number): Fault[] {
@@ -223,7 +225,7 @@ export function planFaults(random: Prng, durationMs: number): Fault[] {
 
 /** Of some seeds, from a generator of their own. */
 export function planCompounds(seed: number, durationMs: number): Fault[] {
-  const kinds = seed % 4 === 0 ? COMPOUND_KINDS : seed % 8 === 6 ? RESTART_KINDS : [];
+  const kinds = seed % 4 === 0 ? COMPOUND_KINDS : seed % 8 === 6 ? RESTART_KINDS : seed % 8 === 3 ? DAMAGE_KINDS : [];
   if (kinds.length === 0) return [];
   const random = new Prng(~seed);
   const faults: Fault[] = [];
@@ -235,6 +237,6 @@ export function planCompounds(seed: number, durationMs: number): Fault[] {
 
 /** @returns what happened in words; null when this fault does not apply just now. */
 export function inject(cluster: SimCluster, fault: Fault): string | null {
-  const all: Record<FaultKind, Inject> = { ...FAULTS, ...COMPOUNDS, ...RESTARTS };
+  const all: Record<FaultKind, Inject> = { ...FAULTS, ...COMPOUNDS, ...RESTARTS, ...DAMAGES };
   return all[fault.kind](cluster, new Prng(fault.seed)) || null;
 }

@@ -37,6 +37,7 @@ export class Invariants {
     const status = node.raft!.status();
     this.#inOrder(node, status);
     if (status.role === 'leader') {
+      if (node.isStateless) throw new Violation(`${node.id} leads without a state`);
       const known = this.#leaders.get(status.term);
       if (known !== undefined && known !== node.id) {
         throw new Violation(`election safety: ${known} and ${node.id} both lead term ${status.term}`);

@@ -191,6 +191,13 @@ export const MUTANTS: readonly Mutant[] = [
     replace: 'derivedNumber(id, createdAt, groupsByNumber.size) + 1',
   },
   {
+    name: 'a tracker without a state campaigns',
+    start: 3,
+    file: `${RAFT}/state.ts`,
+    find: 'return !this.diskFull && !this.isStateless;',
+    replace: 'return !this.diskFull;',
+  },
+  {
     name: 'an unknown command is skipped instead of halting the node',
     file: 'cluster/state/log/commands.ts',
     find: 'if (!isCommandType(type)) throw',

@@ -41,6 +41,12 @@ export class SimNode {
   snapshotIndex: Index = 0;
   /** Of the snapshot that the state was made from last, or that was made from the state. */
   baseIndex: Index = 0;
+  /** It runs without a state, as cluster/node/standby.ts does. */
+  isStateless = false;
+  /** Nobody empties its directory when its log is damaged: it waits, and offers `nextId` to the leader. */
+  isUnattended = false;
+  /** It has found its log damaged, and left it in place. */
+  isWaiting = false;
   readonly #world: World;
   readonly #random: Prng;
   readonly #around: Surroundings;
@@ -77,19 +83,36 @@ export class SimNode {
     return this.raft !== null;
   }
 
+  get servesClients(): boolean {
+    return this.isUp && !this.isStateless;
+  }
+
+  /** Its id after the next wipe. */
+  get nextId(): NodeId {
+    return `${this.number}.${this.#incarnation + 1}`;
+  }
+
+  /** What it can lend to a tracker that has lost its state. */
+  get checkpoint(): StoredSnapshot {
+    const meta = { index: this.appliedIndex, term: this.#appliedTerm, membership: this.#appliedMembership };
+    return { meta, state: this.app.save() };
+  }
+
   get isPaused(): boolean {
     return this.#held !== null;
   }
 
   start(): void {
     const found = this.disk.recover();
+    this.isWaiting = found.damage !== null && this.isUnattended;
     if (found.damage) {
-      // As cluster/supervisor.ts does: what is damaged is set aside, and the tracker comes back as one with an empty disk.
       this.#around.onNote(`${this.id} is damaged: ${found.damage}`);
+      if (this.isWaiting) return;
       this.wipe();
       return this.start();
     }
-    this.app = App.load(found.snapshot.state, this.program);
+    this.isStateless = this.disk.stateDamage !== null;
+    this.app = this.isStateless ? App.empty(this.program) : App.load(found.snapshot.state, this.program);
     this.appliedIndex = found.snapshot.meta.index;
     this.snapshotIndex = this.appliedIndex;
     this.baseIndex = this.appliedIndex;
@@ -97,7 +120,7 @@ export class SimNode {
     this.#appliedMembership = found.snapshot.meta.membership;
     this.raft = createRaft(
       { ...SETTINGS, ...this.pace.sending, id: this.id, boot: found.boot, seed: this.#random.uint32() },
-      { hardState: found.hardState, commit: 0, applied: this.appliedIndex },
+      { hardState: found.hardState, commit: 0, applied: this.appliedIndex, isStateless: this.isStateless },
       this.disk.reader(),
     );
     this.#life += 1;
@@ -270,6 +293,7 @@ export class SimNode {
     this.#durableWriteId = id;
     this.#release();
     this.#step([{ type: 'persisted', writeId: id }]);
+    if (snapshot && this.isStateless) this.#restart(0);
   }
 
   /** What was held back until its writes are durable. */
@@ -309,8 +333,9 @@ export class SimNode {
   #apply(entry: Entry): void {
     if (entry.index !== this.appliedIndex + 1)
       throw new Error(`${this.id} applies ${entry.index} after ${this.appliedIndex}`);
-    const reply = this.app.apply(entry);
+    const reply = this.isStateless ? null : this.app.apply(entry);
     this.appliedIndex = entry.index;
+    if (this.isStateless) return;
     this.#appliedTerm = entry.term;
     if (entry.kind === 'config') this.#appliedMembership = decodeMembership(entry.data)!;
     this.#around.onApplied(this, entry, reply);
@@ -339,11 +364,10 @@ export class SimNode {
   }
 
   #maybeSnapshot(): void {
-    if (this.appliedIndex - this.disk.snapshot.meta.index < this.snapshotEvery) return;
-    const meta = { index: this.appliedIndex, term: this.#appliedTerm, membership: this.#appliedMembership };
+    if (this.isStateless || this.appliedIndex - this.disk.snapshot.meta.index < this.snapshotEvery) return;
     // One that was received may be on its way to the disk already.
     this.snapshotIndex = Math.max(this.snapshotIndex, this.appliedIndex);
     this.baseIndex = this.appliedIndex;
-    this.disk.compact({ meta, state: this.app.save() }, this.appliedIndex - KEEP_ENTRIES);
+    this.disk.compact(this.checkpoint, this.appliedIndex - KEEP_ENTRIES);
   }
 }

@@ -155,7 +155,7 @@ function replayFromZero(cluster: SimCluster): void {
     if (cluster.nodes.some((node) => node.isUp && node.appliedIndex === entry.index))
       hashes.set(entry.index, app.hash());
   }
-  for (const node of cluster.nodes.filter(({ isUp, appliedIndex }) => isUp && appliedIndex > 0)) {
+  for (const node of cluster.nodes.filter(({ servesClients, appliedIndex }) => servesClients && appliedIndex > 0)) {
     if (node.app.hash() !== hashes.get(node.appliedIndex))
       throw new Violation(`replay: ${node.id} has another state at ${node.appliedIndex} than the log gives`);
   }

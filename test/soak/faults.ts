@@ -165,7 +165,7 @@ export class Faults {
   }
 
   async #fill(): Promise<boolean> {
-    if (!this.#mounted || !(await this.#hasStarted(SMALL_DISK))) return false; // without room it does not start
+    if (!this.#mounted || !(await this.#hasStarted(SMALL_DISK))) return false; // a new tracker needs room
     const filler = join(this.dataDir(SMALL_DISK), '..', 'filler');
     takeAllRoom(filler);
     await this.#wait(FULL_MS);

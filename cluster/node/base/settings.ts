@@ -72,6 +72,12 @@ export const SNAPSHOTS_DEFAULT: SnapshotSettings = { everyEntries: 25_000, entri
 export const SNAPSHOT_CHUNK_PAUSE_MS = 4;
 /** For one call of a snapshot transfer. It bounds how long a stalled receiver holds the stream. */
 export const SNAPSHOT_CALL_MS = 30_000;
+/**
+ * The WAL of a state file that is being sent may grow to the larger of these. A link that keeps up with the log carries the file before
+ * the log has grown by as much, and a byte of the log takes several in the WAL.
+ */
+export const FROZEN_WAL_BYTES_MIN = 1_024 * MiB;
+export const FROZEN_WAL_PER_STATE_BYTE = 8;
 /** Bytes of entries read at once when applying. */
 export const APPLY_BYTES_MAX = 256 * KiB;
 /** After this long, applying goes on in the next turn of the event loop, so that a backlog delays no heartbeat. */

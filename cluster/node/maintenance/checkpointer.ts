@@ -3,7 +3,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { hasOldRules } from '../../state/base/limits.ts';
-import { isDiskFull } from '../../store/database.ts';
 import { IMAGE_CHUNK_BYTES, ImageWriter, markerAt } from '../../store/snapshot-forms.ts';
 import { holdsState, type Snapshot } from '../../store/snapshot-table.ts';
 import type { Image } from '../../store/state-file.ts';
@@ -32,6 +31,7 @@ export class Checkpointer {
   readonly #log: Logger;
   readonly #settings: SnapshotSettings;
   readonly #retainEvents: number | null;
+  readonly #neededAfter: () => number;
   /** The bytes of entries since the last snapshot, and the log's size then, as `Driver.appliedBytes` counts. */
   #bytesAtSnapshot: number;
   #logBytesMax = LOG_BYTES_MIN;
@@ -41,13 +41,24 @@ export class Checkpointer {
   #retryAtMs = 0;
   #isStopped = false;
 
-  /** @param retainEvents as HistoryKeeper's: a history that is shortened must begin at an image. */
-  constructor(store: Store, driver: Driver, log: Logger, settings: SnapshotSettings, retainEvents: number | null) {
+  /**
+   * @param retainEvents as HistoryKeeper's: a history that is shortened must begin at an image.
+   * @param neededAfter the index after which followers still need the log.
+   */
+  constructor(
+    store: Store,
+    driver: Driver,
+    log: Logger,
+    settings: SnapshotSettings,
+    retainEvents: number | null,
+    neededAfter: () => number = () => Number.POSITIVE_INFINITY,
+  ) {
     this.#store = store;
     this.#driver = driver;
     this.#log = log;
     this.#settings = settings;
     this.#retainEvents = retainEvents;
+    this.#neededAfter = neededAfter;
     this.#bytesAtSnapshot = -store.log.bytesBetween(store.snapshots.newest().meta.index, driver.state.index);
   }
 
@@ -71,9 +82,15 @@ export class Checkpointer {
     this.#savedIndex = savedIndex;
     const entries = state.index - this.#store.snapshots.newest().meta.index;
     const isFar = entries >= this.#settings.everyEntries || appliedBytes - this.#bytesAtSnapshot >= this.#logBytesMax;
-    if (isFar && entries > 0 && !hasOldRules(state) && !stateFile.isFrozen) return () => this.#takeSnapshot();
+    const isCutDue = isFar && entries > 0 && !hasOldRules(state) && !stateFile.isFrozen;
+    if (isCutDue && this.#mayCut()) return () => this.#takeSnapshot();
     const isSaveDue = unsaved >= this.#settings.everyEntries || nowMs - this.#cleanAtMs > UNSAVED_MS_MAX;
     return isSaveDue ? () => this.#driver.saveState() : null;
+  }
+
+  /** A snapshot cuts at least one entry. */
+  #mayCut(): boolean {
+    return this.#neededAfter() >= this.#store.log.firstIndex();
   }
 
   #takeSnapshot(): void {
@@ -113,7 +130,8 @@ export class Checkpointer {
   }
 
   #complete(snapshot: Snapshot): void {
-    this.#store.completeSnapshot(snapshot, { entries: this.#settings.entriesKept, bytes: this.#logBytesMax });
+    const kept = { entries: this.#settings.entriesKept, bytes: this.#logBytesMax };
+    this.#store.completeSnapshot(snapshot, kept, Math.max(this.#neededAfter(), this.#store.log.firstIndex()));
     this.#log.info({ index: snapshot.meta.index, size: this.#driver.stateFile.size }, 'snapshot taken');
   }
 
@@ -123,7 +141,7 @@ export class Checkpointer {
       work();
       return true;
     } catch (error) {
-      if (!isDiskFull(error)) throw error;
+      if (!this.#store.isFull(error)) throw error;
       this.#retryAtMs = performance.now() + RETRY_MS;
       this.#log.warn('no room for a snapshot');
       return false;

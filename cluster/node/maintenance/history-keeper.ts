@@ -1,17 +1,20 @@
-// Maintains the log's history. It backfills, from other trackers, entries that a snapshot replaced here, and deletes
+// Maintains the log's history. It backfills, from other trackers, entries that a snapshot replaced here and their manifests, and deletes
 // old ones (--retain-events). It does a little each second, since nothing waits for it.
 
 import type { Logger } from 'pino';
+import { ATTACHMENTS_PER_CALL_MAX } from '../../../codec/cluster/tracker-link.ts';
 import { toMtError } from '../../../codec/errors.ts';
-import { isDiskFull } from '../../store/database.ts';
-import type { Gap } from '../../store/history.ts';
+import type { Gap, Unattached } from '../../store/history.ts';
 import { isImage } from '../../store/snapshot-forms.ts';
 import type { Store } from '../../store/store.ts';
+import type { LinkConnection } from '../transport/link.ts';
 import type { Links } from '../transport/links.ts';
 
 const CALL_MS = 5_000;
 /** The answers fetched, and the rows deleted, in one round. */
 const ANSWERS_AT_ONCE = 20;
+/** The rows that one round searches for missing manifests. */
+const SEARCHED_AT_ONCE = 5_000;
 const DELETED_AT_ONCE = 2_000;
 const CHUNKS_DELETED_AT_ONCE = 64;
 /** The pause in seconds after a missing answer, or one that did not fit the hash chain. */
@@ -25,6 +28,8 @@ export class HistoryKeeper {
   /** The missing rows. undefined until they are looked up, at the start and after each installed snapshot. */
   #gap: Gap | null | undefined;
   #filled = 0;
+  /** The rows through this index have their manifests, or nobody has them. */
+  #attachedThrough = 0;
   #backoffPolls = 0;
   #busy = false;
 
@@ -40,6 +45,7 @@ export class HistoryKeeper {
   /** The state was replaced by a snapshot. */
   onSnapshotInstalled(): void {
     this.#gap = undefined;
+    this.#attachedThrough = 0;
     this.#backoffPolls = 0;
   }
 
@@ -48,13 +54,13 @@ export class HistoryKeeper {
       this.#store.snapshots.deleteOrphans(CHUNKS_DELETED_AT_ONCE);
       if (this.#retainEvents !== null) this.#shorten(this.#retainEvents);
     } catch (error) {
-      if (!isDiskFull(error)) throw error; // otherwise the next round retries
+      if (!this.#store.isFull(error)) throw error; // otherwise the next round retries
     }
     if (this.#retainEvents !== null) return;
-    if (this.#gap === null || this.#busy || this.#backoffPolls-- > 0) return;
+    if (this.#busy || this.#backoffPolls-- > 0) return;
     this.#busy = true;
     try {
-      await this.#fill();
+      await (this.#gap === null ? this.#attach() : this.#fill());
     } catch (error) {
       this.#log.debug({ error: toMtError(error).message }, 'history could not be fetched');
       this.#backoffPolls = 1;
@@ -103,6 +109,40 @@ export class HistoryKeeper {
       return false;
     }
     return false;
+  }
+
+  /** The history comes without its manifests, and only with them can this log rebuild a damaged state. */
+  async #attach(): Promise<void> {
+    const { history, log } = this.#store;
+    const from = this.#attachedThrough;
+    const to = Math.min(from + SEARCHED_AT_ONCE, log.firstIndex() - 1);
+    if (to <= from) return;
+    let missing = history.unattached(from, to);
+    let isAsked = false;
+    for (const { rpc } of this.#links.all) {
+      // A tracker of an earlier release has no such call.
+      const left = rpc && (await this.#fetchAttachments(rpc, missing).catch(() => null));
+      isAsked ||= left !== null;
+      missing = left ?? missing;
+    }
+    if (missing.length > 0 && !isAsked) this.#backoffPolls = BACKOFF_POLLS;
+    else if (this.#attachedThrough === from) this.#attachedThrough = to;
+  }
+
+  /** @returns the rows for which that tracker has none. */
+  async #fetchAttachments(rpc: LinkConnection, rows: readonly Unattached[]): Promise<Unattached[]> {
+    const left: Unattached[] = [];
+    for (let at = 0; at < rows.length; ) {
+      const asked = rows.slice(at, at + ATTACHMENTS_PER_CALL_MAX);
+      const indexes = asked.map(({ index }) => index);
+      const { attachments } = await rpc.call('get_attachments', { indexes }, { timeoutMs: CALL_MS });
+      const answered = asked.slice(0, Math.max(1, attachments.length));
+      this.#store.transactionUnsynced(() => {
+        left.push(...answered.filter((row, i) => !attachments[i] || !this.#store.history.attach(row, attachments[i])));
+      });
+      at += answered.length;
+    }
+    return left;
   }
 
   #shorten(retained: number): void {

@@ -6,12 +6,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Logger } from 'pino';
 import type { CheckpointHeader, SnapshotHeader } from '../../../codec/cluster/tracker-link.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { MtError } from '../../../codec/errors.ts';
 import { syncDirectorySync } from '../../../codec/system/durable.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { manifestsIn } from '../../state/old-rules/snapshot-import.ts';
 import { Scrub } from '../../state/scrub.ts';
-import { isDamage, isDiskFull } from '../../store/database.ts';
+import { isDamage } from '../../store/database.ts';
 import { incomingStatePath } from '../../store/load-state.ts';
 import { importSnapshot, markerAt, requireClosedWhole, requireSaved } from '../../store/snapshot-forms.ts';
 import type { Snapshot } from '../../store/snapshot-table.ts';
@@ -48,6 +48,8 @@ export class SnapshotReceiver {
   #receiving: Receiving | null = null;
   /** The index of the last snapshot that did not fit on the disk; 0 if all did. */
   #missedIndex = 0;
+  /** When the sender was last heard. One that has died leaves its transfer unfinished. */
+  #usedAtMs = 0;
 
   constructor(store: Store, links: Links, log: Logger, driver: Driver) {
     this.#store = store;
@@ -58,7 +60,11 @@ export class SnapshotReceiver {
 
   /** A snapshot that this tracker needs does not fit on its disk: it stays behind until there is room. */
   get hasNoRoom(): boolean {
-    return this.#driver.state.index < this.#missedIndex;
+    return this.#driver.appliedIndex < this.#missedIndex;
+  }
+
+  get isBusy(): boolean {
+    return this.#receiving !== null && performance.now() - this.#usedAtMs < SNAPSHOT_CALL_MS;
   }
 
   beginCheckpoint(checkpoint: CheckpointHeader): Promise<void> {
@@ -139,6 +145,11 @@ export class SnapshotReceiver {
     });
   }
 
+  /** Discards this checkpoint if it is unfinished, and no other has replaced it. */
+  abandon(checkpoint: CheckpointHeader): void {
+    if (this.#receiving?.checkpoint === checkpoint) this.stop();
+  }
+
   /** Discards an unfinished one. */
   stop(): void {
     const receiving = this.#receiving;
@@ -192,14 +203,14 @@ export class SnapshotReceiver {
 
   /** A failure ends the transfer, and the leader retries. Neither a full disk nor damage in what was received is fatal. */
   async #guarded<T>(receiving: Receiving, work: () => T | Promise<T>): Promise<T> {
+    this.#usedAtMs = performance.now();
     try {
       return await work();
     } catch (cause) {
       const isCurrent = this.#receiving === receiving;
       if (isCurrent) this.stop();
       if (isDamage(cause)) throw new MtError('INTEGRITY', `The snapshot is damaged: ${cause.message}`);
-      const { code } = cause as NodeJS.ErrnoException;
-      if (!isDiskFull(cause) && !isMtError(cause, 'DISK_FULL') && code !== 'ENOSPC' && code !== 'EDQUOT') throw cause;
+      if (!this.#store.isFull(cause)) throw cause;
       if (!this.hasNoRoom)
         this.#log.warn('no room for the snapshot that the leader sends: make room, and it comes again');
       this.#missedIndex = receiving.index;

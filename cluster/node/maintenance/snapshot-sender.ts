@@ -6,10 +6,9 @@ import type { Logger } from 'pino';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import type { InstallSnapshot } from '../../raft/messages.ts';
-import type { NodeId, SnapshotMeta } from '../../raft/types.ts';
+import type { Index, NodeId } from '../../raft/types.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
 import { isDamage } from '../../store/database.ts';
-import { IMAGE_CHUNK_BYTES } from '../../store/snapshot-forms.ts';
 import type { Snapshot } from '../../store/snapshot-table.ts';
 import type { Image } from '../../store/state-file.ts';
 import type { Store } from '../../store/store.ts';
@@ -17,9 +16,7 @@ import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
 import type { LinkConnection } from '../transport/link.ts';
 import type { Links } from '../transport/links.ts';
-
-/** Chunks of a checkpoint that may be unanswered, so that a distant receiver does not wait a round trip for each. */
-const CHUNKS_IN_FLIGHT = 8;
+import { headerOf, type Images, inOrder, windowsOf, wireMeta } from './images.ts';
 
 /** Between two tries with one receiver: doubled each time, since a disk may be full for days. */
 const PAUSE_MS_MIN = 1_000;
@@ -30,6 +27,8 @@ interface Tries {
   lastAtMs: number;
   /** Why the last one failed: logged once. */
   problem: string | null;
+  /** Of the checkpoint that is on its way or has arrived. */
+  index: Index | null;
 }
 
 /** One stream a receiver; a new one replaces the old. */
@@ -38,16 +37,18 @@ export class SnapshotSender {
   readonly #links: Links;
   readonly #log: Logger;
   readonly #driver: Driver;
+  readonly #images: Images;
   readonly #scrub: () => void;
   readonly #streams = new Map<NodeId, symbol>();
   readonly #tries = new Map<NodeId, Tries>();
 
   /** @param scrub called when a receiver finds damage, which may be this tracker's. */
-  constructor(store: Store, links: Links, log: Logger, driver: Driver, scrub: () => void) {
+  constructor(store: Store, links: Links, log: Logger, driver: Driver, images: Images, scrub: () => void) {
     this.#store = store;
     this.#links = links;
     this.#log = log;
     this.#driver = driver;
+    this.#images = images;
     this.#scrub = scrub;
   }
 
@@ -73,16 +74,15 @@ export class SnapshotSender {
       const rpc = this.#links.byNode(to)?.rpc;
       if (!rpc) throw new MtError('TRACKER_UNREACHABLE', 'no link to the receiver');
       if (!hasOldRules(this.#driver.state)) {
-        image = this.#driver.freezeState();
-        if (image === null)
-          throw new MtError('OVERLOADED', 'a full disk, or a backup that is running, holds the state file up');
+        image = this.#images.take();
         index = image.meta.index;
+        tries.index = index;
       }
       this.#log[tries.problem === null ? 'info' : 'debug'](
         { index, size: (image ?? snapshot).size },
         'sends a snapshot',
       );
-      await (image ? streamImage(rpc, image, term, isCurrent) : this.#stream(rpc, snapshot, term, isCurrent));
+      await (image ? this.#streamImage(rpc, image, term, isCurrent) : this.#stream(rpc, snapshot, term, isCurrent));
       tries.problem = null;
       if (isCurrent()) done(index, true);
     } catch (error) {
@@ -96,12 +96,25 @@ export class SnapshotSender {
         this.#log.warn({ index, error: problem }, 'a snapshot was not taken; it is sent again, less and less often');
       }
       tries.problem = problem;
+      tries.index = null;
       done(index, false);
     } finally {
-      image?.release();
       tries.lastAtMs = performance.now();
       if (isCurrent()) this.#streams.delete(to);
     }
+  }
+
+  /**
+   * The lowest index after which a connected follower still needs the log. If the leader cut it, a follower behind a slow link would get
+   * one checkpoint after another, and never catch up.
+   */
+  neededAfter(): Index {
+    const { peers, firstIndex } = this.#driver.status();
+    const needs = peers.flatMap(({ id, state, match, fit }) => {
+      const index = state === 'snapshot' ? (this.#tries.get(id)?.index ?? -1) : match;
+      return fit && index >= firstIndex - 1 && this.#links.byNode(id) ? index : [];
+    });
+    return Math.min(...needs);
   }
 
   /** Resets the backoff of a member that has restarted or is reachable again. */
@@ -118,7 +131,7 @@ export class SnapshotSender {
   #triesOf(receiver: NodeId): Tries {
     const known = this.#tries.get(receiver);
     if (known && performance.now() - known.lastAtMs < 2 * PAUSE_MS_MAX) return known;
-    const tries = { count: 0, lastAtMs: performance.now(), problem: null };
+    const tries = { count: 0, lastAtMs: performance.now(), problem: null, index: null };
     this.#tries.set(receiver, tries);
     return tries;
   }
@@ -153,25 +166,21 @@ export class SnapshotSender {
     }
     if (isCurrent()) await rpc.call('snapshot_end', { index, term }, { timeoutMs: SNAPSHOT_CALL_MS });
   }
-}
 
-async function streamImage(rpc: LinkConnection, image: Image, term: number, isCurrent: () => boolean): Promise<void> {
-  const { meta, chain, size } = image;
-  const { index } = meta;
-  const options = { timeoutMs: SNAPSHOT_CALL_MS };
-  await rpc.call('checkpoint_begin', { meta: wireMeta(meta), chain, size }, options);
-  for (let offset = 0; offset < size && isCurrent(); ) {
-    const calls: Promise<unknown>[] = [];
-    for (; offset < size && calls.length < CHUNKS_IN_FLIGHT; offset += IMAGE_CHUNK_BYTES) {
-      calls.push(rpc.call('checkpoint_chunk', { index, offset, data: image.read(offset, IMAGE_CHUNK_BYTES) }, options));
+  /** It releases the image after the last byte, so that the WAL does not grow while the receiver verifies. */
+  async #streamImage(rpc: LinkConnection, image: Image, term: number, isCurrent: () => boolean): Promise<void> {
+    const { index } = image.meta;
+    const options = { timeoutMs: SNAPSHOT_CALL_MS };
+    try {
+      await rpc.call('checkpoint_begin', headerOf(image), options);
+      for (const offsets of windowsOf(image.size)) {
+        if (!isCurrent()) return;
+        const chunks = offsets.map((offset) => ({ index, offset, data: this.#images.read(image, offset) }));
+        await inOrder(chunks.map((chunk) => rpc.call('checkpoint_chunk', chunk, options)));
+      }
+    } finally {
+      image.release();
     }
-    // The first failure is the cause of the others.
-    for (const result of await Promise.allSettled(calls)) if (result.status === 'rejected') throw result.reason;
+    while (isCurrent() && !(await rpc.call('checkpoint_end', { index, term }, options)).is_verified);
   }
-  while (isCurrent() && !(await rpc.call('checkpoint_end', { index, term }, options)).is_verified);
-}
-
-function wireMeta(meta: SnapshotMeta) {
-  const { voters, learners, info } = meta.membership;
-  return { ...meta, membership: { voters: [...voters], learners: [...learners], info: { ...info } } };
 }

@@ -1,6 +1,6 @@
 // Compares the states of the trackers while they work. Every tracker remembers the hash of its state at certain
 // entries, and once a second the leader asks all voters for the same one. A tracker that differs from the majority,
-// even the leader, cannot trust its state: it quarantines its data and refills from the others. This finds bad memory,
+// even the leader, cannot trust its state: it sets the state aside and builds it again. This finds bad memory,
 // and an `apply` that is not deterministic, before a second tracker is affected.
 
 import { LRUCache } from 'lru-cache';
@@ -9,7 +9,7 @@ import { toMtError } from '../../../codec/errors.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
 import { stateHash } from '../../state/model/state.ts';
-import { DamageError } from '../../store/database.ts';
+import { StateDamageError } from '../../state/storage/database.ts';
 import { sha256 } from '../base/digest.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import type { Links } from '../transport/links.ts';
@@ -25,7 +25,7 @@ export interface StateCheckOptions {
   readonly links: Links;
   readonly log: Logger;
   /** This tracker's state is not that of the majority. */
-  readonly onDiverged: (error: DamageError) => void;
+  readonly onDiverged: (error: StateDamageError) => void;
 }
 
 export class StateCheck {
@@ -55,7 +55,7 @@ export class StateCheck {
   onMajority(index: number, hash: Uint8Array): void {
     const own = this.hashAt(index);
     if (own === null || Buffer.compare(own, hash) === 0) return;
-    this.#options.onDiverged(new DamageError(`the state at ${index} is not the one of most trackers`));
+    this.#options.onDiverged(new StateDamageError(`the state at ${index} is not the one of most trackers`));
   }
 
   /** Called once a second. */

@@ -26,6 +26,8 @@ export interface Report extends HeartbeatDetails<DownloadProgress> {
 interface Heard {
   epoch: number;
   atMs: number;
+  /** The lease began without a heartbeat, and none has come since. */
+  isAssumed: boolean;
   pace: number;
 }
 interface OfFile {
@@ -162,11 +164,17 @@ export class Leases {
       alive.add(session);
       const heard = this.#heard.get(session);
       // Just logged in or resumed: its lease begins when it is first seen here. Another tracker may have told it the cluster's pace.
-      if (!heard || heard.epoch < epoch) this.#note(session, epoch, nowMs, heard?.pace ?? this.pace);
+      if (!heard || heard.epoch < epoch) this.#note(session, epoch, nowMs, heard?.pace ?? this.pace, true);
       else if (this.#isOver(heard, nowMs) && expired.length < EXPIRED_PER_COMMAND_MAX) expired.push({ session, epoch });
     }
     for (const session of this.#heard.keys()) if (!alive.has(session)) this.#forget(session);
     return expired;
+  }
+
+  /** The time since the session's last heartbeat; null if this tracker knows of none. */
+  silentMs(session: string, nowMs: number): number | null {
+    const heard = this.#heard.get(session);
+    return heard && !heard.isAssumed ? nowMs - heard.atMs : null;
   }
 
   /** Drops long-expired leases on a follower, where `expired` does not run. */
@@ -178,10 +186,10 @@ export class Leases {
     return nowMs - Math.max(atMs, this.#leaderSinceMs) > leaseMsAt(pace);
   }
 
-  #note(session: string, epoch: number, atMs: number, pace: number): void {
+  #note(session: string, epoch: number, atMs: number, pace: number, isAssumed = false): void {
     const heard = this.#heard.get(session);
-    if (!heard) this.#heard.set(session, { epoch, atMs, pace });
-    else if (epoch >= heard.epoch) Object.assign(heard, { epoch, atMs, pace });
+    if (!heard) this.#heard.set(session, { epoch, atMs, pace, isAssumed });
+    else if (epoch >= heard.epoch) Object.assign(heard, { epoch, atMs, pace, isAssumed });
   }
 
   #forget(session: string): void {

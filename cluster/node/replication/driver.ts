@@ -3,10 +3,22 @@
 // need not wait for it leave first.
 
 import assert from 'node:assert';
+import { join } from 'node:path';
 import { createRaft } from '../../raft/core.ts';
 import { decodeMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
-import type { Entry, Index, Input, Membership, Output, Raft, RaftConfig, Status, Write } from '../../raft/types.ts';
+import type {
+  Entry,
+  Index,
+  Input,
+  Membership,
+  NodeId,
+  Output,
+  Raft,
+  RaftConfig,
+  Status,
+  Write,
+} from '../../raft/types.ts';
 import { advance } from '../../state/apply.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
 import type { Applied } from '../../state/log/types.ts';
@@ -15,7 +27,7 @@ import { applyEntry } from '../../store/apply-entry.ts';
 import { applyRows } from '../../store/replay.ts';
 import type { Snapshot } from '../../store/snapshot-table.ts';
 import type { Image } from '../../store/state-file.ts';
-import { removeStateFile, replaceStateFile, StateFile } from '../../store/state-file.ts';
+import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from '../../store/state-file.ts';
 import type { Store } from '../../store/store.ts';
 import { APPLY_BYTES_MAX, APPLY_MS_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from '../base/settings.ts';
 
@@ -51,7 +63,8 @@ export class Driver {
   readonly #store: Store;
   readonly #host: DriverHost;
   readonly #raft: Raft;
-  #file: StateFile;
+  /** Null for a tracker whose state is being repaired (standby.ts). It only keeps the log. */
+  #file: StateFile | null;
   #inputs: Input[] = [];
   #scheduled = false;
   #stopped = false;
@@ -76,29 +89,41 @@ export class Driver {
   /** The bytes of the entries applied since the start. */
   appliedBytes = 0;
 
-  constructor(store: Store, file: StateFile, config: RaftConfig, host: DriverHost) {
+  constructor(store: Store, file: StateFile | null, config: RaftConfig, host: DriverHost) {
     this.#store = store;
-    const { state } = file;
     this.#file = file;
     this.#host = host;
     const { term, vote } = store.hardState;
-    const initial = {
-      hardState: { term, vote },
-      commit: Math.max(store.commitIndex, state.index),
-      applied: state.index,
-    };
-    this.#raft = createRaft(config, initial, store.log);
-    this.#commit = state.index;
-    this.#appliedMembership = store.positionAt(state.index).meta.membership;
+    const applied = file?.state.index ?? store.snapshots.newest().meta.index;
+    // Nobody can replace the entries of a sole voter. It must know that without an election, for which a full disk has no room.
+    const last = store.positionAt(store.log.lastIndex()).meta;
+    if (isSoleVoter(last.membership, config.id)) store.noteCommit(last.index);
+    const commit = Math.max(store.commitIndex, applied);
+    this.#raft = createRaft(config, { hardState: { term, vote }, commit, applied, isStateless: !file }, store.log);
+    this.#commit = applied;
+    this.#appliedMembership = store.positionAt(applied).meta.membership;
     this.#ticksDueMs = performance.now() + TICK_MS;
   }
 
   get state(): State {
-    return this.#file.state;
+    return this.stateFile.state;
   }
 
   get stateFile(): StateFile {
+    assert(this.#file, 'the tracker has a state');
     return this.#file;
+  }
+
+  /** Without a state, every committed entry counts as applied, so that the core holds no snapshot back. */
+  get appliedIndex(): Index {
+    return this.#file?.state.index ?? this.#commit;
+  }
+
+  /** The index that answers a read while a full disk keeps a sole voter from leading; null otherwise. */
+  get loneReadIndex(): Index | null {
+    if (!this.#diskFull) return null;
+    const { id, membership } = this.#raft.status();
+    return isSoleVoter(membership, id) && isSoleVoter(this.#appliedMembership, id) ? this.#store.commitIndex : null;
   }
 
   /** The membership in force at the applied index. */
@@ -116,8 +141,8 @@ export class Driver {
 
   start(): void {
     this.#ticker = setInterval(() => this.#tick(), TICK_MS);
-    const { voters } = this.#appliedMembership;
-    if (voters.length === 1 && voters[0] === this.#raft.status().id) this.campaign(); // nobody to wait for
+    if (!this.#store.isBootRecorded) this.#onDiskFull();
+    if (isSoleVoter(this.#appliedMembership, this.#raft.status().id)) this.campaign(); // nobody to wait for
     this.wake();
   }
 
@@ -129,6 +154,11 @@ export class Driver {
   stop(): void {
     this.#stopped = true;
     clearInterval(this.#ticker);
+  }
+
+  /** After `stop`. What was not saved is lost. */
+  closeState(): void {
+    this.#file?.close();
   }
 
   /** Stops, and hands an error that cannot be survived to the host. */
@@ -145,20 +175,27 @@ export class Driver {
     if (this.#stopped) return false; // after a failure, a command may be half applied
     const { index } = this.state;
     const startedAtMs = performance.now();
-    const isSaved = this.#file.position?.meta.index === index || this.#file.save(this.#store.positionAt(index));
     this.#saveAgainAtMs = null;
-    if (isSaved) return true;
+    if (this.stateFile.position?.meta.index === index) return true;
+    if (this.stateFile.save(this.#store.positionAt(index))) {
+      this.#store.noteStateSaved(index);
+      return true;
+    }
     for (const _ of applyRows(this.#store, this.state, this.#store.log.chainAt(this.state.index), index, 'required'));
     this.#saveAgainAtMs = performance.now() + Math.max(SAVE_AGAIN_MS_MIN, 10 * (performance.now() - startedAtMs));
-    if (!this.#diskFull) this.input({ type: 'disk', state: 'full' });
-    this.#diskFull = true;
+    this.#onDiskFull();
     this.#host.onStateReplaced();
     return false;
   }
 
+  #onDiskFull(): void {
+    if (!this.#diskFull) this.input({ type: 'disk', state: 'full' });
+    this.#diskFull = true;
+  }
+
   /** The state as the bytes of a file; null if that cannot be had now. */
   freezeState(): Image | null {
-    return this.#file.isFrozen || (!this.#diskFull && this.saveState()) ? this.#file.freeze() : null;
+    return this.stateFile.isFrozen || (!this.#diskFull && this.saveState()) ? this.stateFile.freeze() : null;
   }
 
   /** Whether a snapshot at that index has been offered, and waits to be installed. */
@@ -203,7 +240,7 @@ export class Driver {
 
   #turn(): void {
     // In a turn of its own, so that the answers and the messages of the last one have left.
-    const chore = this.#chore ?? (this.#file.isSaveDue && !this.#diskFull ? () => this.saveState() : null);
+    const chore = this.#chore ?? (this.#file?.isSaveDue && !this.#diskFull ? () => this.saveState() : null);
     if (chore) {
       this.#chore = null;
       chore();
@@ -215,19 +252,23 @@ export class Driver {
     if (collected.length > 0) inputs = inputs.concat(collected);
     const deadlineMs = performance.now() + APPLY_MS_MAX;
     do {
+      const commit = this.#commit;
       inputs = inputs.length > 0 ? this.#carryOut(this.#raft.step(inputs)) : [];
-      if (this.#apply(deadlineMs)) inputs.push({ type: 'applied', upTo: this.state.index });
+      if (this.#stopped) return;
+      if (this.#file ? this.#apply(deadlineMs) : this.#commit > commit) {
+        inputs.push({ type: 'applied', upTo: this.appliedIndex });
+      }
     } while (inputs.length > 0);
-    if (this.state.index < this.#commit) this.wake();
+    if (this.appliedIndex < this.#commit) this.wake();
     if (this.#received.size > 0) this.#discardSnapshots();
     this.#host.onTurnEnd();
   }
 
   /** @returns the resulting inputs for the core. */
   #carryOut(output: Output): Input[] {
-    for (const message of output.sendNow) this.#host.send(message);
+    if (this.#store.isBootRecorded) for (const message of output.sendNow) this.#host.send(message);
     if (output.write) this.#writes.push(output.write);
-    for (const message of output.sendAfterDurable) this.#afterDurable.push(message);
+    if (this.#store.isBootRecorded) for (const message of output.sendAfterDurable) this.#afterDurable.push(message);
     const inputs: Input[] = [];
     if (!this.#diskFull) this.#persist(inputs);
     this.#host.onOutput(output);
@@ -242,7 +283,8 @@ export class Driver {
     if (this.#writes.length > 0) {
       this.#host.flush();
       const received = (index: Index) => this.#received.get(index)?.snapshot ?? null;
-      if (!this.#store.commit({ writes: this.#writes, received, asReleased: hasOldRules(this.state) })) {
+      const asReleased = this.#file !== null && hasOldRules(this.#file.state);
+      if (!this.#store.commit({ writes: this.#writes, received, asReleased })) {
         this.#diskFull = true;
         inputs.push({ type: 'disk', state: 'full' });
         return;
@@ -261,9 +303,10 @@ export class Driver {
 
   /** Replaces the state with the received snapshot. */
   #install({ snapshot, path }: ReceivedSnapshot): void {
-    this.#file.close();
-    replaceStateFile(path, this.#file.path);
-    this.#file = new StateFile(this.#file.path);
+    const own = join(this.#store.dataDir, STATE_FILE);
+    this.closeState();
+    replaceStateFile(path, own);
+    this.#file = new StateFile(own);
     assert.equal(this.state.index, snapshot.meta.index);
     this.#saveAgainAtMs = null;
     this.#appliedMembership = snapshot.meta.membership;
@@ -273,7 +316,7 @@ export class Driver {
 
   /** The core holds a snapshot back only while an apply is under way. Otherwise it has installed or declined each one that it was offered. */
   #discardSnapshots(): void {
-    if (this.state.index < this.#commit || this.#writes.length > 0) return;
+    if (this.appliedIndex < this.#commit || this.#writes.length > 0) return;
     for (const { path } of this.#received.values()) removeStateFile(path);
     this.#received.clear();
   }
@@ -324,6 +367,7 @@ export class Driver {
 
   /** Retries, in order, the writes that failed on a full disk. */
   #retryDisk(): void {
+    if (!this.#store.recordBoot()) return;
     if (this.#saveAgainAtMs !== null && (performance.now() < this.#saveAgainAtMs || !this.saveState())) return;
     const inputs: Input[] = [];
     this.#diskFull = false;
@@ -331,6 +375,10 @@ export class Driver {
     this.#inputs.push(...inputs);
     if (!this.#diskFull) this.#inputs.push({ type: 'disk', state: 'ok' });
   }
+}
+
+function isSoleVoter({ voters }: Membership, id: NodeId): boolean {
+  return voters.length === 1 && voters[0] === id;
 }
 
 function membershipIn(entry: Entry): Membership {

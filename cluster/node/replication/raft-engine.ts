@@ -249,7 +249,9 @@ export class RaftEngine implements Engine, DriverHost {
     if (this.#reads.hasWaiting) {
       const ref = this.#commands.nextRef();
       this.#reads.take(ref);
-      inputs.push({ type: 'read', ref });
+      const index = this.driver.loneReadIndex;
+      if (index === null) inputs.push({ type: 'read', ref });
+      else this.#reads.answered(ref, index, this.state.index);
     }
     return inputs;
   }

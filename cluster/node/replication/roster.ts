@@ -1,7 +1,7 @@
 // The members of the cluster by tracker number: present, expected or removed. Pure. The consensus core knows members only by an id for
 // each incarnation, and stores a record for each. Some records are only notes: for a tracker that has not come yet, whose disk is gone,
 // or that was removed. So a removed number is never used again.
-import type { Address } from '../../../codec/ids.ts';
+import { type Address, formatAddress } from '../../../codec/ids.ts';
 import type { Membership, NodeId, NodeInfo } from '../../raft/types.ts';
 
 export type MemberStanding = 'voter' | 'learner' | 'awaited' | 'removed';
@@ -35,6 +35,11 @@ export function rosterOf({ voters, learners, info }: Membership): RosterEntry[] 
 /** Trackers that belong to the cluster: also those that are awaited. */
 export function currentMembers(membership: Membership): RosterEntry[] {
   return rosterOf(membership).filter(({ standing }) => standing !== 'removed');
+}
+
+/** `tracker 2 (192.0.2.2:5353) or tracker 3 (192.0.2.3:5353)` */
+export function trackersInWords(trackers: readonly (Address & { readonly number: number })[]): string {
+  return trackers.map((one) => `tracker ${one.number} (${formatAddress(one)})`).join(' or ') || 'another tracker';
 }
 
 /** The number of the next tracker. */

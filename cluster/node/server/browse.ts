@@ -1,7 +1,8 @@
 // The reads of a file manager (codec/tracker/browse-rpc.ts). The state decides; this file adds the data from heartbeats.
 
-import type { browseReads } from '../../../codec/tracker/browse-rpc.ts';
+import { browseReads } from '../../../codec/tracker/browse-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
+import { checkSchema } from '../../../codec/wire/cbor.ts';
 import { TREE_SINCE } from '../../state/model/tree-records.ts';
 import { browse } from '../../state/queries/browse-queries.ts';
 import { directoryTotals } from '../../state/queries/totals.ts';
@@ -16,10 +17,13 @@ async function read<R>(context: ServerContext, timeoutMs: number, query: () => R
 }
 
 export const browseHandlers: HandlerTable<keyof typeof browseReads> = {
-  browse: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
-    read(context, timeoutMs, () =>
+  browse: (context, { fingerprint }, request, { timeoutMs }) => {
+    // A request may have a later release's order, and the order chooses a part of the SQL.
+    const { session, ...params } = checkSchema(request, browseReads.browse.params, 'browse request');
+    return read(context, timeoutMs, () =>
       browse(context.state(), { fingerprint, session }, params, context.leases.shortfallOf),
-    ),
+    );
+  },
   directory_totals: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
     read(context, timeoutMs, () => directoryTotals(context.state(), { fingerprint, session }, params)),
   list_deleted: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>

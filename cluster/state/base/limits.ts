@@ -13,6 +13,9 @@ export const BOUNDED_SINCE = 4;
 /** The rules that brought admins, removals that hold against earlier invitations, retired computers and purges. */
 export const PEOPLE_SINCE = 4;
 
+/** The rules from which `expire` says when each daemon was last heard. */
+export const SEEN_AT_SINCE = 5;
+
 /** The rules under which only a receiving folder confirms a copy, and the history names what is lost with a member. */
 export const CONFIRMERS_SINCE = 5;
 

@@ -20,7 +20,7 @@ import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/t
 import { loggedCommands, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
 import { since } from '../../../codec/tracker/since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
-import { CROWD_SINCE, EXPIRED_PER_COMMAND_MAX, REPORTS_MAX } from '../base/limits.ts';
+import { CROWD_SINCE, EXPIRED_PER_COMMAND_MAX, REPORTS_MAX, SEEN_AT_SINCE } from '../base/limits.ts';
 
 /** Where a login attempt came from: the IP address of its connection, without the port. */
 /** Release 0.1.0 wrote a "/64" behind IPv6 addresses, and stopped at it: such a log is read again. */
@@ -113,10 +113,16 @@ export const payloads = {
     }),
   ),
   accept_invitation: since(2, v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema })),
-  /** From the leader: these daemons were reported by no tracker for a lease's length. */
+  /** From the leader: these daemons were reported by no tracker for a lease's length. `seen_at`: Unix ms of their last heartbeat, if not now. */
   expire: v.strictObject({
     sessions: v.pipe(
-      v.array(v.strictObject({ session: tokenSchema, epoch: countSchema })),
+      v.array(
+        v.strictObject({
+          session: tokenSchema,
+          epoch: countSchema,
+          seen_at: since(SEEN_AT_SINCE, v.optional(countSchema)),
+        }),
+      ),
       v.maxLength(EXPIRED_PER_COMMAND_MAX),
     ),
   }),

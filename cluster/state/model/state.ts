@@ -351,9 +351,10 @@ export class State extends Callers {
     session.epoch = epoch;
   }
 
-  setOffline(session: Session): void {
+  /** @param seenAt when the daemon was last heard, if that was earlier than now. */
+  setOffline(session: Session, seenAt?: number): void {
     this.records.update(session);
-    if (session.online && isPersonal(session)) this.#wentOffline(session.daemon);
+    if (session.online && isPersonal(session)) this.#wentOffline(session.daemon, seenAt);
     session.online = false;
   }
 
@@ -369,19 +370,21 @@ export class State extends Callers {
     this.dropIdle(daemon);
   }
 
-  #wentOffline(daemon: Daemon): void {
+  #wentOffline(daemon: Daemon, seenAt?: number): void {
     const { user, folders } = daemon;
+    const latest = (known: number): number =>
+      seenAt === undefined ? this.now : Math.max(known, Math.min(seenAt, this.now));
     user.onlineCount--;
     if (this.version < 2) return;
     this.records.update(user);
-    user.seenAt = this.now;
+    user.seenAt = latest(user.seenAt);
     for (const folder of folders) {
       this.records.update(folder);
-      folder.seenAt = this.now;
+      folder.seenAt = latest(folder.seenAt);
     }
     if (this.version < PEOPLE_SINCE) return;
     this.records.update(daemon);
-    daemon.seenAt = this.now;
+    daemon.seenAt = latest(daemon.seenAt);
   }
 
   addDevice(device: Device): void {

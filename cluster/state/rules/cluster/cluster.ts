@@ -29,10 +29,10 @@ export const clusterRules = {
   expire(tx, { sessions }) {
     expireLocks(tx);
     expireLinksAndBrowsers(tx);
-    for (const { session: id, epoch } of sessions) {
+    for (const { session: id, epoch, seen_at } of sessions) {
       const session = tx.state.sessions.get(id);
       if (session === undefined || !session.online || session.epoch !== epoch) continue;
-      tx.state.setOffline(session);
+      tx.state.setOffline(session, seen_at);
       const { user, fingerprint } = session.daemon;
       tx.emit({ type: 'daemon_offline', user_id: user.id, fingerprint, reason: 'expired' });
     }

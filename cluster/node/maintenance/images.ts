@@ -1,0 +1,64 @@
+// Reads the state file as it was at one index, for another tracker. Meanwhile every save goes to the WAL, which therefore needs a bound.
+import type { CheckpointHeader } from '../../../codec/cluster/tracker-link.ts';
+import { MtError } from '../../../codec/errors.ts';
+import type { SnapshotMeta } from '../../raft/types.ts';
+import { IMAGE_CHUNK_BYTES } from '../../store/snapshot-forms.ts';
+import type { Image } from '../../store/state-file.ts';
+import { FROZEN_WAL_BYTES_MIN, FROZEN_WAL_PER_STATE_BYTE } from '../base/settings.ts';
+import type { Driver } from '../replication/driver.ts';
+
+/** Chunks that may be unanswered, so that a distant receiver does not wait a round trip for each. */
+const CHUNKS_IN_FLIGHT = 8;
+
+type Source = Pick<Driver, 'freezeState' | 'stateFile'>;
+
+export class Images {
+  readonly #driver: Source;
+  readonly #walBytesMin: number;
+
+  /** @param walBytesMin the bound for a small state. */
+  constructor(driver: Source, walBytesMin = FROZEN_WAL_BYTES_MIN) {
+    this.#driver = driver;
+    this.#walBytesMin = walBytesMin;
+  }
+
+  /** The caller releases it. @throws MtError OVERLOADED */
+  take(): Image {
+    const image = this.#driver.freezeState();
+    if (image) return image;
+    throw new MtError('OVERLOADED', 'a full disk, or a backup that is running, holds the state file up');
+  }
+
+  /** One chunk. @throws MtError OVERLOADED once the WAL has reached its bound. */
+  read(image: Image, offset: number): Buffer {
+    const bytesMax = Math.max(this.#walBytesMin, FROZEN_WAL_PER_STATE_BYTE * image.size);
+    if (this.#driver.stateFile.frozenWalSize <= bytesMax) return image.read(offset, IMAGE_CHUNK_BYTES);
+    throw new MtError(
+      'OVERLOADED',
+      `the state's WAL has outgrown ${Math.ceil(bytesMax / 2 ** 20)} MiB during the transfer: the link is too slow for what the cluster writes`,
+    );
+  }
+}
+
+/** The offsets of a file's chunks, in groups that may be in flight together. */
+export function* windowsOf(size: number): Generator<number[]> {
+  const offsets = Array.from({ length: Math.ceil(size / IMAGE_CHUNK_BYTES) }, (_, at) => at * IMAGE_CHUNK_BYTES);
+  for (let at = 0; at < offsets.length; at += CHUNKS_IN_FLIGHT) yield offsets.slice(at, at + CHUNKS_IN_FLIGHT);
+}
+
+/** As `Promise.all`, but it waits for every call. The first failure is the cause of the others. */
+export async function inOrder<T>(calls: readonly Promise<T>[]): Promise<T[]> {
+  return (await Promise.allSettled(calls)).map((result) => {
+    if (result.status === 'rejected') throw result.reason;
+    return result.value;
+  });
+}
+
+export function headerOf({ meta, chain, size }: Image): CheckpointHeader {
+  return { meta: wireMeta(meta), chain, size };
+}
+
+export function wireMeta(meta: SnapshotMeta): CheckpointHeader['meta'] {
+  const { voters, learners, info } = meta.membership;
+  return { ...meta, membership: { voters: [...voters], learners: [...learners], info: { ...info } } };
+}

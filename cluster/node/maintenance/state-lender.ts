@@ -1,0 +1,48 @@
+// Lends this tracker's state file to another one that has lost its own (standby.ts). It happens outside Raft, so a follower can lend too.
+import type { CheckpointHeader } from '../../../codec/cluster/tracker-link.ts';
+import { MtError } from '../../../codec/errors.ts';
+import type { NodeId } from '../../raft/types.ts';
+import { IMAGE_CHUNK_BYTES } from '../../store/snapshot-forms.ts';
+import type { Image } from '../../store/state-file.ts';
+import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
+import { headerOf, type Images } from './images.ts';
+
+export class StateLender {
+  readonly #images: Images;
+  /** `idle` ends a loan whose borrower has stopped reading. */
+  readonly #loans = new Map<NodeId, { readonly image: Image; readonly idle: NodeJS.Timeout }>();
+
+  constructor(images: Images) {
+    this.#images = images;
+  }
+
+  /** It ends an earlier loan to that tracker. @throws MtError OVERLOADED */
+  lend(to: NodeId): CheckpointHeader {
+    this.#end(to);
+    const image = this.#images.take();
+    this.#loans.set(to, { image, idle: setTimeout(() => this.#end(to), SNAPSHOT_CALL_MS).unref() });
+    return headerOf(image);
+  }
+
+  read(to: NodeId, index: number, offset: number): Uint8Array {
+    const loan = this.#loans.get(to);
+    if (loan?.image.meta.index !== index || offset >= loan.image.size) {
+      throw new MtError('CANCELLED', `The state at entry ${index} is no longer held for you`);
+    }
+    const data = this.#images.read(loan.image, offset);
+    loan.idle.refresh();
+    if (offset + IMAGE_CHUNK_BYTES >= loan.image.size) this.#end(to);
+    return data;
+  }
+
+  stop(): void {
+    for (const to of this.#loans.keys()) this.#end(to);
+  }
+
+  #end(to: NodeId): void {
+    const loan = this.#loans.get(to);
+    this.#loans.delete(to);
+    clearTimeout(loan?.idle);
+    loan?.image.release();
+  }
+}

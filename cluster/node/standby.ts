@@ -1,0 +1,271 @@
+// A member whose log is whole, while it gets a state again. It votes and appends, because its log has acknowledged entries, but it never
+// leads and serves no daemon. The state comes from the first of these that works:
+//
+//   1. its own log's history;
+//   2. the state file of any other tracker whose position is on this log's hash chain;
+//   3. a snapshot from the leader, if this log is too far behind anyway.
+
+import { randomInt } from 'node:crypto';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import type { CheckpointHeader } from '../../codec/cluster/tracker-link.ts';
+import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import type { Message } from '../raft/messages.ts';
+import type { Membership, Output } from '../raft/types.ts';
+import { StateDamageError } from '../state/storage/database.ts';
+import { ApplyError, applyErrorOf } from '../store/apply-entry.ts';
+import { isDamage } from '../store/database.ts';
+import { completeState, NoStateError, rebuildState, verifyLog } from '../store/load-state.ts';
+import { removeStateFile, StateFile } from '../store/state-file.ts';
+import type { Store } from '../store/store.ts';
+import { sha256 } from './base/digest.ts';
+import { APPLY_MS_MAX, RAFT_SETTINGS, SNAPSHOT_CALL_MS } from './base/settings.ts';
+import { inOrder, windowsOf } from './maintenance/images.ts';
+import { SnapshotReceiver } from './maintenance/snapshot-receiver.ts';
+import type { StatusRow } from './membership/cluster-status.ts';
+import { Driver, type DriverHost } from './replication/driver.ts';
+import { currentMembers, type RosterEntry, trackersInWords } from './replication/roster.ts';
+import type { LinkConnection } from './transport/link.ts';
+import type { Links } from './transport/links.ts';
+
+/** Between two rounds of asking the others. It doubles, since each round makes them save their state. */
+const PAUSE_MS_MIN = 200;
+const PAUSE_MS_MAX = 5_000;
+/** How long a bug in `apply` keeps the process asking the others before it ends. The next start asks again. */
+const ASKING_MS_MAX = 5_000;
+/** A lender that is in step with the leader is ahead of this log only by the entries that are on their way. */
+const CATCH_UP_MS_MAX = 2_000;
+const CATCH_UP_POLL_MS = 20;
+const NOTE_LENGTH_MAX = 1_000;
+
+/** Why a tracker has no state that it can use. */
+export type StateLoss =
+  /** It is rebuilt from the log, if the log can do that. */
+  | { readonly cause: 'damage'; readonly error: Error }
+  /** The log cannot rebuild it. The tracker waits for another one. */
+  | { readonly cause: 'history'; readonly error: Error }
+  /** A rebuild would meet the same fault. The tracker stops unless another one has got past it. */
+  | { readonly cause: 'bug'; readonly error: Error };
+
+export interface StandbyOptions {
+  readonly store: Store;
+  readonly links: Links;
+  readonly log: Logger;
+  readonly loss: StateLoss;
+  readonly onMembership: (membership: Membership) => void;
+  /** A state file is in place, and the tracker can start again. */
+  readonly onRepaired: () => void;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export class Standby implements DriverHost {
+  readonly driver: Driver;
+  readonly receiver: SnapshotReceiver;
+  /** What it does or waits for, in words. */
+  note = '';
+  readonly #options: StandbyOptions;
+  #isStopped = false;
+  /** The step in progress, which has a file open. */
+  #steps: Generator<void> | null = null;
+  /** Why each tracker could not help, logged once. */
+  readonly #problems = new Map<number, string>();
+
+  /** @throws DamageError */
+  constructor(options: StandbyOptions) {
+    const { store, links, log } = options;
+    this.#options = options;
+    verifyLog(store);
+    const { incarnation: id, boot } = store.identity;
+    this.driver = new Driver(store, null, { ...RAFT_SETTINGS, id, boot, seed: randomInt(2 ** 32) }, this);
+    this.receiver = new SnapshotReceiver(store, links, log, this.driver);
+  }
+
+  start(): void {
+    this.#options.onMembership(this.driver.status().membership);
+    this.driver.start();
+    this.#repair().catch((error: unknown) => this.#isStopped || this.driver.fail(error));
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#steps?.return(undefined);
+    this.receiver.stop();
+    this.driver.stop();
+  }
+
+  /** It has applied nothing, whatever its log has. */
+  statusRow(): StatusRow {
+    const { id, term, lastIndex, commitIndex, membership } = this.driver.status();
+    const role = membership.voters.includes(id) ? 'follower' : 'learner';
+    const indexes = { term, last_index: lastIndex, commit_index: commitIndex, applied_index: 0 };
+    return {
+      number: this.#options.store.identity.number,
+      address: '',
+      role,
+      ...indexes,
+      note: this.note.slice(0, NOTE_LENGTH_MAX),
+    };
+  }
+
+  async #repair(): Promise<void> {
+    await nextTurn(); // the tracker has started by then
+    if (this.#isStopped) return;
+    const { loss: found, store, log } = this.#options;
+    const loss = found.cause === 'damage' ? await this.#rebuild(found.error) : found;
+    if (loss === null) return this.#end('the state was rebuilt from the log');
+    const { cause, error } = loss;
+    const deadlineMs = performance.now() + ASKING_MS_MAX;
+    for (let pauseMs = PAUSE_MS_MIN; !this.#isStopped; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      const others = this.#others();
+      if (others.length === 0 && this.driver.status().membership.voters.length > 0) {
+        throw cause === 'bug' ? error : beyondRepair(store.dataDir, error);
+      }
+      const advice = 'If none can give one: mt trackerd recover, on a tracker whose data verifies, or on a backup';
+      this.#say(`waits for a copy of the state from ${trackersInWords(others)}. ${advice} (${error.message})`);
+      for (const { number, rpc } of this.#options.links.all) {
+        if (!rpc || this.receiver.isBusy) continue;
+        try {
+          await this.#borrow(rpc, error instanceof ApplyError ? error.index : 0);
+          return this.#end(`the state was copied from tracker ${number}`);
+        } catch (failure) {
+          if (this.#isStopped) return;
+          if (!isMtError(failure) && !isDamage(failure)) throw failure;
+          const { message } = isDamage(failure) ? failure : toMtError(failure);
+          if (this.#problems.get(number) !== message) log.warn({ tracker: number, why: message }, 'gave no state');
+          this.#problems.set(number, message);
+        }
+      }
+      if (cause === 'bug' && performance.now() > deadlineMs && !this.receiver.isBusy) throw error;
+      await sleep(pauseMs);
+    }
+  }
+
+  /** @returns null once it is done, or why it cannot be. */
+  async #rebuild(damage: Error): Promise<StateLoss | null> {
+    const { store } = this.#options;
+    this.#say(`rebuilds its state from its log (${damage.message})`);
+    while (!this.#isStopped) {
+      try {
+        await this.#run(rebuildState(store, sha256));
+        return null;
+      } catch (error) {
+        if (this.#isStopped) throw error;
+        if (error instanceof NoStateError) return { cause: 'history', error };
+        if (error instanceof ApplyError) return { cause: 'bug', error };
+        if (error instanceof StateDamageError) return { cause: 'bug', error: applyErrorOf(error) ?? error };
+        if (!store.isFull(error)) throw error;
+        this.#say('has no room to rebuild its state: free some space');
+        await sleep(PAUSE_MS_MAX);
+      }
+    }
+    return null;
+  }
+
+  /** @param fromIndex the state must have applied this entry. @throws MtError, or damage in what was lent or in this log's history. */
+  async #borrow(rpc: LinkConnection, fromIndex: number): Promise<void> {
+    const { receiver } = this;
+    const options = { timeoutMs: SNAPSHOT_CALL_MS };
+    const header = await rpc.call('lend_state', {}, options);
+    const { index } = header.meta;
+    if (index < fromIndex) throw new MtError('NO_QUORUM', `It has not applied entry ${fromIndex}`);
+    await this.#requireOnChain(header);
+    if (receiver.isBusy || this.#isStopped) throw new MtError('CANCELLED', 'The leader sends a snapshot');
+    await receiver.beginCheckpoint(header);
+    let received: { readonly path: string } | null = null;
+    try {
+      for (const offsets of windowsOf(header.size)) {
+        const chunks = await inOrder(offsets.map((offset) => rpc.call('read_state', { index, offset }, options)));
+        for (const [at, { data }] of chunks.entries()) await receiver.checkpointChunk(index, offsets[at]!, data);
+      }
+      while (received === null) received = await receiver.endCheckpoint(index);
+    } finally {
+      receiver.abandon(header);
+    }
+    try {
+      await this.#run(completeState(this.#options.store, new StateFile(received.path)));
+    } finally {
+      if (!this.#isStopped) removeStateFile(received.path);
+    }
+  }
+
+  /** Equal chain hashes prove that the state was made from the very entries that this log has. */
+  async #requireOnChain({ meta: { index }, chain }: CheckpointHeader): Promise<void> {
+    const { store } = this.#options;
+    for (const endMs = performance.now() + CATCH_UP_MS_MAX; !this.#isStopped; await sleep(CATCH_UP_POLL_MS)) {
+      const own = store.chainOfHistory(index);
+      if (own !== null && Buffer.compare(own, chain) === 0) return;
+      if (index <= store.commitIndex || performance.now() > endMs) break;
+    }
+    throw new MtError('INTEGRITY', 'Its state is at an entry that this log does not have');
+  }
+
+  /** In short steps, so that votes and appends go on. */
+  async #run(steps: Generator<void>): Promise<void> {
+    this.#steps = steps;
+    for (let endMs = 0; !steps.next().done; ) {
+      if (performance.now() < endMs) continue;
+      await nextTurn();
+      if (this.#isStopped) throw new MtError('CANCELLED', 'The tracker has stopped');
+      endMs = performance.now() + APPLY_MS_MAX;
+    }
+    // At once: a snapshot from the leader must not replace the file in between.
+    this.driver.stop();
+  }
+
+  #others(): RosterEntry[] {
+    const { id, membership } = this.driver.status();
+    return currentMembers(membership).filter(({ node, standing }) => node !== id && standing !== 'awaited');
+  }
+
+  #say(note: string): void {
+    if (note !== this.note) this.#options.log.warn(`this tracker serves no daemon: it ${note}`);
+    this.note = note;
+  }
+
+  #end(how: string): void {
+    if (this.#isStopped) return;
+    this.stop();
+    this.#options.log.info(how);
+    this.#options.onRepaired();
+  }
+
+  // The DriverHost interface.
+
+  send(message: Message): void {
+    this.#options.links.send(message);
+  }
+
+  flush(): void {
+    this.#options.links.flush();
+  }
+
+  collect(): [] {
+    return [];
+  }
+
+  onOutput({ membership }: Output): void {
+    if (membership) this.#options.onMembership(membership);
+  }
+
+  onStateReplaced(): void {
+    this.#end('the state was replaced by a snapshot from the leader');
+  }
+
+  onApplied(): void {}
+  onTurnEnd(): void {}
+
+  onTick(): void {
+    this.#options.links.busySignals.tick();
+  }
+
+  onFatal(error: unknown): void {
+    this.#options.onFatal(error);
+  }
+}
+
+export function beyondRepair(dataDir: string, cause: Error): MtError {
+  const message = `The data in ${dataDir} is damaged, and no other tracker has a copy: ${cause.message}`;
+  return new MtError('INTEGRITY', message, 'Move the directory away, and restore a backup: mt trackerd restore FILE', {
+    cause,
+  });
+}

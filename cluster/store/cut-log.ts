@@ -1,0 +1,32 @@
+// Ends a log before an entry that no tracker can apply, for `recover --before`. Nothing else ever drops a committed entry.
+import type { Membership } from '../raft/types.ts';
+import type { EventLog } from './event-log.ts';
+import type { RecordTable } from './record-table.ts';
+import { markerAt } from './snapshot-forms.ts';
+import type { SnapshotTable } from './snapshot-table.ts';
+
+export interface Cut {
+  /** The first entry that goes. The one before it is in the log or its history, or a stored snapshot is at it. */
+  readonly before: number;
+  /** In force before that entry. */
+  readonly membership: Membership;
+}
+
+/** In the caller's transaction. A state file beyond the cut no longer fits the log, so the next start rebuilds it. */
+export function cutLog(
+  records: RecordTable,
+  snapshots: SnapshotTable,
+  log: EventLog,
+  { before, membership }: Cut,
+): void {
+  const index = before - 1;
+  if (snapshots.newest().meta.index > index) {
+    const [row] = log.rows(index, before);
+    const stored = snapshots.all().find(({ meta }) => meta.index === index);
+    const snapshot = stored ?? markerAt({ meta: { index, term: row!.term, membership }, chain: row!.chain });
+    snapshots.complete(snapshot);
+    if (log.firstIndex() > before) records.write('log_start', { purged_index: index, purged_term: snapshot.meta.term });
+    log.reload();
+  }
+  log.truncateFrom(before);
+}

@@ -1,0 +1,57 @@
+// Moves a tracker's damaged files into a directory of their own, where they are never used again, and reads what a damaged log still tells.
+import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { syncDirectorySync } from '../../codec/system/durable.ts';
+import type { Membership } from '../raft/types.ts';
+import { type Archive, membershipOfLog, openArchive } from './archive.ts';
+import { STATE_FILE } from './state-file.ts';
+import { DATABASE_FILE, MARK_FILE } from './store.ts';
+
+const PREFIX = 'damaged-';
+const withWal = (file: string): string[] => [file, `${file}-wal`, `${file}-shm`];
+
+/** @returns the directory. */
+export function setStateAside(dataDir: string): string {
+  return setAside(dataDir, withWal(STATE_FILE));
+}
+
+/** The mark goes last: after a crash in between, it shows that the log is missing. @returns the directory. */
+export function setLogAside(dataDir: string): string {
+  return setAside(dataDir, [...withWal(STATE_FILE), ...withWal(DATABASE_FILE), MARK_FILE]);
+}
+
+/** Whether this directory once had a log of a cluster, which exists still. */
+export function hasLogAside(dataDir: string): boolean {
+  return readdirSync(dataDir).some((name) => name.startsWith(PREFIX) && existsSync(join(dataDir, name, DATABASE_FILE)));
+}
+
+function setAside(dataDir: string, files: readonly string[]): string {
+  const aside = join(dataDir, `${PREFIX}${new Date().toISOString().replaceAll(':', '.')}`);
+  mkdirSync(aside, { mode: 0o700, recursive: true });
+  for (const file of files) {
+    if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));
+  }
+  syncDirectorySync(aside);
+  syncDirectorySync(dataDir);
+  return aside;
+}
+
+/** Null for what cannot be read any more. */
+export function salvage(dataDir: string): { clusterId: string | null; membership: Membership | null } {
+  const read = <T>(of: (archive: Archive) => T): T | null => {
+    try {
+      const archive = openArchive(dataDir);
+      try {
+        return of(archive);
+      } finally {
+        archive.close();
+      }
+    } catch {
+      return null;
+    }
+  };
+  return {
+    clusterId: read(({ identity, origin }) => identity?.cluster_id ?? origin?.cluster_id ?? null),
+    membership: read(membershipOfLog),
+  };
+}
