@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import { MESSAGES } from '../../daemon/folder/core/messages.ts';
 import { GITIGNORE_BYTES_MAX } from '../../daemon/folder/rules/gitignore.ts';
+import { uploadBundle } from './bundles.ts';
 import { removePath } from './people.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 
@@ -213,6 +214,31 @@ playGitignore('of what another member uncovers, the files that the group has ali
   await restart(script);
   assert.equal([named(bob).sort(), bob.content()['p/a.log']], [['p/b.log', 'p/lib/own'], 'edited']);
   assert.equal(published(script), ['p/.gitignore', 'p/a.log', 'p/lib/alike', 'p/lib/more', 'p/main']);
+});
+
+const ITEM = ['p/.gitignore', 'p/main', 's/a', 's/b', 's/c/a'];
+
+playGitignore("an item's own files do not wait when it is unpacked", async (script) => {
+  const { sim, bob } = script;
+  uploadBundle(sim, 's');
+  bob.write({ '.gitignore': APPENDED });
+  await sim.rest();
+  bob.write({ 's/b': 'edited', 's/.env': 'secret' });
+  await sim.rest();
+  assert.equal([published(script), named(bob)], [['.gitignore', ...ITEM], ['s/.env']]);
+});
+
+playGitignore('a file that another member uncovers in an item is named too', async (script) => {
+  const { sim, ann, bob } = script;
+  uploadBundle(sim, 's');
+  ann.write({ '.gitignore': 'key' });
+  await sim.rest();
+  bob.write({ 's/key': 'secret' });
+  await sim.rest();
+  ann.computer.fs.remove('.gitignore');
+  await sim.rest();
+  assert.equal([named(bob), await confirm(script)], [['s/key'], ['s/key uncovered']]);
+  assert.equal(published(script), [...ITEM, 's/key']);
 });
 
 playGitignore('patterns ignore case on a disk that does', async (script) => {

@@ -51,6 +51,7 @@ export class Ledger {
   readonly #destroyedAtMs = new Map<string, number>();
   /** By `<computer> <hash>`, when another daemon last confirmed its copy to that computer. */
   readonly #provenAtMs = new Map<string, number>();
+  readonly #purged = new Set<string>();
   readonly #sim: Sim;
   #count = 0;
 
@@ -77,6 +78,7 @@ export class Ledger {
   /** The owner purges the group's last use of a text. */
   onPurged(text: string): void {
     this.#excused.add(hashOf(text));
+    this.#purged.add(hashOf(text));
   }
 
   /** A user deletes a file. */
@@ -104,7 +106,7 @@ export class Ledger {
   }
 
   wasDestroyedByUser(hash: string): boolean {
-    return this.#destroyedAtMs.has(hash);
+    return this.#destroyedAtMs.has(hash) || this.#purged.has(hash);
   }
 
   /** Whether a user's action explains that no disk has this version. */

@@ -66,7 +66,7 @@ export class Privacy {
     const { trackers } = this.#sim;
     if (this.#texts.has(hash) && lastName(path) === PRIVATE_NAME)
       this.#sim.fail(`invariant 10: ${name} published ${path}, which a local rule had named`);
-    if (record.mode === 'receive' && !trackers.received.has(hash))
+    if (record.mode === 'receive' && !trackers.received.has(hash) && !this.#sim.bundles.has(hash))
       this.#sim.fail(`invariant 2: the keeper ${name} published ${path}, which the group never had`);
   }
 }

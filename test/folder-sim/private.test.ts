@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
+import { uploadBundle } from './bundles.ts';
 import { LITTER_TEXT } from './ledger.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 
@@ -140,6 +141,20 @@ play('a ! rule of this computer releases a directory that a local rule has follo
   assert.equal(published(script), ['web/sub/page']);
   await bob.configure({ localRules: ['site/out/', '!web/out/'] });
   assert.equal(published(script), ['web/out/f', 'web/sub/page']);
+});
+
+play("a local rule follows the user's own rename of a directory that is one item", {}, async (script) => {
+  const { sim, bob } = script;
+  uploadBundle(sim, 's');
+  await bob.configure({ localRules: ['s/key'] });
+  put(bob, { 's/key': 'secret' });
+  await sim.rest();
+  bob.computer.fs.rename('s', 't');
+  await sim.rest();
+  bob.computer.kill();
+  bob.computer.start();
+  await sim.rest();
+  assert.equal(published(script), ['t']);
 });
 
 play('it stays ignored whatever takes the name of its directory', SITE, async (script) => {

@@ -40,7 +40,9 @@ export function prepareUnpacking(space: Workspace, scanner: Scanner, row: Row): 
       if (policy.isSelected(row.path) && !policy.isSelected(path)) return staysWhole(inner, 'deselected');
     }
   }
-  return unread.size > 0 ? rest('waiting') : null;
+  if (unread.size > 0) return rest('waiting');
+  space.confirmations.exempt(membersOf(space, row.remote!.content).map(([inner]) => join(row.path, inner)));
+  return null;
 }
 
 /** Any change below the directory has a problem with this code decided again. */

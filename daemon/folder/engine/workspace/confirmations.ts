@@ -43,6 +43,16 @@ export class Confirmations {
     return 'wait';
   }
 
+  /** The group has these paths in a bundle that is being unpacked. They are not new, and would leave the group while they wait. */
+  exempt(paths: readonly string[]): void {
+    const { trees } = this.#space;
+    for (const path of paths) {
+      const row = trees.get(path);
+      if (row.local && (typeof row.marks.unapplied === 'object' || this.markOfNew(row)))
+        trees.update(path, { marks: { ...row.marks, unapplied: 'confirmed' }, state: 'dirty' });
+    }
+  }
+
   /** @param asked the row for which `review` answered `ask`. */
   onChecked(asked: Row, { purged, at_path }: PurgeVerdict): void {
     const { trees, db } = this.#space;

@@ -6,6 +6,7 @@
 import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
 import { isBelow, isInsideSymlink, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, isSameFile, type Local, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { join, lastName } from '../../core/paths.ts';
@@ -108,6 +109,7 @@ export class Exclusions {
   /** The scanner has found a directory that the row did not have. The user may have renamed it, or a run that crashed. */
   onDirectoryFound({ path, remote }: Row, found: Local): void {
     const { trees, policy } = this.#space;
+    // A bundle has no birth time.
     const isIt = (local: Local | null | undefined): boolean =>
       local?.kind === 'bundle' ? local.inode === found.inode : local?.kind === 'directory' && isSameFile(local, found);
     const sources = [
@@ -253,7 +255,7 @@ export class Exclusions {
   *uncovered(): Generator<{ path: string; rule: string }> {
     if (this.#space.record.mode === 'receive') return;
     for (const [path, { cause, rule }] of this.#retained.all)
-      if (cause === 'uncovered' && this.#space.trees.get(path).local) yield { path, rule };
+      if (cause === 'uncovered' && this.#isOnDisk(path)) yield { path, rule };
   }
 
   /** Whether a waiting file is to be hashed, because the group may have its content at its path. */
@@ -286,8 +288,7 @@ export class Exclusions {
   confirm(): string[] {
     const paths = [...this.uncovered()].map(({ path }) => path);
     for (const [path, { cause }] of this.#retained.all) {
-      const { local, remote } = this.#space.trees.get(path);
-      if (cause !== 'uncovered' || !(local || remote)) continue;
+      if (cause !== 'uncovered' || !(this.#isOnDisk(path) || this.#space.trees.get(path).remote)) continue;
       this.#retained.delete(path);
       this.#unread.records.delete(path);
     }
@@ -322,6 +323,19 @@ export class Exclusions {
     for (const { path, marks } of trees.below(directory))
       if (typeof marks.unapplied === 'object')
         trees.update(path, { marks: { ...marks, unapplied: undefined }, state: 'dirty' });
+  }
+
+  /** An ignored entry in a bundle has no row. */
+  #isOnDisk(path: string): boolean {
+    const { trees, disk } = this.#space;
+    if (trees.get(path).local) return true;
+    if (!ancestorsOf(path, trees).some(({ local }) => local?.kind === 'bundle')) return false;
+    try {
+      return disk.stat(this.#space.diskPath(path)) !== null;
+    } catch {
+      // The status asks too, also while the folder is missing.
+      return false;
+    }
   }
 
   /** @returns null if the directory cannot be read. */
