@@ -157,6 +157,26 @@ play('a rename together with an edit keeps its ignored files in the group', asyn
   assert.is(group(), 't/a t/b t/c/a');
 });
 
+for (const isOffline of [false, true]) {
+  play(
+    `a purge reaches an item with an ignored file in it${isOffline ? ', on a computer that was off' : ''}`,
+    async (script) => {
+      const { sim, bob } = script;
+      await bob.configure({ localRules: ['a'] });
+      sh(bob, `put s/c/${IGNORED_NAME}`);
+      await sim.rest();
+      if (isOffline) bob.computer.kill();
+      removePath(sim, 's');
+      await sim.rest();
+      assert.ok(sim.purges.purge('s'));
+      bob.computer.start();
+      await sim.rest();
+      await bob.configure({ localRules: [] });
+      assert.equal([listing(bob), bob.archivedNodes(), sim.trackers.tree()], ['s/c/#', [], []]);
+    },
+  );
+}
+
 // With this weight, two files are a mass change.
 for (const [commands, overwritten, deleted] of [
   ['put s/a; put s/b', 2, 0],

@@ -46,9 +46,11 @@ export class LastCopies {
 
   /** A snapshot's version is on some disk, unless a user has destroyed a copy that no daemon may have relied on. */
   requireSnapshots(): void {
-    const { computers, ledger } = this.#sim;
+    const { computers, ledger, purges } = this.#sim;
     const present = new Set(computers.flatMap((computer) => filesOn(computer).map(([, { text }]) => hashOf(text))));
-    const lost = [...this.#inSnapshots()].find((hash) => !present.has(hash) && !ledger.wasDestroyedByUser(hash));
+    // A restore may bring back a snapshot that was removed before a purge.
+    const wasDestroyed = (hash: string) => ledger.wasDestroyedByUser(hash) || purges.mayBeDestroyed(hash);
+    const lost = [...this.#inSnapshots()].find((hash) => !present.has(hash) && !wasDestroyed(hash));
     if (lost) throw new Violation(`invariant 9: no disk has ${lost.slice(0, 8)}, which a snapshot has`);
   }
 

@@ -150,11 +150,30 @@ export class Executor {
     return extras;
   }
 
-  /** No ignored file moves to the archive with a bundle that it is no part of. @throws StaleScan, MtError */
-  #requireOnlyBundle(row: Row): void {
-    const extras = this.#extrasIn(row);
-    if (mustDissolve(this.#space, row, extras)) throw new StaleScan(row.path);
-    if (extras[0]) throw new MtError('FILE_EXISTS', MESSAGES.extraInBundle(lastName(extras[0].diskPath)));
+  /**
+   * Archives a removed bundle whole, so that it can be restored and purged, and leaves its ignored extras at their paths. The row keeps its
+   * base, by which the directories around them are known as removed. @throws MtError if the group still has the bundle.
+   */
+  #removeAround(row: Row, extras: readonly Extra[]): void {
+    if (row.remote) throw new MtError('FILE_EXISTS', MESSAGES.extraInBundle(lastName(extras[0]!.diskPath)));
+    const space = this.#space;
+    const { disk } = space;
+    const [root, name] = [space.diskPath(row.path), newName(row.local!)];
+    const ensureDirectory = (path: string): void => {
+      if (disk.stat(path)) return;
+      ensureDirectory(parentOf(path));
+      disk.makeDirectory(path);
+    };
+    this.#parts.archive.take(row, null, undefined, name);
+    disk.unwatch(root, true);
+    for (const { diskPath } of extras) {
+      ensureDirectory(parentOf(diskPath));
+      disk.rename(this.#parts.archive.diskPathOf({ name }) + diskPath.slice(root.length), diskPath);
+      space.relyOn(diskPath);
+    }
+    this.#parts.preconditions.reset();
+    space.trees.update(row.path, { local: NO_LOCAL, problem: null, state: 'dirty' });
+    this.#parts.scanner.request(row.path, true);
   }
 
   #watchNew(path: string): void {
@@ -304,7 +323,9 @@ export class Executor {
     const { disk } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
     const { kind } = row.local!;
-    if (kind === 'bundle') this.#requireOnlyBundle(row);
+    const extras = kind === 'bundle' ? this.#extrasIn(row) : [];
+    if (kind === 'bundle' && mustDissolve(this.#space, row, extras)) throw new StaleScan(row.path);
+    if (extras.length > 0) return this.#removeAround(row, extras);
     if (kind === 'directory') this.#removeDirectory(row.path, diskPath);
     else if (kind === 'link') disk.unlink(diskPath);
     else this.#parts.archive.take(row, stat, evictedAs === undefined ? undefined : 'evicted', evictedAs);

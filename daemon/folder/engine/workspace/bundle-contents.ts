@@ -58,14 +58,14 @@ export function extrasIn(
 }
 
 /**
- * Whether an unchanged bundle that the group has unpacked or removed is to be taken for a directory. Its ignored files then stay where they
+ * Whether an unchanged bundle that the group has unpacked, or replaced by a file, is to be taken for a directory. Its ignored files then stay where they
  * are, instead of moving to the archive with the whole.
  */
 export function mustDissolve(space: Workspace, { path, base, remote }: Row, extras: readonly Extra[]): boolean {
-  if (base?.local.kind !== 'bundle' || remote?.kind === 'bundle') return false;
+  if (base?.local.kind !== 'bundle' || !remote || remote.kind === 'bundle') return false;
   const isIgnored = ([inner, kind]: Member): boolean =>
     space.policy.ignoredBy(join(path, inner), kind === 'directory') !== null;
   return (
-    extras.length > 0 || (remote?.kind === 'directory' && space.contents.members(base.local.content).some(isIgnored))
+    extras.length > 0 || (remote.kind === 'directory' && space.contents.members(base.local.content).some(isIgnored))
   );
 }
