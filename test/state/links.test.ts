@@ -6,7 +6,8 @@ import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
 import type { Payloads } from '../../cluster/state/log/types.ts';
 import { standingOfBearer } from '../../cluster/state/lookups.ts';
 import { listLinkedFiles, listLinks } from '../../cluster/state/queries/link-listing.ts';
-import { linkContent, listLinkDirectory, requireLink } from '../../cluster/state/queries/link-queries.ts';
+import { linkContent, listLinkDirectory, requireLink, viewOf } from '../../cluster/state/queries/link-queries.ts';
+import { isMtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { hashOf, TestFolder } from './folder.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, World } from './world.ts';
@@ -198,6 +199,48 @@ test("retiring a computer suspends the open links that it made, and its user's f
     ok(resume(world, 'bob', 'old'));
     assert.is(standing(world, 'old'), 'hr');
   }
+});
+
+test('a link that was resumed on another computer of its maker is suspended when that one is retired', () => {
+  const { world } = team();
+  ok(world.login('bob', 'laptop'));
+  ok(makeLink(world, 'bob', 's', { live: true }));
+  ok(world.runCluster('suspend_links', {}));
+  ok(resume(world, 'laptop', 's'));
+  assert.equal([standing(world, 's'), open(world, 's').terms.isLive], ['top/pub', true]);
+  ok(world.run('bob', 'revoke_session', { target: world.session('laptop') }));
+  assert.is(standing(world, 's'), 'top/pub retired');
+});
+
+test("a live link follows a browser's rename onto a deleted file's name", () => {
+  const { world, ann } = team();
+  ok(makeLink(world, 'bob', 's', { live: true, path: 'top/pub/a' }));
+  ann.commit([ann.remove('top/pub/b')]);
+  ok(world.run('bob', 'edit_tree', { ...G, path: 'top/pub/a', to: 'top/pub/b' }));
+  assert.is(standing(world, 's'), 'top/pub/b');
+  assert.throws(() => linkContent(world.state, open(world, 's'), fileNameOfPath('top/pub/b'), hashOf('top/pub/b')));
+});
+
+test('the last path of a suspended link never becomes too long to be listed', () => {
+  const { world, ann } = team();
+  const path = ['top', ...Array(8).fill('x'.repeat(244))].join('/');
+  ann.commit([ann.put(path)]);
+  ok(makeLink(world, 'bob', 's', { live: true, path }));
+  ann.commit([ann.remove(path)]);
+  ann.commit([ann.move('top', 'y'.repeat(250))]);
+  assert.is(standing(world, 's'), `${path} deleted`);
+});
+
+test('a fixed link whose version the history has forgotten is gone, not unknown', () => {
+  const { world, ann } = team();
+  ok(makeLink(world, 'bob', 's', { mode: 'fixed', path: 'top/pub/a', life_ms: 90 * 24 * 3_600_000 }));
+  ann.commit([ann.remove('top/pub/a')]);
+  world.passHours(33 * 24);
+  assert.is(standing(world, 's'), 'top/pub/a gone');
+  assert.throws(
+    () => viewOf(world.state, open(world, 's')),
+    (error: unknown) => isMtError(error, 'PATH_NOT_FOUND'),
+  );
 });
 
 test('a recovery suspends every link that shows later content, and a suspended --newest link still ends with its entry', () => {

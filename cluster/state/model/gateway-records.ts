@@ -40,12 +40,12 @@ export interface LinkTerms {
   readonly password: StoredPassword | null;
   /** It follows its entry through moves. */
   readonly isLive: boolean;
-  /** The fingerprint of the maker's computer or browser; '' for a link from before rules 5. */
+  /** The fingerprint of the maker's computer or browser; '' if it may be any of them, as for a link from before rules 5. */
   readonly computer: string;
 }
 
 export class Link extends StateRecord {
-  /** Only `GatewayRecords.bind` changes them. */
+  /** Only `GatewayRecords` changes them. */
   terms: LinkTerms;
   /** Either one suspends the link. While `loss` is null, a link that is not fixed has its entry at its path. */
   loss: (typeof LINK_LOSSES)[number] | null = null;
@@ -67,7 +67,8 @@ export class Link extends StateRecord {
     const { id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, password } = this.terms;
     const { endsAt, expiresAt, filesMax, bytesMax, isLive, computer } = this.terms;
     // A link that rules 4 can describe keeps the row, and so the hash, that it had under them.
-    const more = computer === '' && this.doubt === null ? [] : [computer, isLive, this.loss ?? '', this.doubt ?? ''];
+    const more =
+      computer === '' && !isLive && this.doubt === null ? [] : [computer, isLive, this.loss ?? '', this.doubt ?? ''];
     const noPassword = more.length === 0 ? [] : [0, 0, 0, '', ''];
     return [
       ...[TABLE.link, id, group.id, maker.id, secretHash, fingerprint, path, isDirectory, mode, revision],
@@ -208,6 +209,11 @@ export class GatewayRecords {
   bind(link: Link, target: Pick<LinkTerms, 'path' | 'isDirectory'>): void {
     this.#records.update(link);
     link.terms = { ...link.terms, ...target, revision: link.terms.group.tree?.revision ?? 0 };
+  }
+
+  setComputer(link: Link, computer: string): void {
+    this.#records.update(link);
+    link.terms = { ...link.terms, computer };
   }
 
   setSuspension(link: Link, change: Partial<Pick<Link, 'loss' | 'doubt'>>): void {

@@ -103,7 +103,10 @@ function revisionFor({ terms }: Link, wanted: number | null): number {
 
 /** A link to a file must not show a directory that has taken its name, nor follow a symbolic link. */
 export function requireTarget(state: State, link: Link, revision: number): void {
-  if (!hasTarget(state, link, revision)) throw noSuchLink();
+  if (hasTarget(state, link, revision)) return;
+  // A fixed link loses its target only with the history.
+  if (link.terms.mode === 'fixed') throw new MtError('PATH_NOT_FOUND', 'No computer has this version any more');
+  throw noSuchLink();
 }
 
 export function hasTarget(state: State, { terms }: Link, revision: number): boolean {

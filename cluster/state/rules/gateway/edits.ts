@@ -22,6 +22,7 @@ import { treeOf } from '../../tree/tree.ts';
 import { applyStep, putVersion } from '../files/commit.ts';
 import { refusalsOf } from '../files/commit-plan.ts';
 import { memberOf } from '../files/files.ts';
+import { carryLiveLinks } from './link-targets.ts';
 import { openSpool, requireRoomForSpool } from './spools.ts';
 
 type Put = Extract<LoggedStep, { op: 'put' }>;
@@ -166,6 +167,7 @@ function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string):
   const refusal = refusalOf(tx.state, group, daemon, [put, remove]);
   if (refusal) throw errorOf(refusal, path);
   inheritFrom(tx, putVersion(tx, group, daemon, put), file);
+  carryLiveLinks(tx.state, file, to);
   applyStep(tx, group, daemon, remove, new Set());
 }
 

@@ -36,6 +36,14 @@ export function followLinkTargets(tx: Transaction): void {
   replaced.clear();
 }
 
+/** A rename that is applied as a new file and a removal. Call it between the two. */
+export function carryLiveLinks({ gateway }: State, { group, path }: Entry, to: string): void {
+  for (const link of gateway.linksIn(group.id)) {
+    const { isLive, isDirectory } = link.terms;
+    if (isLive && link.loss === null && link.terms.path === path) gateway.bind(link, { path: to, isDirectory });
+  }
+}
+
 function isWithin(path: string, roots: ReadonlySet<string> | undefined): boolean {
   return path !== '' && roots !== undefined && (roots.has(path) || isWithin(parentOf(path), roots));
 }
@@ -72,8 +80,8 @@ function followParent(state: State, link: Link): void {
   for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
     const directory = successorOf(state, group, above);
     if (directory?.kind !== 'directory') continue;
-    if (directory.path !== above)
-      state.gateway.bind(link, { path: directory.path + path.slice(above.length), isDirectory });
+    const moved = directory.path + path.slice(above.length);
+    if (moved !== path && pathProblem(moved) === null) state.gateway.bind(link, { path: moved, isDirectory });
     return;
   }
 }

@@ -89,6 +89,10 @@ export const linkRules = {
         'Look at it, and resume the link again.',
       );
     }
+    // The link now rests on this computer's word too, and on that alone if its first one was retired.
+    const { user, fingerprint } = tx.session().daemon;
+    if (user === link.terms.maker && ![fingerprint, ''].includes(link.terms.computer))
+      state.gateway.setComputer(link, link.doubt === 'retired' ? fingerprint : '');
     state.gateway.bind(link, { path, isDirectory });
     state.gateway.setSuspension(link, { loss: null, doubt: null });
     tx.emit({ type: 'link_made', link_id, group_id, user_id: tx.by!, file_name: fileNameOfPath(path) });
