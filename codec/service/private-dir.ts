@@ -20,8 +20,8 @@ export function holdPrivateDir(
   touchPrivate(files.lock);
   const lock = openLock(files.lock);
   try {
-    lock.pragma('locking_mode = EXCLUSIVE');
     lock.pragma('journal_mode = MEMORY'); // a full disk has no room for a journal
+    lock.pragma('locking_mode = EXCLUSIVE');
     lock.exec('BEGIN EXCLUSIVE');
     return () => lock.close();
   } catch (error) {
