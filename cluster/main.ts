@@ -1,7 +1,7 @@
 // mt-trackerd: puts arguments, key, lock, log and tracker together, and stops the tracker on a signal.
 import { createInterface } from 'node:readline';
 import type { Logger } from 'pino';
-import type { TrackerAt } from '../codec/cluster/tracker-link.ts';
+import type { TrackerAt } from '../codec/cluster/tracker-channel.ts';
 import { isMtError, MtError, toMtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
 import { createLog } from '../codec/service/log.ts';

@@ -2,7 +2,7 @@
 
 import { parseAddress } from '../../codec/auth/tracker-info.ts';
 import type { AdminAction } from '../../codec/cluster/admin-api.ts';
-import type { TrackerAt } from '../../codec/cluster/tracker-link.ts';
+import type { TrackerAt } from '../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
 import { warnOnStderr } from '../../codec/text/warning.ts';

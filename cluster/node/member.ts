@@ -6,7 +6,7 @@ import {
   LEASES_PER_REPORT_MAX,
   PROGRESS_PER_REPORT_MAX,
   REACHES_PER_REPORT_MAX,
-} from '../../codec/cluster/tracker-link.ts';
+} from '../../codec/cluster/tracker-channel.ts';
 import type { Address } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
 import { PACE_SINCE } from '../../codec/tracker/pace.ts';
@@ -18,13 +18,13 @@ import { onlineSessions } from '../state/lookups.ts';
 import { isWorkDue } from '../state/rules/cluster/job-runner.ts';
 import type { StateFile } from '../store/state-file.ts';
 import type { Store } from '../store/store.ts';
-import { COMMAND_MS_DEFAULT, type SnapshotSettings } from './base/settings.ts';
+import { COMMAND_MS_DEFAULT, type RaftSnapshotSettings } from './base/settings.ts';
 import { Checkpointer } from './maintenance/checkpointer.ts';
 import { HistoryKeeper } from './maintenance/history-keeper.ts';
 import { Images } from './maintenance/images.ts';
+import { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
+import { RaftSnapshotSender } from './maintenance/raft-snapshot-sender.ts';
 import { Scrubber } from './maintenance/scrubber.ts';
-import { SnapshotReceiver } from './maintenance/snapshot-receiver.ts';
-import { SnapshotSender } from './maintenance/snapshot-sender.ts';
 import { StateCheck } from './maintenance/state-check.ts';
 import { StateLender } from './maintenance/state-lender.ts';
 import { Administrator } from './membership/administrator.ts';
@@ -46,7 +46,7 @@ import { Passwords } from './server/passwords.ts';
 import { PeerReports } from './server/peer-reports.ts';
 import { WatchHub } from './server/watch-hub.ts';
 import { TreeWatches } from './server/watch-tree.ts';
-import type { Links } from './transport/links.ts';
+import type { Channels } from './transport/channels.ts';
 import type { ClusterKey } from './transport/tls.ts';
 
 /** A planned stop waits this long for another leader, and for answers under way. */
@@ -58,10 +58,10 @@ export interface MemberOptions {
   readonly number: number;
   readonly store: Store;
   readonly stateFile: StateFile;
-  readonly links: Links;
+  readonly channels: Channels;
   readonly key: ClusterKey;
   readonly log: Logger;
-  readonly snapshots: SnapshotSettings;
+  readonly snapshots: RaftSnapshotSettings;
   /** This tracker has just founded the cluster as the first of it. */
   readonly isFirst: boolean;
   readonly retainEvents: number | null;
@@ -82,11 +82,11 @@ export class Member {
   readonly calls: Calls;
   readonly relays = new Relays();
   readonly medianClock: MedianClock;
-  readonly receiver: SnapshotReceiver;
+  readonly receiver: RaftSnapshotReceiver;
   readonly lender: StateLender;
   readonly stateCheck: StateCheck;
   readonly #options: MemberOptions;
-  readonly #sender: SnapshotSender;
+  readonly #sender: RaftSnapshotSender;
   readonly #checkpointer: Checkpointer;
   readonly #scrubber: Scrubber;
   readonly #reconciler: Reconciler;
@@ -102,14 +102,14 @@ export class Member {
   #committedMembership: Membership | null = null;
 
   constructor(options: MemberOptions) {
-    const { store, stateFile, links, log, key, number, onFatal } = options;
+    const { store, stateFile, channels, log, key, number, onFatal } = options;
     this.#options = options;
     this.#eager = options.isFirst;
     this.#startedWith = { index: stateFile.state.index, at: stateFile.state.now };
     this.engine = new RaftEngine({
       store,
       stateFile,
-      links,
+      channels,
       log,
       onRoleChange: (change) => this.#onRoleChange(change),
       onMembership: (membership) => {
@@ -121,7 +121,7 @@ export class Member {
       nowMs: () => this.medianClock.nowMs(),
       onFatal,
     });
-    this.medianClock = new MedianClock(() => otherClocks(number, this.engine, links));
+    this.medianClock = new MedianClock(() => otherClocks(number, this.engine, channels));
     this.#clock = new LogClock(this.engine, this.medianClock);
     this.leases = new Leases((session, group, file) => {
       const daemon = this.engine.state.sessions.get(session)?.daemon;
@@ -135,19 +135,25 @@ export class Member {
       this.context.watches.reachChanged(daemon);
       this.context.treeWatches.reachChanged(daemon.user.id);
     });
-    this.calls = new Calls(links);
-    this.administrator = new Administrator(this.engine, links);
+    this.calls = new Calls(channels);
+    this.administrator = new Administrator(this.engine, channels);
     const { driver } = this.engine;
     this.#scrubber = new Scrubber(driver, log);
-    this.receiver = new SnapshotReceiver(store, links, log, driver);
+    this.receiver = new RaftSnapshotReceiver(store, channels, log, driver);
     const images = new Images(driver);
     this.lender = new StateLender(images);
-    this.#sender = new SnapshotSender(store, links, log, driver, images, () => this.#scrubber.start());
+    this.#sender = new RaftSnapshotSender(store, channels, log, driver, images, () => this.#scrubber.start());
     this.#checkpointer = new Checkpointer(store, driver, log, options.snapshots, options.retainEvents, () =>
       this.#sender.neededAfter(),
     );
     const { cluster_id, founding } = store.identity;
-    this.#reconciler = new Reconciler({ engine: this.engine, links, log, clusterId: cluster_id!, founders: founding });
+    this.#reconciler = new Reconciler({
+      engine: this.engine,
+      channels,
+      log,
+      clusterId: cluster_id!,
+      founders: founding,
+    });
     this.context = {
       engine: this.engine,
       state: () => this.engine.state,
@@ -167,12 +173,12 @@ export class Member {
       reports: new PeerReports(),
       log,
       members: () => membersOf(this.engine.membership),
-      otherClocks: () => otherClocks(number, this.engine, links),
-      clusterStatus: () => clusterStatus(ownRow(number, this.engine, options.note()), this.engine, links),
+      otherClocks: () => otherClocks(number, this.engine, channels),
+      clusterStatus: () => clusterStatus(ownRow(number, this.engine, options.note()), this.engine, channels),
     };
-    this.#upgrade = new Upgrade(this.engine, links, log);
-    this.#history = new HistoryKeeper(store, links, log, options.retainEvents);
-    this.stateCheck = new StateCheck({ engine: this.engine, links, log, onDiverged: onFatal });
+    this.#upgrade = new Upgrade(this.engine, channels, log);
+    this.#history = new HistoryKeeper(store, channels, log, options.retainEvents);
+    this.stateCheck = new StateCheck({ engine: this.engine, channels, log, onDiverged: onFatal });
     this.engine.watch((applied) => {
       if (!applied) this.#history.onSnapshotInstalled();
       else if (this.engine.isLeader && this.engine.state.jobs.size > 0) void this.#expire();
@@ -208,9 +214,9 @@ export class Member {
     return this.engine.isStale || this.receiver.hasNoRoom;
   }
 
-  onLinkUp(node: NodeId): void {
+  onChannelUp(node: NodeId): void {
     this.#sender.forget(node);
-    this.engine.onLinkUp();
+    this.engine.onChannelUp();
     void this.#measure(node);
     void this.#reconciler.poll();
     this.#campaignWhenConnected();
@@ -219,18 +225,18 @@ export class Member {
 
   /** Measures the round trip, since the election timeout adapts to the farthest tracker. */
   async #measure(node: NodeId): Promise<void> {
-    const { links } = this.#options;
-    const link = links.byNode(node);
-    if (link) await clockOf(link.number, links);
-    this.engine.noteRoundTrip(links.roundTripMs);
+    const { channels } = this.#options;
+    const channel = channels.byNode(node);
+    if (channel) await clockOf(channel.number, channels);
+    this.engine.noteRoundTrip(channels.roundTripMs);
   }
 
   /** A cluster has just formed and nobody leads: its first tracker need not wait out an election timeout. */
   #campaignWhenConnected(): void {
     if (!this.#eager || this.engine.status().term > 0) return;
     const { voters } = this.engine.membership;
-    const { links } = this.#options;
-    const up = voters.filter((node) => node === this.engine.id || links.byNode(node)?.hello?.cluster_id);
+    const { channels } = this.#options;
+    const up = voters.filter((node) => node === this.engine.id || channels.byNode(node)?.hello?.cluster_id);
     if (up.length < voters.length) return;
     this.#eager = false;
     this.engine.driver.campaign();
@@ -252,7 +258,7 @@ export class Member {
     void this.#reconciler.poll();
     void this.#upgrade.poll();
     void this.medianClock.poll();
-    this.engine.noteRoundTrip(this.#options.links.roundTripMs);
+    this.engine.noteRoundTrip(this.#options.channels.roundTripMs);
     void this.stateCheck.poll();
     void this.#history.poll();
     this.#noteMembership();
@@ -277,7 +283,7 @@ export class Member {
         ...(pace > 1 && { pace }),
         ...(shortfalls.length > 0 && { shortfalls: shortfalls.map(writable) }),
       };
-      for (const { rpc } of this.#options.links.all) {
+      for (const { rpc } of this.#options.channels.all) {
         rpc?.call('report_leases', report, { timeoutMs: REPORT_MS }).catch(() => {});
       }
     }
@@ -286,7 +292,7 @@ export class Member {
   /** Older trackers lack this call, and give peers only the address in the log. */
   #reportReaches(): void {
     for (const reaches of this.reaches.takeReports(REACHES_PER_REPORT_MAX)) {
-      for (const { rpc } of this.#options.links.all) {
+      for (const { rpc } of this.#options.channels.all) {
         rpc?.call('report_reach', { reaches }, { timeoutMs: REPORT_MS }).catch(() => {});
       }
     }

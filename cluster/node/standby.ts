@@ -8,7 +8,7 @@
 import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import type { CheckpointHeader } from '../../codec/cluster/tracker-link.ts';
+import type { CheckpointHeader } from '../../codec/cluster/tracker-channel.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import type { Message } from '../raft/messages.ts';
 import type { Membership, Output } from '../raft/types.ts';
@@ -21,12 +21,12 @@ import type { Store } from '../store/store.ts';
 import { sha256 } from './base/digest.ts';
 import { APPLY_MS_MAX, RAFT_SETTINGS, SNAPSHOT_CALL_MS } from './base/settings.ts';
 import { inOrder, windowsOf } from './maintenance/images.ts';
-import { SnapshotReceiver } from './maintenance/snapshot-receiver.ts';
+import { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
 import type { StatusRow } from './membership/cluster-status.ts';
 import { Driver, type DriverHost } from './replication/driver.ts';
 import { currentMembers, type RosterEntry, trackersInWords } from './replication/roster.ts';
-import type { LinkConnection } from './transport/link.ts';
-import type { Links } from './transport/links.ts';
+import type { ChannelConnection } from './transport/channel.ts';
+import type { Channels } from './transport/channels.ts';
 
 /** Between two rounds of asking the others. It doubles, since each round makes them save their state. */
 const PAUSE_MS_MIN = 200;
@@ -49,7 +49,7 @@ export type StateLoss =
 
 export interface StandbyOptions {
   readonly store: Store;
-  readonly links: Links;
+  readonly channels: Channels;
   readonly log: Logger;
   readonly loss: StateLoss;
   readonly onMembership: (membership: Membership) => void;
@@ -60,7 +60,7 @@ export interface StandbyOptions {
 
 export class Standby implements DriverHost {
   readonly driver: Driver;
-  readonly receiver: SnapshotReceiver;
+  readonly receiver: RaftSnapshotReceiver;
   /** What it does or waits for, in words. */
   note = '';
   readonly #options: StandbyOptions;
@@ -72,12 +72,12 @@ export class Standby implements DriverHost {
 
   /** @throws DamageError */
   constructor(options: StandbyOptions) {
-    const { store, links, log } = options;
+    const { store, channels, log } = options;
     this.#options = options;
     verifyLog(store);
     const { incarnation: id, boot } = store.identity;
     this.driver = new Driver(store, null, { ...RAFT_SETTINGS, id, boot, seed: randomInt(2 ** 32) }, this);
-    this.receiver = new SnapshotReceiver(store, links, log, this.driver);
+    this.receiver = new RaftSnapshotReceiver(store, channels, log, this.driver);
   }
 
   start(): void {
@@ -122,7 +122,7 @@ export class Standby implements DriverHost {
       }
       const advice = 'If none can give one: mt trackerd recover, on a tracker whose data verifies, or on a backup';
       this.#say(`waits for a copy of the state from ${trackersInWords(others)}. ${advice} (${error.message})`);
-      for (const { number, rpc } of this.#options.links.all) {
+      for (const { number, rpc } of this.#options.channels.all) {
         if (!rpc || this.receiver.isBusy) continue;
         try {
           await this.#borrow(rpc, error instanceof ApplyError ? error.index : 0);
@@ -162,7 +162,7 @@ export class Standby implements DriverHost {
   }
 
   /** @param fromIndex the state must have applied this entry. @throws MtError, or damage in what was lent or in this log's history. */
-  async #borrow(rpc: LinkConnection, fromIndex: number): Promise<void> {
+  async #borrow(rpc: ChannelConnection, fromIndex: number): Promise<void> {
     const { receiver } = this;
     const options = { timeoutMs: SNAPSHOT_CALL_MS };
     const header = await rpc.call('lend_state', {}, options);
@@ -232,11 +232,11 @@ export class Standby implements DriverHost {
   // The DriverHost interface.
 
   send(message: Message): void {
-    this.#options.links.send(message);
+    this.#options.channels.send(message);
   }
 
   flush(): void {
-    this.#options.links.flush();
+    this.#options.channels.flush();
   }
 
   collect(): [] {
@@ -255,7 +255,7 @@ export class Standby implements DriverHost {
   onTurnEnd(): void {}
 
   onTick(): void {
-    this.#options.links.busySignals.tick();
+    this.#options.channels.busySignals.tick();
   }
 
   onFatal(error: unknown): void {

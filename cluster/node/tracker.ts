@@ -1,10 +1,10 @@
-// One tracker. It wires together the store, links, engine and servers, and runs their life cycle: listening, forming or
+// One tracker. It wires together the store, channels, engine and servers, and runs their life cycle: listening, forming or
 // joining a cluster, serving, stopping.
 import assert from 'node:assert';
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { ADMIN_NUMBER } from '../../codec/cluster/admin-api.ts';
-import type { Founder, LinkApi, TrackerAt } from '../../codec/cluster/tracker-link.ts';
+import type { ChannelApi, Founder, TrackerAt } from '../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
@@ -17,9 +17,9 @@ import { openState } from '../store/load-state.ts';
 import { Store } from '../store/store.ts';
 import { AdminServer } from './admin-server.ts';
 import { sha256 } from './base/digest.ts';
-import { CONNECTIONS_DEFAULT, SNAPSHOTS_DEFAULT, type SnapshotSettings } from './base/settings.ts';
+import { CONNECTIONS_DEFAULT, type RaftSnapshotSettings, SNAPSHOTS_DEFAULT } from './base/settings.ts';
 import { randomToken } from './base/tokens.ts';
-import { makeLinkHandlers } from './link-server.ts';
+import { makeChannelHandlers } from './channel-server.ts';
 import { Member } from './member.ts';
 import { Formation } from './membership/formation.ts';
 import type { Driver } from './replication/driver.ts';
@@ -27,7 +27,7 @@ import type { RaftEngine } from './replication/raft-engine.ts';
 import { currentMembers, rosterOf, trackersInWords } from './replication/roster.ts';
 import { DaemonServer } from './server/daemon-server.ts';
 import { Standby, type StateLoss } from './standby.ts';
-import { Links } from './transport/links.ts';
+import { Channels } from './transport/channels.ts';
 import { type ClusterKey, type Listener, listen, makeIdentity } from './transport/tls.ts';
 
 /** With fewer, the failure of one tracker stops all. */
@@ -49,7 +49,7 @@ export interface TrackerConfig {
   readonly dataDir: string;
   readonly key: ClusterKey;
   readonly log: Logger;
-  readonly snapshots?: SnapshotSettings;
+  readonly snapshots?: RaftSnapshotSettings;
   /** How many events of the past to keep at least; null or absent: all. */
   readonly retainEvents?: number | null;
   readonly connections?: AdmissionLimits;
@@ -74,7 +74,7 @@ export class Tracker {
   #opened: Store | null;
   /** For a new data directory. */
   readonly #incarnation: string;
-  readonly #links: Links;
+  readonly #channels: Channels;
   readonly #daemons: DaemonServer;
   readonly #admins: AdminServer;
   #server: Listener | null = null;
@@ -112,7 +112,7 @@ export class Tracker {
     this.ready = new Promise((resolve) => {
       this.#becameMember = resolve;
     });
-    this.#links = new Links(
+    this.#channels = new Channels(
       { identity, key, log, hello },
       {
         onMessage: (message) => {
@@ -121,13 +121,13 @@ export class Tracker {
         },
         onProposals: (from, proposals) => this.#member?.engine.onProposals(from, proposals),
         onOutcomes: (outcomes) => this.#member?.engine.onOutcomes(outcomes),
-        onUp: (_number, theirs) => this.#member?.onLinkUp(theirs.incarnation),
+        onUp: (_number, theirs) => this.#member?.onChannelUp(theirs.incarnation),
         onBusy: (node) => this.#driver?.input({ type: 'busy', node }),
         onDown: (_number, { incarnation: node }) => {
-          this.#member?.engine.onLinkDown(node);
+          this.#member?.engine.onChannelDown(node);
           this.#standby?.driver.input({ type: 'unreachable', node });
         },
-        linkHandlers: (from) => this.#linkHandlers(from),
+        channelHandlers: (from) => this.#channelHandlers(from),
         attachment: (entry) => this.#store.log.attachment(entry),
         onInternalError: (error) => this.#onInternalError(error),
       },
@@ -190,7 +190,7 @@ export class Tracker {
 
   /** Connections that are up now. */
   get connections(): { readonly daemons: number; readonly trackers: number } {
-    const trackers = [...this.#links.all].filter((link) => link.rpc !== null).length;
+    const trackers = [...this.#channels.all].filter((channel) => channel.rpc !== null).length;
     return { daemons: this.#daemons.connectionCount, trackers };
   }
 
@@ -205,11 +205,11 @@ export class Tracker {
     this.#formation?.stop();
     this.#member?.stop();
     this.#standby?.stop();
-    // Before the links are cut: daemons that lose theirs dial again within milliseconds.
+    // Before the connections are cut: daemons that lose theirs dial again within milliseconds.
     const closed = this.#server?.close();
     this.#daemons.close();
     this.#admins.close();
-    this.#links.close();
+    this.#channels.close();
     await closed;
     this.#driver?.closeState();
     this.#opened?.close();
@@ -219,12 +219,12 @@ export class Tracker {
     const { number, addresses, key, log, connections = CONNECTIONS_DEFAULT } = this.#config;
     this.#server = await listen(this.#config.listen, identity, key, connections, (socket, role, known) => {
       if (role.role === 'tracker' && role.number === ADMIN_NUMBER) this.#admins.accept(socket);
-      else if (role.role === 'tracker') this.#links.accept(socket, role.number);
+      else if (role.role === 'tracker') this.#channels.accept(socket, role.number);
       else this.#daemons.accept(socket, role.fingerprint, known);
     });
     const { logLoss, stateLoss } = this.#config;
     if (logLoss) {
-      this.#links.setPeers(new Map(logLoss.others.map(({ number: other, host, port }) => [other, { host, port }])));
+      this.#channels.setPeers(new Map(logLoss.others.map(({ number: other, host, port }) => [other, { host, port }])));
       return log.error({ why: logLoss.error.message }, this.waitingFor);
     }
     const isMember = this.#store.identity.cluster_id !== null;
@@ -233,12 +233,12 @@ export class Tracker {
     const count = (this.engine && currentMembers(this.engine.membership).length) || addresses.length;
     if (count < VOTERS_MIN) log.warn(noFailoverWarning(count));
     if (isMember) return;
-    this.#links.setPeers(peersOf(addresses, number));
+    this.#channels.setPeers(peersOf(addresses, number));
     this.#formation = new Formation({
       number,
       incarnation: this.#store.identity.incarnation,
       addresses,
-      links: this.#links,
+      channels: this.#channels,
       onlyJoins: this.#whyOnlyJoins(),
       log,
       onFounded: (clusterId, founders) => this.#join(clusterId, founders),
@@ -290,7 +290,7 @@ export class Tracker {
     }
     this.#config.log.info({ cluster: clusterId }, founders ? 'the cluster has formed' : 'taken in as a learner');
     // Send the new hello, after the pending answer.
-    setTimeout(() => this.#links.redial(), 50);
+    setTimeout(() => this.#channels.redial(), 50);
   }
 
   /** The leader has committed this incarnation as a learner, so a majority without this tracker has every acknowledged entry. */
@@ -312,7 +312,7 @@ export class Tracker {
     const { number, addresses } = this.#config;
     this.#told = members;
     const membership = this.#driver?.status().membership;
-    if (membership) this.#links.setPeers(this.#peersIn(membership, addresses, number));
+    if (membership) this.#channels.setPeers(this.#peersIn(membership, addresses, number));
   }
 
   #startMember(isFirst: boolean): void {
@@ -323,7 +323,7 @@ export class Tracker {
       stateFile: openState(this.#store, sha256, () =>
         log.info('builds its state from the log; with many files this takes minutes'),
       ),
-      links: this.#links,
+      channels: this.#channels,
       key,
       log,
       isFirst,
@@ -331,7 +331,7 @@ export class Tracker {
       note: () => this.#note(),
       snapshots,
       onFatal,
-      onMembership: (membership) => this.#links.setPeers(this.#peersIn(membership, addresses, number)),
+      onMembership: (membership) => this.#channels.setPeers(this.#peersIn(membership, addresses, number)),
       onCommittedMembership: (membership) => this.#config.onRoster?.(rosterOf(membership)),
     });
     this.#member.start();
@@ -340,10 +340,11 @@ export class Tracker {
 
   #startStandby(loss: StateLoss): void {
     const { number, addresses, log, onFatal, onRepaired = () => {} } = this.#config;
-    const onMembership = (membership: Membership) => this.#links.setPeers(this.#peersIn(membership, addresses, number));
+    const onMembership = (membership: Membership) =>
+      this.#channels.setPeers(this.#peersIn(membership, addresses, number));
     this.#standby = new Standby({
       store: this.#store,
-      links: this.#links,
+      channels: this.#channels,
       log,
       loss,
       onMembership,
@@ -369,8 +370,8 @@ export class Tracker {
     return { role: 'tracker', number, incarnation, cluster_id };
   }
 
-  #linkHandlers(from: TrackerHello): Handlers<LinkApi> {
-    return makeLinkHandlers(from, {
+  #channelHandlers(from: TrackerHello): Handlers<ChannelApi> {
+    return makeChannelHandlers(from, {
       own: () => this.#hello(),
       formation: () => this.#formation,
       member: () => this.#member,

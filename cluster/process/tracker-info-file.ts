@@ -1,7 +1,7 @@
 // Reads the tracker file that a user names, and appends the trackers that were added since it was written.
 import { closeSync, fsyncSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { parseTrackerInfo, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
-import type { TrackerAt } from '../../codec/cluster/tracker-link.ts';
+import type { TrackerAt } from '../../codec/cluster/tracker-channel.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { fileError } from '../../codec/system/file-error.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';

@@ -11,8 +11,8 @@ import { markedCommit } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { History } from './history.ts';
 import { ManifestTable } from './manifest-table.ts';
+import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { type Identity, type RecordOf, RecordTable } from './record-table.ts';
-import { SnapshotTable } from './snapshot-table.ts';
 import { STATE_FILE, StateFile } from './state-file.ts';
 import { DATABASE_FILE, MARK_FILE, membershipOf } from './store.ts';
 
@@ -22,7 +22,7 @@ export interface Archive {
   readonly identity: Identity | null;
   readonly log: EventLog;
   readonly history: History;
-  readonly snapshots: SnapshotTable;
+  readonly snapshots: RaftSnapshotTable;
   readonly manifests: ManifestTable;
   /** Null for a backup, and for the data of an earlier release. */
   readonly statePath: string | null;
@@ -69,7 +69,7 @@ function archiveOf(db: Db, dataDir: string, isFile: boolean): Archive {
   const marked = (): number => (isFile ? 0 : markedCommit(join(dataDir, MARK_FILE)));
   const records = new RecordTable(db);
   const manifests = new ManifestTable(db);
-  const snapshots = new SnapshotTable(db, { voters: [], learners: [], info: {} });
+  const snapshots = new RaftSnapshotTable(db, { voters: [], learners: [], info: {} });
   const log = new EventLog(db, records, manifests, snapshots);
   return {
     identity: records.read('identity'),

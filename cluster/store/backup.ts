@@ -12,9 +12,9 @@ import { DamageError, openReadOnly } from './database.ts';
 import { markedCommit } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { ManifestTable } from './manifest-table.ts';
+import { IMAGE_CHUNK_BYTES, ImageWriter } from './raft-snapshot-forms.ts';
+import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
-import { IMAGE_CHUNK_BYTES, ImageWriter } from './snapshot-forms.ts';
-import { SnapshotTable } from './snapshot-table.ts';
 import { copyStateFile, removeStateFile, STATE_FILE, StateFile } from './state-file.ts';
 import { DATABASE_FILE, MARK_FILE } from './store.ts';
 
@@ -90,7 +90,7 @@ function embed(statePath: string, path: string): void {
   const fd = openSync(statePath, 'r');
   try {
     const records = new RecordTable(db);
-    const snapshots = new SnapshotTable(db, position.meta.membership);
+    const snapshots = new RaftSnapshotTable(db, position.meta.membership);
     const log = new EventLog(db, records, new ManifestTable(db), snapshots);
     const { index, term } = position.meta;
     if (index > log.lastIndex() || Buffer.compare(log.chainAt(index), position.chain) !== 0) return;

@@ -1,9 +1,9 @@
 // Ends a log before an entry that no tracker can apply, for `recover --before`. Nothing else ever drops a committed entry.
 import type { Membership } from '../raft/types.ts';
 import type { EventLog } from './event-log.ts';
+import { markerAt } from './raft-snapshot-forms.ts';
+import type { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { RecordTable } from './record-table.ts';
-import { markerAt } from './snapshot-forms.ts';
-import type { SnapshotTable } from './snapshot-table.ts';
 
 export interface Cut {
   /** The first entry that goes. The one before it is in the log or its history, or a stored snapshot is at it. */
@@ -15,7 +15,7 @@ export interface Cut {
 /** In the caller's transaction. A state file beyond the cut no longer fits the log, so the next start rebuilds it. */
 export function cutLog(
   records: RecordTable,
-  snapshots: SnapshotTable,
+  snapshots: RaftSnapshotTable,
   log: EventLog,
   { before, membership }: Cut,
 ): void {

@@ -8,8 +8,8 @@ import { attachmentOf } from './attachments.ts';
 import { CHAIN_SIZE, CHAIN_START, checksumRow, KIND_CODE, KIND_NAME, type RowContent, sumRow } from './checksum.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
 import type { ManifestTable } from './manifest-table.ts';
+import type { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { RecordTable } from './record-table.ts';
-import type { SnapshotTable } from './snapshot-table.ts';
 
 export interface EntryRow {
   log_index: number;
@@ -34,7 +34,7 @@ const COLUMNS = 'log_index, term, kind, data, manifest_hash, attachment_size, ch
 export class EventLog implements LogReader {
   readonly #records: RecordTable;
   readonly #manifests: ManifestTable;
-  readonly #snapshots: SnapshotTable;
+  readonly #snapshots: RaftSnapshotTable;
   readonly #insert: Statement;
   readonly #delete: Statement;
   readonly #range: Statement<[number, number], EntryRow>;
@@ -53,7 +53,7 @@ export class EventLog implements LogReader {
   #lastTerm = 0;
   #lastChain: Uint8Array = CHAIN_START;
 
-  constructor(db: Db, records: RecordTable, manifests: ManifestTable, snapshots: SnapshotTable) {
+  constructor(db: Db, records: RecordTable, manifests: ManifestTable, snapshots: RaftSnapshotTable) {
     this.#records = records;
     this.#manifests = manifests;
     this.#snapshots = snapshots;

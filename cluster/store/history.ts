@@ -4,12 +4,12 @@
 
 import { hash } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';
-import type { HistoryRow } from '../../codec/cluster/tracker-link.ts';
+import type { HistoryRow } from '../../codec/cluster/tracker-channel.ts';
 import { CHAIN_START, checksumRow, type RowContent, sumRow } from './checksum.ts';
 import type { Db } from './database.ts';
 import { contentOf, type EntryRow, type EventLog } from './event-log.ts';
-import type { Snapshot, SnapshotTable } from './snapshot-table.ts';
-import { holdsState } from './snapshot-table.ts';
+import type { RaftSnapshot, RaftSnapshotTable } from './raft-snapshot-table.ts';
+import { holdsState } from './raft-snapshot-table.ts';
 
 /** Missing rows: from … to, both included. */
 export interface Gap {
@@ -30,7 +30,7 @@ const BYTES_AT_ONCE = 256 * 1024;
 export class History {
   readonly #db: Db;
   readonly #log: EventLog;
-  readonly #snapshots: SnapshotTable;
+  readonly #snapshots: RaftSnapshotTable;
   readonly #bounds: Statement<[], { first: number | null; last: number | null; count: number }>;
   readonly #lastRunStart: Statement<[], { first: number }>;
   readonly #lastBefore: Statement<[number], { last: number | null }>;
@@ -41,7 +41,7 @@ export class History {
   readonly #unattached: Statement<[number, number], Unattached>;
   readonly #attach: Statement<[number, Uint8Array]>;
 
-  constructor(db: Db, log: EventLog, snapshots: SnapshotTable) {
+  constructor(db: Db, log: EventLog, snapshots: RaftSnapshotTable) {
     this.#db = db;
     this.#log = log;
     this.#snapshots = snapshots;
@@ -80,7 +80,7 @@ export class History {
   }
 
   /** The stored snapshot that replaying starts from: the oldest that rows follow without a gap. */
-  anchor(): Snapshot | undefined {
+  anchor(): RaftSnapshot | undefined {
     const first = this.first();
     return this.#snapshots.all().find((snapshot) => holdsState(snapshot) && snapshot.meta.index >= first - 1);
   }

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import type { Sha256 } from '../state/log/types.ts';
 import { StateDamageError } from '../state/storage/database.ts';
 import { DamageError, isOfLaterFormat } from './database.ts';
+import { requireClosedWhole, requireSaved } from './raft-snapshot-forms.ts';
+import { holdsState } from './raft-snapshot-table.ts';
 import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
-import { requireClosedWhole, requireSaved } from './snapshot-forms.ts';
-import { holdsState } from './snapshot-table.ts';
 import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
 import type { Store } from './store.ts';
 

@@ -10,8 +10,8 @@ import { type Cut, cutLog } from './cut-log.ts';
 import { openDatabase } from './database.ts';
 import { EventLog } from './event-log.ts';
 import { ManifestTable } from './manifest-table.ts';
+import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
-import { SnapshotTable } from './snapshot-table.ts';
 import { DATABASE_FILE, MARK_FILE } from './store.ts';
 
 export interface NewCluster {
@@ -30,7 +30,7 @@ export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut)
   const db = openDatabase(join(dataDir, DATABASE_FILE));
   try {
     const records = new RecordTable(db);
-    const snapshots = new SnapshotTable(db, { voters: [], learners: [], info: {} });
+    const snapshots = new RaftSnapshotTable(db, { voters: [], learners: [], info: {} });
     const log = new EventLog(db, records, new ManifestTable(db), snapshots);
     const index = cut?.before ?? log.lastIndex() + 1;
     const term = Math.max(records.read('hard_state')?.term ?? 0, log.term(log.lastIndex()) ?? 0) + 1;

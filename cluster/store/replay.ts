@@ -9,9 +9,9 @@ import type { Archive } from './archive.ts';
 import { CHAIN_START, chainRow, KIND_NAME } from './checksum.ts';
 import { DamageError } from './database.ts';
 import { contentOf, type EntryRow, type EventLog } from './event-log.ts';
-import { extractImage, importSnapshot, isImage, requireSaved } from './snapshot-forms.ts';
-import type { Snapshot } from './snapshot-table.ts';
-import { holdsState } from './snapshot-table.ts';
+import { extractImage, importSnapshot, isImage, requireSaved } from './raft-snapshot-forms.ts';
+import type { RaftSnapshot } from './raft-snapshot-table.ts';
+import { holdsState } from './raft-snapshot-table.ts';
 import type { Position } from './state-file.ts';
 import { copyStateFile, type StateFile } from './state-file.ts';
 
@@ -163,7 +163,7 @@ function verifyNext(row: EntryRow, index: number, previous: Uint8Array): Uint8Ar
  */
 export function restoreSnapshot(
   tables: Tables,
-  snapshot: Snapshot | null,
+  snapshot: RaftSnapshot | null,
   sha256: Sha256,
   open: (fill?: (path: string) => void) => StateFile,
 ): StateFile {

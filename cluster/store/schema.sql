@@ -26,7 +26,7 @@ CREATE TABLE IF NOT EXISTS manifests (
   data BLOB NOT NULL                   -- codec/content/manifest.ts
 ) STRICT;
 
--- The applied state through log_index, in chunks (snapshot-forms.ts); the newest complete one counts.
+-- The applied state through log_index, in chunks (raft-snapshot-forms.ts); the newest complete one counts.
 CREATE TABLE IF NOT EXISTS snapshots (
   log_index   INTEGER PRIMARY KEY,     -- the last entry that it holds
   term        INTEGER NOT NULL,        -- of the entry at log_index

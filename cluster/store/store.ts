@@ -16,8 +16,8 @@ import { DurableMark } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { History } from './history.ts';
 import { ManifestTable } from './manifest-table.ts';
+import { type RaftSnapshot, RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { type Identity, type Member, type RecordOf, RecordTable } from './record-table.ts';
-import { type Snapshot, SnapshotTable } from './snapshot-table.ts';
 import { type Position, STATE_FILE } from './state-file.ts';
 
 export const DATABASE_FILE = 'tracker.sqlite';
@@ -30,7 +30,7 @@ export interface Batch {
   /** The log still follows rules 1 to 3, so a release of those must be able to open this database. */
   readonly asReleased?: boolean;
   /** The received snapshot at that index, which one of the writes installs. */
-  readonly received: (index: Index) => Snapshot | null;
+  readonly received: (index: Index) => RaftSnapshot | null;
 }
 
 export class Store {
@@ -45,7 +45,7 @@ export class Store {
   #isBootRecorded = false;
   /** See `limitPages`. */
   bytesMax = Number.POSITIVE_INFINITY;
-  readonly snapshots: SnapshotTable;
+  readonly snapshots: RaftSnapshotTable;
   readonly log: EventLog;
   readonly history: History;
   /** Receives the duration of each commit's fsync, in ms. */
@@ -70,7 +70,7 @@ export class Store {
         ? { ...known, boot: known.boot + 1 }
         : { number, incarnation: newIncarnation, cluster_id: null, founding: null, boot: 1 };
       this.#hardState = this.#records.read('hard_state') ?? { term: 0, vote: null, commit: 0 };
-      this.snapshots = new SnapshotTable(this.#db, this.#foundingMembership());
+      this.snapshots = new RaftSnapshotTable(this.#db, this.#foundingMembership());
       this.log = new EventLog(this.#db, this.#records, this.manifests, this.snapshots);
       this.history = new History(this.#db, this.log, this.snapshots);
       const hasRun = this.log.lastIndex() > 0 || existsSync(join(dataDir, STATE_FILE));
@@ -212,7 +212,7 @@ export class Store {
    * @param neededAfter the entries after this index stay readable in any case. It must be in the log.
    */
   completeSnapshot(
-    snapshot: Snapshot,
+    snapshot: RaftSnapshot,
     kept: { readonly entries: number; readonly bytes: number },
     neededAfter: Index = Number.POSITIVE_INFINITY,
   ): void {

@@ -1,6 +1,6 @@
 // The RPC API between `mt-trackerd <subcommand>` and any tracker, for administering the cluster. It requires the
 // cluster key: the client presents a certificate for tracker number 0, and real trackers count from 1. A follower
-// forwards actions to the leader (tracker-link.ts).
+// forwards actions to the leader (tracker-channel.ts).
 import * as v from 'valibot';
 import { addressSchema, countSchema, idSchema, passwordSchema } from '../ids.ts';
 import { PAGE_ITEMS_MAX } from '../limits.ts';

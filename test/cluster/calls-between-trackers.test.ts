@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Calls } from '../../cluster/node/presence/calls.ts';
-import type { Links } from '../../cluster/node/transport/links.ts';
+import type { Channels } from '../../cluster/node/transport/channels.ts';
 import type { PeerCall } from '../../codec/tracker/reach.ts';
 import { until } from '../harness/until.ts';
 
@@ -13,15 +13,15 @@ const call = { seen: seen('192.0.2.9'), addresses: [seen('192.0.2.9')] } as unkn
 /** Two trackers that know each other, and the hosts to which they delivered a call. */
 function twoTrackers() {
   const trackers: Calls[] = [];
-  const linksTo = (other: number) => {
+  const channelsTo = (other: number) => {
     const rpc = {
       call: async (_: string, { to, call }: { to: string; call: PeerCall }) => ({
         heard: trackers[other]!.deliver(to, call),
       }),
     };
-    return { all: [{ rpc }] } as unknown as Pick<Links, 'all' | 'byNumber'>;
+    return { all: [{ rpc }] } as unknown as Pick<Channels, 'all' | 'byNumber'>;
   };
-  trackers.push(new Calls(linksTo(1)), new Calls(linksTo(0)));
+  trackers.push(new Calls(channelsTo(1)), new Calls(channelsTo(0)));
   const delivered: string[] = [];
   const listen = (at: number, host: string) =>
     trackers[at]!.listen({ fingerprint: 'ann', seen: seen(host), trackerHost: '192.0.2.100', version: () => 2 }, () =>

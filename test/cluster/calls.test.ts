@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Calls } from '../../cluster/node/presence/calls.ts';
-import type { Link } from '../../cluster/node/transport/link.ts';
+import type { Channel } from '../../cluster/node/transport/channel.ts';
 import type { PeerCall } from '../../codec/tracker/reach.ts';
 
 const test = suite('calls');
@@ -13,7 +13,7 @@ function passedOn(
   via?: number,
   { trackerHost = THIS_TRACKER, calledHost = '198.51.100.1' } = {},
 ): string[] {
-  const other = { address: { host: OTHER_TRACKER, port: 5353 } } as Link;
+  const other = { address: { host: OTHER_TRACKER, port: 5353 } } as Channel;
   const calls = new Calls({ all: [other].values(), byNumber: () => other });
   const called = { fingerprint: 'called', seen: { host: calledHost, port: 1 }, version: () => 4 };
   const hosts: string[] = [];

@@ -10,7 +10,7 @@ import { sha256 } from '../../cluster/node/base/digest.ts';
 import { SNAPSHOTS_DEFAULT } from '../../cluster/node/base/settings.ts';
 import { Checkpointer } from '../../cluster/node/maintenance/checkpointer.ts';
 import { RaftEngine } from '../../cluster/node/replication/raft-engine.ts';
-import { Links } from '../../cluster/node/transport/links.ts';
+import { Channels } from '../../cluster/node/transport/channels.ts';
 import { openState } from '../../cluster/store/load-state.ts';
 import { Store } from '../../cluster/store/store.ts';
 
@@ -30,7 +30,7 @@ test('a tracker that is never idle saves twice a minute, not at every tick', asy
   const engine = new RaftEngine({
     store,
     stateFile,
-    links: new Links({ identity: {} as never, key: {} as never, log, hello: () => ({}) as never }, {} as never),
+    channels: new Channels({ identity: {} as never, key: {} as never, log, hello: () => ({}) as never }, {} as never),
     log,
     onRoleChange: () => {},
     onMembership: () => {},

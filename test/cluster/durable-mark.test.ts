@@ -7,7 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Entry, Write } from '../../cluster/raft/types.ts';
 import { DamageError } from '../../cluster/store/database.ts';
-import { hashOfChunks } from '../../cluster/store/snapshot-table.ts';
+import { hashOfChunks } from '../../cluster/store/raft-snapshot-table.ts';
 import { DATABASE_FILE, MARK_FILE, Store } from '../../cluster/store/store.ts';
 
 const INCARNATION = '0123456789abcdef0123456789abcdef';

@@ -9,7 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sha256 } from '../../cluster/node/base/digest.ts';
 import { RaftEngine } from '../../cluster/node/replication/raft-engine.ts';
-import { Links } from '../../cluster/node/transport/links.ts';
+import { Channels } from '../../cluster/node/transport/channels.ts';
 import type { Message } from '../../cluster/raft/messages.ts';
 import { openState } from '../../cluster/store/load-state.ts';
 import { Store } from '../../cluster/store/store.ts';
@@ -31,7 +31,7 @@ test.after.each(({ dir, scene }) => {
   rmSync(dir, { recursive: true });
 });
 
-class RecordingLinks extends Links {
+class RecordingChannels extends Channels {
   readonly sent: Message[] = [];
 
   override send(message: Message): void {
@@ -49,14 +49,14 @@ function open(dir: string) {
   }));
   store.joinCluster('c'.repeat(32), founders);
   const log = pino({ level: 'silent' });
-  const links = new RecordingLinks(
+  const channels = new RecordingChannels(
     { identity: {} as never, key: {} as never, log, hello: () => ({}) as never },
     {} as never,
   );
   const engine = new RaftEngine({
     store,
     stateFile: openState(store, sha256),
-    links,
+    channels,
     log,
     onRoleChange: () => {},
     onMembership: () => {},
@@ -68,7 +68,7 @@ function open(dir: string) {
     },
   });
   const said = <T extends Message['type']>(type: T, is: (message: Message & { type: T }) => boolean = () => true) =>
-    until(type, () => links.sent.find((m): m is Message & { type: T } => m.type === type && is(m as never)));
+    until(type, () => channels.sent.find((m): m is Message & { type: T } => m.type === type && is(m as never)));
   return { store, engine, said };
 }
 

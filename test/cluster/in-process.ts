@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { sha256 } from '../../cluster/node/base/digest.ts';
-import type { SnapshotSettings } from '../../cluster/node/base/settings.ts';
+import type { RaftSnapshotSettings } from '../../cluster/node/base/settings.ts';
 import { Tracker, type TrackerConfig } from '../../cluster/node/tracker.ts';
 import { clusterKeyOf } from '../../cluster/node/transport/tls.ts';
 import { openArchive } from '../../cluster/store/archive.ts';
@@ -24,11 +24,11 @@ export class LocalCluster {
   readonly trackers = new Map<number, Tracker>();
   readonly #key = clusterKeyOf(parseClusterKeyPem(makeClusterKeyPem()));
   readonly #ports: number[];
-  readonly #snapshots: SnapshotSettings;
+  readonly #snapshots: RaftSnapshotSettings;
   readonly #more: Partial<TrackerConfig>;
   readonly #clients: TestClient[] = [];
 
-  private constructor(ports: number[], snapshots: SnapshotSettings, more: Partial<TrackerConfig>) {
+  private constructor(ports: number[], snapshots: RaftSnapshotSettings, more: Partial<TrackerConfig>) {
     this.#ports = ports;
     this.#snapshots = snapshots;
     this.#more = more;
@@ -36,7 +36,7 @@ export class LocalCluster {
 
   static async start(
     count: number,
-    snapshots: SnapshotSettings,
+    snapshots: RaftSnapshotSettings,
     more: Partial<TrackerConfig> = {},
   ): Promise<LocalCluster> {
     const cluster = new LocalCluster(await freePorts(count), snapshots, more);

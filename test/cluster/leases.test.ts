@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Leases } from '../../cluster/node/presence/leases.ts';
-import { LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX } from '../../codec/cluster/tracker-link.ts';
+import { LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX } from '../../codec/cluster/tracker-channel.ts';
 import { FILE_NAME_BYTES_MAX, ID_LENGTH_MAX, LEASE_MS, RPC_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { encodeCbor } from '../../codec/wire/cbor.ts';
 

@@ -2,8 +2,8 @@
 // Runs under strace: power-cut.test.ts.    node power-cut-state-writer.ts DIR SEED
 import { join } from 'node:path';
 import { encodeCommand } from '../../cluster/state/log/commands.ts';
+import { markerAt } from '../../cluster/store/raft-snapshot-forms.ts';
 import { applyRows } from '../../cluster/store/replay.ts';
-import { markerAt } from '../../cluster/store/snapshot-forms.ts';
 import { type Image, STATE_FILE, StateFile } from '../../cluster/store/state-file.ts';
 import { Store } from '../../cluster/store/store.ts';
 import { Prng } from '../sim/prng.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Database from 'better-sqlite3';
 import type { Entry, Write } from '../../cluster/raft/types.ts';
-import { hashOfChunks, type Snapshot } from '../../cluster/store/snapshot-table.ts';
+import { hashOfChunks, type RaftSnapshot } from '../../cluster/store/raft-snapshot-table.ts';
 import { DATABASE_FILE, Store } from '../../cluster/store/store.ts';
 import { Prng } from '../sim/prng.ts';
 
@@ -35,7 +35,7 @@ function say(): void {
   process.stdout.write(`${JSON.stringify({ last, chain, term: hardTerm, vote } satisfies Promised)}\n`);
 }
 
-function commit(more: Partial<Write>, received: Snapshot | null = null): void {
+function commit(more: Partial<Write>, received: RaftSnapshot | null = null): void {
   store.noteCommit(decided);
   const write = { id: 1, hardState: null, snapshot: null, truncateFrom: null, append: [], ...more };
   if (!store.commit({ writes: [write], received: () => received })) throw new Error('the disk is full');
@@ -48,7 +48,7 @@ function entriesAfter(index: number): Entry[] {
   });
 }
 
-function snapshotAt(index: number, chain: Uint8Array, ofTerm: number): Snapshot {
+function snapshotAt(index: number, chain: Uint8Array, ofTerm: number): RaftSnapshot {
   const chunks = Array.from({ length: random.int(1, 4) }, () =>
     Buffer.alloc(random.int(1, 10_000), random.int(0, 255)),
   );

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Reaches } from '../../cluster/node/presence/reaches.ts';
-import { REACHES_PER_REPORT_MAX } from '../../codec/cluster/tracker-link.ts';
+import { REACHES_PER_REPORT_MAX } from '../../codec/cluster/tracker-channel.ts';
 import { OTHER_ADDRESSES_MAX, RPC_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { encodeCbor } from '../../codec/wire/cbor.ts';
 

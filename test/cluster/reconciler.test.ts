@@ -23,7 +23,7 @@ test('one tracker that refuses keeps nobody from the others; its reason is said 
     },
   }));
   const engine = { isLeader: false, status: () => ({ leader: 2 }) };
-  const options = { engine, links: { all }, log, clusterId: 'c', founders } as unknown as ReconcilerOptions;
+  const options = { engine, channels: { all }, log, clusterId: 'c', founders } as unknown as ReconcilerOptions;
   const reconciler = new Reconciler(options);
   await reconciler.poll();
   await reconciler.poll();

@@ -6,7 +6,7 @@ import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { StateCheck } from '../../cluster/node/maintenance/state-check.ts';
-import { Links } from '../../cluster/node/transport/links.ts';
+import { Channels } from '../../cluster/node/transport/channels.ts';
 import { clusterKeyOf } from '../../cluster/node/transport/tls.ts';
 import { Supervisor } from '../../cluster/supervisor.ts';
 import { makeClusterKeyPem, makeDaemonIdentity, parseClusterKeyPem } from '../../codec/auth/identity.ts';
@@ -115,11 +115,11 @@ test('so does a leader: another one takes its place', async ({ world }) => {
 test('what is remembered of a state keeps nothing else in memory', async ({ world, ann }) => {
   const engine = world.engine(1)!;
   const log = pino({ level: 'silent' });
-  const links = new Links(
+  const channels = new Channels(
     { identity: { keyPem: '', certPem: '' } as never, key: {} as never, log, hello: () => ({}) as never },
     {} as never,
   );
-  const check = new StateCheck({ engine, links, log, onDiverged: () => assert.unreachable() });
+  const check = new StateCheck({ engine, channels, log, onDiverged: () => assert.unreachable() });
   for (let i = 0; i < 20; i++) await ann.command('create_group', { group_id: `kept-${i}` });
   const index = 16 * Math.floor(engine.status().appliedIndex / 16);
   assert.is(check.hashAt(index)!.buffer.byteLength, 32);

@@ -12,10 +12,10 @@ import { attach, attachmentOf } from '../../cluster/store/attachments.ts';
 import { makeBackup } from '../../cluster/store/backup.ts';
 import { DamageError, isDamage } from '../../cluster/store/database.ts';
 import { openState } from '../../cluster/store/load-state.ts';
-import { markerAt } from '../../cluster/store/snapshot-forms.ts';
+import { markerAt } from '../../cluster/store/raft-snapshot-forms.ts';
 import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { DATABASE_FILE, Store } from '../../cluster/store/store.ts';
-import type { HistoryRow } from '../../codec/cluster/tracker-link.ts';
+import type { HistoryRow } from '../../codec/cluster/tracker-channel.ts';
 import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
 
 const INCARNATION = '0123456789abcdef0123456789abcdef';

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
 import { adminApi } from '../../codec/cluster/admin-api.ts';
-import { linkApi } from '../../codec/cluster/tracker-link.ts';
+import { channelApi } from '../../codec/cluster/tracker-channel.ts';
 import { controlApi } from '../../codec/control/control-api.ts';
 import { trackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import { lenient } from '../../codec/wire/lenient.ts';
@@ -66,7 +66,7 @@ test('whatever programs may ask and answer is read so, down to the last row', ()
     if ((value as { type?: unknown }).type === 'strict_object') strict.push(at);
     for (const [name, inner] of Object.entries(value)) if (name !== 'requirement') walk(`${at}.${name}`, inner);
   };
-  for (const [name, method] of Object.entries<Method>({ ...trackerApi, ...linkApi, ...adminApi, ...controlApi })) {
+  for (const [name, method] of Object.entries<Method>({ ...trackerApi, ...channelApi, ...adminApi, ...controlApi })) {
     const said: (Schema | undefined)[] = [method.params, method.result, method.event];
     for (const schema of said) if (schema) walk(name, lenient(schema));
   }

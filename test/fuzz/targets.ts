@@ -7,7 +7,7 @@ import { decodeInvitation, encodeInvitation, generateInvitation } from '../../co
 import { openTicket, signTicket } from '../../codec/auth/ticket.ts';
 import { parseTrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { adminApi, adminHelloSchema } from '../../codec/cluster/admin-api.ts';
-import { linkApi } from '../../codec/cluster/tracker-link.ts';
+import { channelApi } from '../../codec/cluster/tracker-channel.ts';
 import { decodeManifest, encodeManifest } from '../../codec/content/manifest.ts';
 import { decodeTree, encodeTree } from '../../codec/content/tree.ts';
 import { controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
@@ -234,7 +234,7 @@ export const TARGETS: readonly Target[] = [
     seed: (random) => Uint8Array.from(encodeCbor({ a: [1, 'x', null, { b: randomBytes(random(9)) }] })),
   },
   ...conversation('tracker', trackerApi),
-  ...conversation('link', linkApi),
+  ...conversation('link', channelApi),
   ...conversation('control', controlApi),
   ...conversation('admin', adminApi),
   document('admin hello', adminHelloSchema),

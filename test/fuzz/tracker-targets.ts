@@ -10,7 +10,12 @@ import { SnapshotImport } from '../../cluster/state/old-rules/snapshot-import.ts
 import { StateDamageError } from '../../cluster/state/storage/database.ts';
 import { packManifests, unpackManifests } from '../../cluster/store/manifest-pack.ts';
 import { decodeRaftMessage, encodeRaftMessage, type RaftMessageWire } from '../../codec/cluster/raft-messages.ts';
-import { decodeOutcomes, decodeProposals, encodeOutcomes, encodeProposals } from '../../codec/cluster/tracker-link.ts';
+import {
+  decodeOutcomes,
+  decodeProposals,
+  encodeOutcomes,
+  encodeProposals,
+} from '../../codec/cluster/tracker-channel.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { decodeRows, encodeRows } from '../../codec/wire/byte-rows.ts';
 import { manifestOf, TestFolder } from '../state/folder.ts';

@@ -19,7 +19,7 @@ export const HEARTBEAT_TICKS = 3;
 /** Round trip between trackers, a busy event loop and an fsync included. */
 export const ROUND_TRIP_TICKS = 3;
 /**
- * 400 to 800 ms of silence. A killed tracker is noticed by its broken links long before (some 100 ms), so this only matters for
+ * 400 to 800 ms of silence. A killed tracker is noticed by its broken channels long before (some 100 ms), so this only matters for
  * machines that vanish or freeze. One that is only busy says so (BUSY_SIGNAL).
  */
 export const ELECTION_TICKS = 20;
@@ -60,20 +60,20 @@ export const PENDING_COMMANDS_MAX = 20_000;
 /** How long a command waits for a quorum when its caller did not say. */
 export const COMMAND_MS_DEFAULT = 10_000;
 
-export interface SnapshotSettings {
+export interface RaftSnapshotSettings {
   /** Entries between two snapshots of the state; fewer when they are large (checkpointer.ts). */
   readonly everyEntries: number;
   /** Entries kept readable behind one, so that a follower that was away for a moment gets them instead of the snapshot. */
   readonly entriesKept: number;
 }
 /** Some 300 ms of replay at start. */
-export const SNAPSHOTS_DEFAULT: SnapshotSettings = { everyEntries: 25_000, entriesKept: 10_000 };
+export const SNAPSHOTS_DEFAULT: RaftSnapshotSettings = { everyEntries: 25_000, entriesKept: 10_000 };
 /** Between two chunks of a snapshot being written: the loop is free for everyone else. */
 export const SNAPSHOT_CHUNK_PAUSE_MS = 4;
 /** For one call of a snapshot transfer. It bounds how long a stalled receiver holds the stream. */
 export const SNAPSHOT_CALL_MS = 30_000;
 /**
- * The WAL of a state file that is being sent may grow to the larger of these. A link that keeps up with the log carries the file before
+ * The WAL of a state file that is being sent may grow to the larger of these. A network that keeps up with the log carries the file before
  * the log has grown by as much, and a byte of the log takes several in the WAL.
  */
 export const FROZEN_WAL_BYTES_MIN = 1_024 * MiB;
@@ -125,12 +125,12 @@ export const DIAL_BACKS_PER_ADDRESS = { burst: 10, perSecond: 0.2 } as const;
 export const DIAL_BACKOFF_MS_MIN = 50;
 export const DIAL_BACKOFF_MS_MAX = 1_000;
 /** A tracker whose host vanished is noticed after this; a killed one at once. */
-export const LINK_KEEP_ALIVE = { probeMs: 500, lostMs: 2_000 } as const;
+export const CHANNEL_KEEP_ALIVE = { probeMs: 500, lostMs: 2_000 } as const;
 /**
  * A tracker whose event loop stalls says so at this interval (transport/busy-signals.ts). After a longer stall, such as on a disk that
  * hangs, it counts as failed.
  */
-export const BUSY_SIGNAL = { everyMs: 3 * TICK_MS, stallMsMax: LINK_KEEP_ALIVE.lostMs } as const;
+export const BUSY_SIGNAL = { everyMs: 3 * TICK_MS, stallMsMax: CHANNEL_KEEP_ALIVE.lostMs } as const;
 
 assert(HEARTBEAT_TICKS * TICK_MS + 2 * BUSY_SIGNAL.everyMs < (ELECTION_TICKS * TICK_MS) / 2);
 assert(FORWARD_BYTES_MAX + ENTRY_BYTES_MAX < RAFT_PAYLOAD_BYTES_MAX);

@@ -3,11 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { hasOldRules } from '../../state/base/limits.ts';
-import { IMAGE_CHUNK_BYTES, ImageWriter, markerAt } from '../../store/snapshot-forms.ts';
-import { holdsState, type Snapshot } from '../../store/snapshot-table.ts';
+import { IMAGE_CHUNK_BYTES, ImageWriter, markerAt } from '../../store/raft-snapshot-forms.ts';
+import { holdsState, type RaftSnapshot } from '../../store/raft-snapshot-table.ts';
 import type { Image } from '../../store/state-file.ts';
 import type { Store } from '../../store/store.ts';
-import { SNAPSHOT_CHUNK_PAUSE_MS, type SnapshotSettings } from '../base/settings.ts';
+import { type RaftSnapshotSettings, SNAPSHOT_CHUNK_PAUSE_MS } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
 
 const MIB = 1024 * 1024;
@@ -29,7 +29,7 @@ export class Checkpointer {
   readonly #store: Store;
   readonly #driver: Driver;
   readonly #log: Logger;
-  readonly #settings: SnapshotSettings;
+  readonly #settings: RaftSnapshotSettings;
   readonly #retainEvents: number | null;
   readonly #neededAfter: () => number;
   /** The bytes of entries since the last snapshot, and the log's size then, as `Driver.appliedBytes` counts. */
@@ -49,7 +49,7 @@ export class Checkpointer {
     store: Store,
     driver: Driver,
     log: Logger,
-    settings: SnapshotSettings,
+    settings: RaftSnapshotSettings,
     retainEvents: number | null,
     neededAfter: () => number = () => Number.POSITIVE_INFINITY,
   ) {
@@ -129,7 +129,7 @@ export class Checkpointer {
     }
   }
 
-  #complete(snapshot: Snapshot): void {
+  #complete(snapshot: RaftSnapshot): void {
     const kept = { entries: this.#settings.entriesKept, bytes: this.#logBytesMax };
     this.#store.completeSnapshot(snapshot, kept, Math.max(this.#neededAfter(), this.#store.log.firstIndex()));
     this.#log.info({ index: snapshot.meta.index, size: this.#driver.stateFile.size }, 'snapshot taken');

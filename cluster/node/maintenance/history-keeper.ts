@@ -2,13 +2,13 @@
 // old ones (--retain-events). It does a little each second, since nothing waits for it.
 
 import type { Logger } from 'pino';
-import { ATTACHMENTS_PER_CALL_MAX } from '../../../codec/cluster/tracker-link.ts';
+import { ATTACHMENTS_PER_CALL_MAX } from '../../../codec/cluster/tracker-channel.ts';
 import { toMtError } from '../../../codec/errors.ts';
 import type { Gap, Unattached } from '../../store/history.ts';
-import { isImage } from '../../store/snapshot-forms.ts';
+import { isImage } from '../../store/raft-snapshot-forms.ts';
 import type { Store } from '../../store/store.ts';
-import type { LinkConnection } from '../transport/link.ts';
-import type { Links } from '../transport/links.ts';
+import type { ChannelConnection } from '../transport/channel.ts';
+import type { Channels } from '../transport/channels.ts';
 
 const CALL_MS = 5_000;
 /** The answers fetched, and the rows deleted, in one round. */
@@ -22,7 +22,7 @@ const BACKOFF_POLLS = 30;
 
 export class HistoryKeeper {
   readonly #store: Store;
-  readonly #links: Links;
+  readonly #channels: Channels;
   readonly #log: Logger;
   readonly #retainEvents: number | null;
   /** The missing rows. undefined until they are looked up, at the start and after each installed snapshot. */
@@ -34,9 +34,9 @@ export class HistoryKeeper {
   #busy = false;
 
   /** @param retainEvents how many events to keep at least; null: all. */
-  constructor(store: Store, links: Links, log: Logger, retainEvents: number | null) {
+  constructor(store: Store, channels: Channels, log: Logger, retainEvents: number | null) {
     this.#store = store;
-    this.#links = links;
+    this.#channels = channels;
     this.#log = log;
     this.#retainEvents = retainEvents;
     store.snapshots.keepOldest = retainEvents !== null;
@@ -87,7 +87,7 @@ export class HistoryKeeper {
 
   /** @returns false when nobody has the next row. */
   async #fetch(gap: Gap): Promise<boolean> {
-    for (const { rpc, number } of this.#links.all) {
+    for (const { rpc, number } of this.#channels.all) {
       if (!rpc) continue;
       const { rows } = await rpc.call('get_history', gap, { timeoutMs: CALL_MS }).catch((error: unknown) => {
         this.#log.debug({ tracker: number, error: toMtError(error).message }, 'history could not be fetched');
@@ -119,7 +119,7 @@ export class HistoryKeeper {
     if (to <= from) return;
     let missing = history.unattached(from, to);
     let isAsked = false;
-    for (const { rpc } of this.#links.all) {
+    for (const { rpc } of this.#channels.all) {
       // A tracker of an earlier release has no such call.
       const left = rpc && (await this.#fetchAttachments(rpc, missing).catch(() => null));
       isAsked ||= left !== null;
@@ -130,7 +130,7 @@ export class HistoryKeeper {
   }
 
   /** @returns the rows for which that tracker has none. */
-  async #fetchAttachments(rpc: LinkConnection, rows: readonly Unattached[]): Promise<Unattached[]> {
+  async #fetchAttachments(rpc: ChannelConnection, rows: readonly Unattached[]): Promise<Unattached[]> {
     const left: Unattached[] = [];
     for (let at = 0; at < rows.length; ) {
       const asked = rows.slice(at, at + ATTACHMENTS_PER_CALL_MAX);

@@ -12,7 +12,7 @@ import { stateHash } from '../../state/model/state.ts';
 import { StateDamageError } from '../../state/storage/database.ts';
 import { sha256 } from '../base/digest.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
-import type { Links } from '../transport/links.ts';
+import type { Channels } from '../transport/channels.ts';
 
 /** A hash takes some 2 µs. */
 const EVERY_ENTRIES = 16;
@@ -22,7 +22,7 @@ const ASK_MS = 1_000;
 
 export interface StateCheckOptions {
   readonly engine: RaftEngine;
-  readonly links: Links;
+  readonly channels: Channels;
   readonly log: Logger;
   /** This tracker's state is not that of the majority. */
   readonly onDiverged: (error: StateDamageError) => void;
@@ -109,9 +109,9 @@ export class StateCheck {
 
   /** Tells a diverged tracker the majority's hash. It closes its connections at once. */
   async #tell(node: NodeId, index: number, hash: Uint8Array): Promise<void> {
-    const { links, log } = this.#options;
+    const { channels, log } = this.#options;
     try {
-      await links.byNode(node)?.rpc?.call('majority_hash', { index, hash }, { timeoutMs: ASK_MS });
+      await channels.byNode(node)?.rpc?.call('majority_hash', { index, hash }, { timeoutMs: ASK_MS });
     } catch (error) {
       log.debug({ error: toMtError(error).message }, 'told a tracker that its state is wrong');
     }
@@ -119,10 +119,10 @@ export class StateCheck {
 
   /** null: it does not know, or is not connected; undefined: no answer. */
   async #ask(node: NodeId, index: number): Promise<string | null | undefined> {
-    const { engine, links, log } = this.#options;
+    const { engine, channels, log } = this.#options;
     if (node === engine.id) return hex(this.hashAt(index));
     try {
-      const answer = await links.byNode(node)?.rpc?.call('state_hash_at', { index }, { timeoutMs: ASK_MS });
+      const answer = await channels.byNode(node)?.rpc?.call('state_hash_at', { index }, { timeoutMs: ASK_MS });
       return hex(answer?.hash ?? null);
     } catch (error) {
       log.debug({ error: toMtError(error).message }, 'a state was not compared');

@@ -8,7 +8,7 @@ import type { MembershipChange, RefusalReason } from '../../raft/types.ts';
 import { randomToken } from '../base/tokens.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import { currentMembers, nextNumber, type RosterEntry, removedNote, rosterOf } from '../replication/roster.ts';
-import type { Links } from '../transport/links.ts';
+import type { Channels } from '../transport/channels.ts';
 
 /** How long to wait for an earlier change or a new leader's first commit. Both take milliseconds. */
 const WAIT_MS_MAX = 5_000;
@@ -24,11 +24,11 @@ const TRANSIENT: ReadonlySet<RefusalReason> = new Set([
 
 export class Administrator {
   readonly #engine: RaftEngine;
-  readonly #links: Links;
+  readonly #channels: Channels;
 
-  constructor(engine: RaftEngine, links: Links) {
+  constructor(engine: RaftEngine, channels: Channels) {
     this.#engine = engine;
-    this.#links = links;
+    this.#channels = channels;
   }
 
   /** Here or on the leader. @throws MtError saying why not; NO_QUORUM when nobody leads. */
@@ -37,7 +37,7 @@ export class Administrator {
     for (;;) {
       if (this.#engine.isLeader) return this.actAsLeader(action);
       const { leader } = this.#engine.status();
-      const rpc = leader === null ? null : this.#links.byNumber(leader)?.rpc;
+      const rpc = leader === null ? null : this.#channels.byNumber(leader)?.rpc;
       if (rpc) return rpc.call('administer', { action }, { timeoutMs: 2 * WAIT_MS_MAX });
       if (performance.now() > deadlineMs) throw noLeader();
       await sleep(AGAIN_MS);

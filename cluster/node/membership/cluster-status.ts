@@ -2,7 +2,7 @@
 import { formatAddress } from '../../../codec/ids.ts';
 import type { TrackerStatus } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Engine, EngineStatus } from '../replication/engine.ts';
-import type { Links } from '../transport/links.ts';
+import type { Channels } from '../transport/channels.ts';
 
 /** A running tracker answers in a few ms. */
 const ASK_MS = 500;
@@ -11,9 +11,9 @@ const UNKNOWN = { term: null, last_index: null, commit_index: null, applied_inde
 export type StatusRow = Omit<TrackerStatus['trackers'][number], 'lag' | 'reachable'>;
 type Entry = EngineStatus['members'][number];
 
-export async function clusterStatus(own: StatusRow, engine: Engine, links: Links): Promise<TrackerStatus> {
+export async function clusterStatus(own: StatusRow, engine: Engine, channels: Channels): Promise<TrackerStatus> {
   const { members, leader } = engine.status();
-  const rows = await Promise.all(members.map((member) => (member.number === own.number ? own : ask(member, links))));
+  const rows = await Promise.all(members.map((member) => (member.number === own.number ? own : ask(member, channels))));
   const lastOf = (row: StatusRow) => row.last_index ?? 0;
   const leading = rows.find((row) => row.role === 'leader');
   const newest = leading ? lastOf(leading) : Math.max(0, ...rows.map(lastOf));
@@ -57,33 +57,33 @@ export interface OtherClock {
 }
 
 /** The clocks of the trackers that answer. */
-export async function otherClocks(own: number, engine: Engine, links: Links): Promise<OtherClock[]> {
+export async function otherClocks(own: number, engine: Engine, channels: Channels): Promise<OtherClock[]> {
   const others = engine.status().members.filter(({ number, standing }) => number !== own && standing !== 'removed');
-  const clocks = await Promise.all(others.map(({ number }) => clockOf(number, links)));
+  const clocks = await Promise.all(others.map(({ number }) => clockOf(number, channels)));
   return clocks.filter((clock) => clock !== null);
 }
 
 /** The answer also measures the round trip. */
-export async function clockOf(number: number, links: Links): Promise<OtherClock | null> {
-  const link = links.byNumber(number);
-  if (!link?.rpc) return null;
+export async function clockOf(number: number, channels: Channels): Promise<OtherClock | null> {
+  const channel = channels.byNumber(number);
+  if (!channel?.rpc) return null;
   const askedAtMs = Date.now();
   const from = performance.now();
   try {
-    const { now } = await link.rpc.call('clock', {}, { timeoutMs: ASK_MS });
-    link.noteRoundTrip(performance.now() - from);
+    const { now } = await channel.rpc.call('clock', {}, { timeoutMs: ASK_MS });
+    channel.noteRoundTrip(performance.now() - from);
     return { number, ahead_ms: Math.round(now - (askedAtMs + Date.now()) / 2) };
   } catch {
     return null; // it is unreachable, or of an older release
   }
 }
 
-async function ask(member: Entry, links: Links): Promise<StatusRow> {
+async function ask(member: Entry, channels: Channels): Promise<StatusRow> {
   const { number, standing } = member;
   const known = { number, address: formatAddress(member) };
   if (standing === 'removed') return { ...known, role: 'removed', ...UNKNOWN };
   try {
-    const rpc = links.byNumber(number)?.rpc;
+    const rpc = channels.byNumber(number)?.rpc;
     if (rpc) return { ...(await rpc.call('status', {}, { timeoutMs: ASK_MS })), ...known };
   } catch {
     // shown as unreachable

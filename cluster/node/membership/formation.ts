@@ -3,11 +3,11 @@
 // decides, so there cannot be two foundings, and until then there is no data to lose.
 import { createHash } from 'node:crypto';
 import type { Logger } from 'pino';
-import type { Founder } from '../../../codec/cluster/tracker-link.ts';
+import type { Founder } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
-import type { Links } from '../transport/links.ts';
+import type { Channels } from '../transport/channels.ts';
 
 const CONFIRM_MS = 3_000;
 /** The polling interval. What it waits for is logged when that changes. */
@@ -18,7 +18,7 @@ export interface FormationOptions {
   readonly incarnation: string;
   /** From the tracker file: tracker N is addresses[N - 1]. */
   readonly addresses: readonly Address[];
-  readonly links: Links;
+  readonly channels: Channels;
   /** Why this tracker may only join a cluster, not found one; null if it may found one. */
   readonly onlyJoins: string | null;
   readonly log: Logger;
@@ -78,12 +78,12 @@ export class Formation {
 
   async #poll(): Promise<void> {
     if (this.#asking || this.#over) return;
-    const { number, incarnation, addresses, links, onlyJoins } = this.#options;
+    const { number, incarnation, addresses, channels, onlyJoins } = this.#options;
     const founders: Founder[] = [];
     const missing: string[] = [];
     for (const [at, address] of addresses.entries()) {
       const other = at + 1;
-      const hello = other === number ? null : links.byNumber(other)?.hello;
+      const hello = other === number ? null : channels.byNumber(other)?.hello;
       if (other === number) founders.push({ number, incarnation, ...address });
       else if (!hello) missing.push(`tracker ${other} (${formatAddress(address)})`);
       else if (hello.cluster_id !== null) {
@@ -117,7 +117,7 @@ export class Formation {
   }
 
   #call(number: number, method: 'confirm_founding', params: { founders: Founder[] }) {
-    const rpc = this.#options.links.byNumber(number)?.rpc;
+    const rpc = this.#options.channels.byNumber(number)?.rpc;
     if (!rpc) throw new MtError('TRACKER_UNREACHABLE', `Tracker ${number} is gone again`);
     return rpc.call(method, params, { timeoutMs: CONFIRM_MS });
   }

@@ -2,13 +2,13 @@
 // learner, replaces its previous incarnation, and votes once it has caught up. There is one membership change at a
 // time, and every step is in the log. The leader also notifies founders that missed the founding, and removed trackers.
 import type { Logger } from 'pino';
-import type { Founder } from '../../../codec/cluster/tracker-link.ts';
+import type { Founder } from '../../../codec/cluster/tracker-channel.ts';
 import { type ErrorCode, toMtError } from '../../../codec/errors.ts';
 import type { MembershipChange } from '../../raft/types.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import { currentMembers, rosterOf } from '../replication/roster.ts';
-import type { Link } from '../transport/link.ts';
-import type { Links } from '../transport/links.ts';
+import type { Channel } from '../transport/channel.ts';
+import type { Channels } from '../transport/channels.ts';
 
 const CALL_MS = 2_000;
 /** The rounds without a leader after which the reason is logged. */
@@ -16,7 +16,7 @@ const LEADERLESS_POLLS = 5;
 
 export interface ReconcilerOptions {
   readonly engine: RaftEngine;
-  readonly links: Links;
+  readonly channels: Channels;
   readonly log: Logger;
   readonly clusterId: string;
   /** Null on a tracker that joined later. The founders notify each other. */
@@ -50,21 +50,21 @@ export class Reconciler {
     try {
       this.#explainNoLeader();
       // One tracker's refusal must not block the others.
-      for (const link of this.#options.links.all)
-        if (await this.#reconcileMember(link).catch(this.#onRefused(link))) break;
+      for (const channel of this.#options.channels.all)
+        if (await this.#reconcileMember(channel).catch(this.#onRefused(channel))) break;
     } finally {
       this.#busy = false;
     }
   }
 
   /** @returns whether something changed. The rest follows in the next round. */
-  async #reconcileMember(link: Link): Promise<boolean> {
-    if (await this.#tellFounder(link)) return false;
-    if (!this.#options.engine.isLeader || (await this.#tellRemoved(link))) return false;
-    return this.#takeIn(link);
+  async #reconcileMember(channel: Channel): Promise<boolean> {
+    if (await this.#tellFounder(channel)) return false;
+    if (!this.#options.engine.isLeader || (await this.#tellRemoved(channel))) return false;
+    return this.#takeIn(channel);
   }
 
-  #onRefused({ number }: Link): (error: unknown) => false {
+  #onRefused({ number }: Channel): (error: unknown) => false {
     return (error) => {
       const { code, message } = toMtError(error);
       const isNew = this.#refusals.get(number) !== message;
@@ -76,7 +76,7 @@ export class Reconciler {
   }
 
   /** Notifies a founder that crashed before it learned of the founding. */
-  async #tellFounder({ hello, rpc }: Link): Promise<boolean> {
+  async #tellFounder({ hello, rpc }: Channel): Promise<boolean> {
     const { founders, clusterId } = this.#options;
     if (!hello || !rpc || hello.cluster_id !== null) return false;
     if (!founders?.some((founder) => founder.incarnation === hello.incarnation)) return false;
@@ -84,7 +84,7 @@ export class Reconciler {
     return true;
   }
 
-  async #tellRemoved({ hello, rpc, number }: Link): Promise<boolean> {
+  async #tellRemoved({ hello, rpc, number }: Channel): Promise<boolean> {
     const { engine, clusterId } = this.#options;
     if (!hello || !rpc) return false;
     // A removed tracker stops permanently, so it is told only once the removal is applied.
@@ -95,7 +95,7 @@ export class Reconciler {
   }
 
   /** The next step towards having this incarnation of the tracker, and no other, as a voter. */
-  async #takeIn({ hello, rpc, number }: Link): Promise<boolean> {
+  async #takeIn({ hello, rpc, number }: Channel): Promise<boolean> {
     const { engine, clusterId } = this.#options;
     if (!hello || !rpc) return false;
     const { voters, learners, info } = engine.membership;
@@ -124,17 +124,17 @@ export class Reconciler {
 
   /** Logs which voters are missing, once there has been no leader for a while. */
   #explainNoLeader(): void {
-    const { engine, links, log } = this.#options;
+    const { engine, channels, log } = this.#options;
     this.#leaderlessPolls = engine.status().leader === null ? this.#leaderlessPolls + 1 : 0;
     if (this.#leaderlessPolls === 0) this.#said = '';
     if (this.#leaderlessPolls < LEADERLESS_POLLS) return;
     const { voters, info } = engine.membership;
     if (voters.length === 0) return; // a learner that has not heard of any yet
-    const missing = voters.filter((node) => node !== engine.id && !links.byNode(node)?.hello);
+    const missing = voters.filter((node) => node !== engine.id && !channels.byNode(node)?.hello);
     if (2 * (voters.length - missing.length) > voters.length) return;
     const inWords = missing.map((node) => {
       const number = Number(info[node]?.number);
-      const isOther = links.byNumber(number)?.hello;
+      const isOther = channels.byNumber(number)?.hello;
       return `tracker ${number} ${isOther ? 'came back without its data' : 'does not answer'}`;
     });
     const what = `Nobody can lead: of ${voters.length} voters, ${inWords.join(', ')}`;

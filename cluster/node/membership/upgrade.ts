@@ -7,19 +7,19 @@ import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
 import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
-import type { Links } from '../transport/links.ts';
+import type { Channels } from '../transport/channels.ts';
 
 const CALL_MS = 2_000;
 
 export class Upgrade {
   readonly #engine: RaftEngine;
-  readonly #links: Links;
+  readonly #channels: Channels;
   readonly #log: Logger;
   #busy = false;
 
-  constructor(engine: RaftEngine, links: Links, log: Logger) {
+  constructor(engine: RaftEngine, channels: Channels, log: Logger) {
     this.#engine = engine;
-    this.#links = links;
+    this.#channels = channels;
     this.#log = log;
   }
 
@@ -45,7 +45,7 @@ export class Upgrade {
 
   /** @throws MtError while it cannot be asked. */
   async #rulesOf(node: string): Promise<number> {
-    const rpc = this.#links.byNode(node)?.rpc;
+    const rpc = this.#channels.byNode(node)?.rpc;
     if (!rpc) return 0;
     try {
       return (await rpc.call('rules', {}, { timeoutMs: CALL_MS })).version;

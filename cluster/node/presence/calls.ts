@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
-import type { Links } from '../transport/links.ts';
+import type { Channels } from '../transport/channels.ts';
 
 /** Another tracker answers in milliseconds. After this, the call proceeds without it. */
 const PASS_MS_MAX = 2_000;
@@ -29,11 +29,11 @@ interface Listener {
 }
 
 export class Calls {
-  readonly #links: Pick<Links, 'all' | 'byNumber'>;
+  readonly #channels: Pick<Channels, 'all' | 'byNumber'>;
   readonly #listeners = new Map<string, Listener>();
 
-  constructor(links: Pick<Links, 'all' | 'byNumber'>) {
-    this.#links = links;
+  constructor(channels: Pick<Channels, 'all' | 'byNumber'>) {
+    this.#channels = channels;
   }
 
   /** Registers a daemon's event stream. @returns a function that unregisters it. */
@@ -59,7 +59,7 @@ export class Calls {
     const listener = this.#listeners.get(to);
     if (!listener) return null;
     // A caller on loopback runs on its tracker's computer, so others reach it at that tracker's address.
-    const trackerHost = via === undefined ? listener.trackerHost : this.#links.byNumber(via)?.address.host;
+    const trackerHost = via === undefined ? listener.trackerHost : this.#channels.byNumber(via)?.address.host;
     // Behind one-to-one NAT that address is private, and would name a third party in the network of a daemon outside.
     const isBesideTracker = (host: string) =>
       isLoopback(call.seen.host) && host === trackerHost && (!isPrivate(host) || isPrivate(listener.seen.host));
@@ -77,7 +77,7 @@ export class Calls {
   async call(to: string, call: PeerCall): Promise<Address | null> {
     const here = this.deliver(to, call);
     const heard = here ? [here] : [];
-    const asked = [...this.#links.all].map(async ({ rpc }) => {
+    const asked = [...this.#channels.all].map(async ({ rpc }) => {
       const answer = await rpc?.call('pass_call', { to, call }, { timeoutMs: PASS_MS_MAX });
       if (!answer?.heard) throw new Error('not there');
       heard.push(answer.heard);

@@ -24,8 +24,8 @@ import { hasOldRules } from '../../state/base/limits.ts';
 import type { Applied } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
 import { applyEntry } from '../../store/apply-entry.ts';
+import type { RaftSnapshot } from '../../store/raft-snapshot-table.ts';
 import { applyRows } from '../../store/replay.ts';
-import type { Snapshot } from '../../store/snapshot-table.ts';
 import type { Image } from '../../store/state-file.ts';
 import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from '../../store/state-file.ts';
 import type { Store } from '../../store/store.ts';
@@ -53,8 +53,8 @@ export interface DriverHost {
   onFatal(error: unknown): void;
 }
 
-export interface ReceivedSnapshot {
-  readonly snapshot: Snapshot;
+export interface ReceivedRaftSnapshot {
+  readonly snapshot: RaftSnapshot;
   /** Its state file, closed and durable. */
   readonly path: string;
 }
@@ -79,7 +79,7 @@ export class Driver {
    * Received snapshots by index. A write that waits for disk space refers to its own, even after a newer one has
    * arrived.
    */
-  readonly #received = new Map<Index, ReceivedSnapshot>();
+  readonly #received = new Map<Index, ReceivedRaftSnapshot>();
   /** Known to be committed and durable here. The state may be behind it. */
   #commit: Index;
   /** Null unless the state could not be saved for lack of room. Else when to try again. */
@@ -223,7 +223,7 @@ export class Driver {
   }
 
   /** Takes a complete, verified snapshot. It is kept until it is installed or declined. */
-  offerSnapshot(received: ReceivedSnapshot, message: Message): void {
+  offerSnapshot(received: ReceivedRaftSnapshot, message: Message): void {
     this.#received.set(received.snapshot.meta.index, received);
     this.input({ type: 'message', message });
   }
@@ -302,7 +302,7 @@ export class Driver {
   }
 
   /** Replaces the state with the received snapshot. */
-  #install({ snapshot, path }: ReceivedSnapshot): void {
+  #install({ snapshot, path }: ReceivedRaftSnapshot): void {
     const own = join(this.#store.dataDir, STATE_FILE);
     this.closeState();
     replaceStateFile(path, own);

@@ -1,6 +1,6 @@
 // Sends commands from a follower to the leader: the follower packs them into frames, and the leader reads and checks them.
 import { hash } from 'node:crypto';
-import type { ForwardedProposal } from '../../../codec/cluster/tracker-link.ts';
+import type { ForwardedProposal } from '../../../codec/cluster/tracker-channel.ts';
 import { checkForLog } from '../../state/log/gate.ts';
 import { attach } from '../../store/attachments.ts';
 import { FORWARD_BYTES_MAX } from '../base/settings.ts';

@@ -1,15 +1,15 @@
 // Commands that wait for their outcome. Those of daemons connected here go to the leader. If their fate is unclear, they are sent again
 // with the same request id, until their deadline. Commands that other trackers forwarded to this leader are answered once. This file
-// owns refs, deadlines and answers, and knows neither links nor the core: `takeWaiting` returns the commands that should leave now.
+// owns refs, deadlines and answers, and knows neither channels nor the core: `takeWaiting` returns the commands that should leave now.
 
-import type { Outcome } from '../../../codec/cluster/tracker-link.ts';
+import type { Outcome } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError, noQuorum } from '../../../codec/errors.ts';
 import type { Ref, RefusalReason } from '../../raft/types.ts';
 import { needsNewerTrackers } from '../../state/access/guards.ts';
 import type { Reply, ResultOf } from '../../state/log/types.ts';
 import { type Attachment, attach, attachmentOf } from '../../store/attachments.ts';
 import { COMMAND_MS_DEFAULT, PENDING_COMMANDS_MAX } from '../base/settings.ts';
-import type { AcceptedLink } from '../transport/links.ts';
+import type { AcceptedChannel } from '../transport/channels.ts';
 
 export interface Outgoing {
   readonly ref: Ref;
@@ -34,7 +34,7 @@ interface Own {
 }
 interface Forwarded {
   readonly kind: 'forwarded';
-  readonly from: AcceptedLink;
+  readonly from: AcceptedChannel;
   readonly remoteRef: Ref;
 }
 
@@ -48,7 +48,7 @@ export class PendingCommands {
   readonly #joined = new Map<Ref, readonly Ref[]>();
   #nextRef = 1;
   /** Outcomes for other trackers, sent once a turn. */
-  #answers = new Map<AcceptedLink, Outcome[]>();
+  #answers = new Map<AcceptedChannel, Outcome[]>();
 
   /** The number of unanswered commands, forwarded ones included. */
   get size(): number {
@@ -88,7 +88,7 @@ export class PendingCommands {
   }
 
   /** A command that another tracker forwarded to us. */
-  addForwarded(from: AcceptedLink, remoteRef: Ref): Ref {
+  addForwarded(from: AcceptedChannel, remoteRef: Ref): Ref {
     const ref = this.nextRef();
     this.#byRef.set(ref, { kind: 'forwarded', from, remoteRef });
     return ref;
@@ -164,7 +164,7 @@ export class PendingCommands {
     else this.unknown(outcome.ref);
   }
 
-  /** The link to the leader broke, so the outcome of every forwarded command is unknown. */
+  /** The channel to the leader broke, so the outcome of every forwarded command is unknown. */
   lostLeader(): void {
     for (const ref of [...this.#away]) this.unknown(ref);
   }
@@ -183,7 +183,7 @@ export class PendingCommands {
   }
 
   /** Hands each other tracker its outcomes of this turn. */
-  takeAnswers(): Map<AcceptedLink, Outcome[]> {
+  takeAnswers(): Map<AcceptedChannel, Outcome[]> {
     const answers = this.#answers;
     if (answers.size > 0) this.#answers = new Map();
     return answers;

@@ -1,4 +1,4 @@
-// Implements the Engine interface with our Raft. It connects the driver, pending commands, read barriers and links. A follower passes
+// Implements the Engine interface with our Raft. It connects the driver, pending commands, read barriers and channels. A follower passes
 // commands to the leader, which adds the time. It knows no method of the servers.
 
 import { randomInt } from 'node:crypto';
@@ -11,7 +11,7 @@ import {
   type Outcome,
   PROPOSE_FRAME,
   PROPOSED_FRAME,
-} from '../../../codec/cluster/tracker-link.ts';
+} from '../../../codec/cluster/tracker-channel.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type {
   Input,
@@ -32,7 +32,7 @@ import type { State } from '../../state/model/state.ts';
 import type { StateFile } from '../../store/state-file.ts';
 import type { Store } from '../../store/store.ts';
 import { RAFT_SETTINGS, SWEEP_TICKS, TICK_MS } from '../base/settings.ts';
-import type { AcceptedLink, Links } from '../transport/links.ts';
+import type { AcceptedChannel, Channels } from '../transport/channels.ts';
 import { Changes, type TransferOutcome } from './changes.ts';
 import { Driver, type DriverHost } from './driver.ts';
 import type { Engine, EngineStatus, Proposed, ProposeOptions } from './engine.ts';
@@ -48,7 +48,7 @@ const DRAIN_POLL_MS = 5;
 export interface RaftEngineOptions {
   readonly store: Store;
   readonly stateFile: StateFile;
-  readonly links: Links;
+  readonly channels: Channels;
   readonly log: Logger;
   readonly onRoleChange: (change: RoleChange) => void;
   readonly onMembership: (membership: Membership) => void;
@@ -181,13 +181,13 @@ export class RaftEngine implements Engine, DriverHost {
     while (!isOver() && performance.now() < deadlineMs) await sleep(DRAIN_POLL_MS);
   }
 
-  // Events from the links.
+  // Events from the channels.
 
   onMessage(message: Message): void {
     this.driver.input({ type: 'message', message });
   }
 
-  onProposals(from: AcceptedLink, proposals: ForwardedProposal[]): void {
+  onProposals(from: AcceptedChannel, proposals: ForwardedProposal[]): void {
     for (const [remoteRef, data, manifest] of proposals) {
       const ref = this.#commands.addForwarded(from, remoteRef);
       const refusal = receive(data, manifest, this.state.version);
@@ -201,12 +201,12 @@ export class RaftEngine implements Engine, DriverHost {
     for (const outcome of outcomes) this.#commands.outcome(outcome);
   }
 
-  onLinkDown(node: NodeId): void {
+  onChannelDown(node: NodeId): void {
     if (node === this.#leader) this.#commands.lostLeader();
     this.driver.input({ type: 'unreachable', node });
   }
 
-  onLinkUp(): void {
+  onChannelUp(): void {
     this.driver.wake();
   }
 
@@ -221,11 +221,11 @@ export class RaftEngine implements Engine, DriverHost {
   // The DriverHost interface.
 
   send(message: Message): void {
-    this.#options.links.send(message);
+    this.#options.channels.send(message);
   }
 
   flush(): void {
-    this.#options.links.flush();
+    this.#options.channels.flush();
   }
 
   collect(): readonly Input[] {
@@ -299,7 +299,7 @@ export class RaftEngine implements Engine, DriverHost {
   }
 
   onTick(ticks: number): void {
-    this.#options.links.busySignals.tick();
+    this.#options.channels.busySignals.tick();
     this.#ticks += ticks;
     this.#reads.retry();
     if (this.#ticks >= SWEEP_TICKS) {
@@ -317,7 +317,7 @@ export class RaftEngine implements Engine, DriverHost {
 
   /** Forwards waiting commands to the leader, if it is known and connected. */
   #forward(): void {
-    const rpc = this.#leader === null ? null : this.#options.links.byNode(this.#leader)?.rpc;
+    const rpc = this.#leader === null ? null : this.#options.channels.byNode(this.#leader)?.rpc;
     if (!rpc) return;
     for (const batch of inFrames(this.#commands.takeWaiting(true))) rpc.send(PROPOSE_FRAME, encodeProposals(batch));
   }

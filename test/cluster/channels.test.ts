@@ -1,10 +1,10 @@
-// Links between two trackers while timers stand still: what happens here waits for no backoff.
+// Channels between two trackers while timers stand still: what happens here waits for no backoff.
 import { mock } from 'node:test';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { CONNECTIONS_DEFAULT } from '../../cluster/node/base/settings.ts';
-import { Links, type LinksHost } from '../../cluster/node/transport/links.ts';
+import { Channels, type ChannelsHost } from '../../cluster/node/transport/channels.ts';
 import { clusterKeyOf, type Listener, listen, makeIdentity } from '../../cluster/node/transport/tls.ts';
 import { makeClusterKeyPem, parseClusterKeyPem } from '../../codec/auth/identity.ts';
 import { freePorts } from '../harness/free-ports.ts';
@@ -22,36 +22,36 @@ async function turnsUntil(what: string, condition: () => boolean): Promise<void>
   }
 }
 
-/** Tracker `number`, its links only. */
+/** Tracker `number`, its channels only. */
 async function endOf(number: number, ports: readonly number[]) {
   const identity = await makeIdentity(key, number);
   const log = pino({ level: 'silent' });
   const hello = () => ({ role: 'tracker', number, incarnation: `${number}`.repeat(32), cluster_id: null }) as const;
-  const host: LinksHost = {
+  const host: ChannelsHost = {
     onMessage: () => {},
     onProposals: () => {},
     onOutcomes: () => {},
     onUp: () => {},
     onDown: () => {},
-    linkHandlers: () => assert.unreachable() as never,
+    channelHandlers: () => assert.unreachable() as never,
     attachment: () => null,
     onInternalError: (error) => {
       throw error;
     },
   };
-  const links = new Links({ identity, key, log, hello }, host);
+  const channels = new Channels({ identity, key, log, hello }, host);
   let listener: Listener | null = null;
   return {
-    links,
+    channels,
     open: async () => {
       const address = { host: '127.0.0.1', port: ports[number - 1]! };
       listener = await listen(address, identity, key, CONNECTIONS_DEFAULT, (socket, role) => {
-        if (role.role === 'tracker') links.accept(socket, role.number);
+        if (role.role === 'tracker') channels.accept(socket, role.number);
       });
     },
-    dial: (other: number) => links.setPeers(new Map([[other, { host: '127.0.0.1', port: ports[other - 1]! }]])),
+    dial: (other: number) => channels.setPeers(new Map([[other, { host: '127.0.0.1', port: ports[other - 1]! }]])),
     close: async () => {
-      links.close();
+      channels.close();
       await listener?.close();
     },
   };
@@ -65,11 +65,11 @@ test('a tracker that comes back is dialled when it dials, whatever is left of a 
   mock.timers.enable({ apis: ['setTimeout'] });
   try {
     stays.dial(2);
-    await turnsUntil('nobody is there', () => stays.links.byNumber(2)!.problem !== '');
+    await turnsUntil('nobody is there', () => stays.channels.byNumber(2)!.problem !== '');
     await returns.open();
     returns.dial(1);
-    await turnsUntil('one way', () => returns.links.byNumber(1)!.rpc !== null);
-    await turnsUntil('the other way', () => stays.links.byNumber(2)!.rpc !== null);
+    await turnsUntil('one way', () => returns.channels.byNumber(1)!.rpc !== null);
+    await turnsUntil('the other way', () => stays.channels.byNumber(2)!.rpc !== null);
   } finally {
     mock.timers.reset();
     await Promise.all([stays.close(), returns.close()]);

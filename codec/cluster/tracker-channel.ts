@@ -52,7 +52,7 @@ const founders = v.pipe(v.array(founderSchema), v.minLength(1), v.maxLength(64))
 const trackerAtSchema = v.strictObject({ number: countSchema, ...addressSchema.entries });
 export type TrackerAt = v.InferOutput<typeof trackerAtSchema>;
 
-export const snapshotHeaderSchema = v.strictObject({
+export const raftSnapshotHeaderSchema = v.strictObject({
   meta: snapshotMetaSchema,
   /** Chain hash of the entry at meta.index. */
   chain: sha256Schema,
@@ -61,9 +61,9 @@ export const snapshotHeaderSchema = v.strictObject({
   /** SHA-256 of all chunks, one after the other. */
   hash: sha256Schema,
 });
-export type SnapshotHeader = v.InferOutput<typeof snapshotHeaderSchema>;
+export type RaftSnapshotHeader = v.InferOutput<typeof raftSnapshotHeaderSchema>;
 
-export const checkpointHeaderSchema = v.pick(snapshotHeaderSchema, ['meta', 'chain', 'size']);
+export const checkpointHeaderSchema = v.pick(raftSnapshotHeaderSchema, ['meta', 'chain', 'size']);
 export type CheckpointHeader = v.InferOutput<typeof checkpointHeaderSchema>;
 
 /** [term, kind, data, SHA-256 of the manifest, size of the manifest] as in the log's table; indexes follow from the first. */
@@ -76,7 +76,7 @@ export const historyRowSchema = v.strictTuple([
 ]);
 export type HistoryRow = v.InferOutput<typeof historyRowSchema>;
 
-export const linkApi = {
+export const channelApi = {
   /** From the first tracker of the file: asks the receiver to confirm that it is new and agrees on the founders. */
   confirm_founding: { params: v.strictObject({ founders }), result: nothing },
   /** Tells a founder that missed it that the cluster is founded. */
@@ -152,7 +152,7 @@ export const linkApi = {
   },
 
   /** The same as a checkpoint under rules 1 to 3, in the snapshot format of their releases. The follower asks for the manifests. */
-  snapshot_begin: { params: snapshotHeaderSchema, result: nothing },
+  snapshot_begin: { params: raftSnapshotHeaderSchema, result: nothing },
   snapshot_chunk: {
     params: v.strictObject({ index: countSchema, position: countSchema, data: bytes }),
     result: nothing,
@@ -183,7 +183,7 @@ export const linkApi = {
     result: v.strictObject({ attachments: v.array(v.nullable(bytes)) }),
   },
 } as const satisfies Api;
-export type LinkApi = typeof linkApi;
+export type ChannelApi = typeof channelApi;
 
 /** The outcome of a forwarded command: applied with a reply, refused with a reason, or unknown. */
 const replySchema = v.variant('ok', [
@@ -240,7 +240,7 @@ export function decodeOutcomes(payload: Uint8Array): Outcome[] {
 }
 
 /** Largest payload of the frames beside the calls. */
-export function linkPayloadMax(type: string): number | undefined {
+export function channelPayloadMax(type: string): number | undefined {
   if (type === RAFT_FRAME) return RAFT_FRAME_BYTES_MAX;
   return type === PROPOSE_FRAME || type === PROPOSED_FRAME ? RAFT_PAYLOAD_BYTES_MAX : undefined;
 }

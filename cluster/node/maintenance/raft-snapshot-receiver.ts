@@ -1,11 +1,11 @@
-// The follower's side of a snapshot transfer: one at a time, and a new one discards an unfinished one. It builds a state file beside its
+// The follower's side of a Raft snapshot transfer: one at a time, and a new one discards an unfinished one. It builds a state file beside its
 // own, and verifies all of it before its core sees the snapshot. Under rules 4 it receives the leader's file. Under rules 1 to 3 it receives
 // the rows of the earlier releases, fetches their manifests, and converts them.
 import { closeSync, fsync, openSync, writeFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Logger } from 'pino';
-import type { CheckpointHeader, SnapshotHeader } from '../../../codec/cluster/tracker-link.ts';
+import type { CheckpointHeader, RaftSnapshotHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { syncDirectorySync } from '../../../codec/system/durable.ts';
 import type { NodeId } from '../../raft/types.ts';
@@ -13,14 +13,14 @@ import { manifestsIn } from '../../state/old-rules/snapshot-import.ts';
 import { Scrub } from '../../state/scrub.ts';
 import { isDamage } from '../../store/database.ts';
 import { incomingStatePath } from '../../store/load-state.ts';
-import { importSnapshot, markerAt, requireClosedWhole, requireSaved } from '../../store/snapshot-forms.ts';
-import type { Snapshot } from '../../store/snapshot-table.ts';
+import { importSnapshot, markerAt, requireClosedWhole, requireSaved } from '../../store/raft-snapshot-forms.ts';
+import type { RaftSnapshot } from '../../store/raft-snapshot-table.ts';
 import { removeStateFile, StateFile } from '../../store/state-file.ts';
 import type { Store } from '../../store/store.ts';
 import { sha256 } from '../base/digest.ts';
 import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
-import type { Driver, ReceivedSnapshot } from '../replication/driver.ts';
-import type { Links } from '../transport/links.ts';
+import type { Driver, ReceivedRaftSnapshot } from '../replication/driver.ts';
+import type { Channels } from '../transport/channels.ts';
 import { SCRUB_ROWS_AT_ONCE } from './scrubber.ts';
 
 /** Manifests are fetched this many at a time and written in one transaction. */
@@ -33,16 +33,16 @@ interface Receiving {
   /** The chunks or bytes so far. */
   received: number;
   /** Of a released snapshot. */
-  readonly header?: SnapshotHeader;
+  readonly header?: RaftSnapshotHeader;
   readonly checkpoint?: CheckpointHeader;
   fd?: number | undefined;
   file?: StateFile | undefined;
   scrub?: Scrub;
 }
 
-export class SnapshotReceiver {
+export class RaftSnapshotReceiver {
   readonly #store: Store;
-  readonly #links: Links;
+  readonly #channels: Channels;
   readonly #log: Logger;
   readonly #driver: Driver;
   #receiving: Receiving | null = null;
@@ -51,9 +51,9 @@ export class SnapshotReceiver {
   /** When the sender was last heard. One that has died leaves its transfer unfinished. */
   #usedAtMs = 0;
 
-  constructor(store: Store, links: Links, log: Logger, driver: Driver) {
+  constructor(store: Store, channels: Channels, log: Logger, driver: Driver) {
     this.#store = store;
-    this.#links = links;
+    this.#channels = channels;
     this.#log = log;
     this.#driver = driver;
   }
@@ -85,7 +85,7 @@ export class SnapshotReceiver {
   }
 
   /** A damaged leader must not pass its damage on. @returns null while more is to be verified. @throws MtError INTEGRITY */
-  endCheckpoint(index: number): Promise<ReceivedSnapshot | null> {
+  endCheckpoint(index: number): Promise<ReceivedRaftSnapshot | null> {
     const receiving = this.#require(index, this.#receiving?.checkpoint?.size ?? -1);
     return this.#guarded(receiving, async () => {
       const { fd, checkpoint } = receiving;
@@ -108,7 +108,7 @@ export class SnapshotReceiver {
     });
   }
 
-  beginReleased(header: SnapshotHeader): void {
+  beginReleased(header: RaftSnapshotHeader): void {
     this.#begin({ index: header.meta.index, received: 0, header });
   }
 
@@ -124,7 +124,7 @@ export class SnapshotReceiver {
   }
 
   /** @throws MtError INTEGRITY when it is not what the header says, or a manifest cannot be had. */
-  endReleased(index: number, from: NodeId): Promise<ReceivedSnapshot> {
+  endReleased(index: number, from: NodeId): Promise<ReceivedRaftSnapshot> {
     const receiving = this.#require(index, this.#receiving?.header?.chunk_count ?? -1);
     const { meta, chain, chunk_count: chunkCount, size, hash } = receiving.header!;
     const snapshot = { meta, chain, chunkCount, size, hash };
@@ -173,7 +173,7 @@ export class SnapshotReceiver {
     return receiving;
   }
 
-  #finish(receiving: Receiving, snapshot: Snapshot): ReceivedSnapshot {
+  #finish(receiving: Receiving, snapshot: RaftSnapshot): ReceivedRaftSnapshot {
     requireClosedWhole(receiving.file!);
     syncDirectorySync(this.#store.dataDir);
     this.#receiving = null;
@@ -186,7 +186,7 @@ export class SnapshotReceiver {
     const missing = [...new Set(hexes)].map((hex) => Buffer.from(hex, 'hex')).filter((hash) => !manifests.has(hash));
     while (missing.length > 0) {
       const hashes = missing.splice(0, MANIFESTS_AT_ONCE);
-      const rpc = this.#links.byNode(from)?.rpc;
+      const rpc = this.#channels.byNode(from)?.rpc;
       if (!rpc) throw new MtError('TRACKER_UNREACHABLE', 'no link to the sender of the snapshot');
       const found = await Promise.all(
         hashes.map((hash) => rpc.call('get_manifest', { hash }, { timeoutMs: SNAPSHOT_CALL_MS })),

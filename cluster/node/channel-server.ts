@@ -1,20 +1,20 @@
-// Serves the calls of other trackers (codec/cluster/tracker-link.ts). They hold the cluster key, so this tracker believes them. But it refuses
+// Serves the calls of other trackers (codec/cluster/tracker-channel.ts). They hold the cluster key, so this tracker believes them. But it refuses
 // trackers of other clusters and those that are not members yet.
 
-import type { LinkApi, TrackerAt } from '../../codec/cluster/tracker-link.ts';
+import type { ChannelApi, TrackerAt } from '../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../codec/errors.ts';
 import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { Store } from '../store/store.ts';
-import type { SnapshotReceiver } from './maintenance/snapshot-receiver.ts';
+import type { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
 import type { Member } from './member.ts';
 import { ownRow, type StatusRow, waitingRow } from './membership/cluster-status.ts';
 import type { Formation } from './membership/formation.ts';
-import type { Driver, ReceivedSnapshot } from './replication/driver.ts';
+import type { Driver, ReceivedRaftSnapshot } from './replication/driver.ts';
 import type { Standby } from './standby.ts';
 
-export interface LinkServerContext {
+export interface ChannelServerContext {
   readonly own: () => TrackerHello;
   readonly formation: () => Formation | null;
   readonly member: () => Member | null;
@@ -29,13 +29,13 @@ export interface LinkServerContext {
   readonly note: () => string | null;
 }
 
-export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext): Handlers<LinkApi> {
+export function makeChannelHandlers(from: TrackerHello, context: ChannelServerContext): Handlers<ChannelApi> {
   const requireForming = (): Formation => {
     const formation = context.formation();
     if (formation) return formation;
     throw new MtError('FORBIDDEN', `Tracker ${context.own().number} belongs to a cluster already`);
   };
-  const requireLog = (): { driver: Driver; receiver: SnapshotReceiver } => {
+  const requireLog = (): { driver: Driver; receiver: RaftSnapshotReceiver } => {
     const member = context.member();
     const keeper = member ? { driver: member.engine.driver, receiver: member.receiver } : context.standby();
     if (keeper && from.cluster_id === context.own().cluster_id) return keeper;
@@ -47,7 +47,7 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
     if (member) return member;
     throw new MtError('OVERLOADED', `Tracker ${context.own().number} is repairing its state`);
   };
-  const offer = (received: ReceivedSnapshot, term: number): void => {
+  const offer = (received: ReceivedRaftSnapshot, term: number): void => {
     const ends = { from: from.incarnation, to: context.own().incarnation };
     requireLog().driver.offerSnapshot(received, {
       type: 'install_snapshot',
@@ -132,7 +132,7 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
 function presenceHandlers(
   from: TrackerHello,
   requireMember: () => Member,
-): Pick<Handlers<LinkApi>, 'report_leases' | 'report_reach' | 'pass_call'> {
+): Pick<Handlers<ChannelApi>, 'report_leases' | 'report_reach' | 'pass_call'> {
   return {
     report_leases: ({ sessions, downloads, shortfalls, pace = 1 }) => {
       requireMember().leases.reported(sessions, { progress: downloads, shortfalls, pace }, performance.now());
@@ -146,7 +146,7 @@ function presenceHandlers(
   };
 }
 
-function statusRow(context: LinkServerContext, requireMember: () => Member): StatusRow {
+function statusRow(context: ChannelServerContext, requireMember: () => Member): StatusRow {
   const { number, cluster_id } = context.own();
   if (cluster_id === null) return waitingRow(number, context.note() ?? context.formation()?.waitingFor ?? '');
   return context.standby()?.statusRow() ?? ownRow(number, requireMember().engine, context.note());

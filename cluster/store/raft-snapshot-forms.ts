@@ -1,5 +1,5 @@
 /**
- * The three forms of a stored snapshot, told apart by their chunks:
+ * The three forms of a stored Raft snapshot, told apart by their chunks:
  *
  *   marker     HEAD                       the state file holds this index or a later one
  *   image      HEAD, the bytes of a state file       in a backup, and where a shortened history begins
@@ -17,30 +17,30 @@ import { StateDamageError } from '../state/storage/database.ts';
 import { STATE_FORMAT } from '../state/storage/storage.ts';
 import { DamageError } from './database.ts';
 import type { ManifestTable } from './manifest-table.ts';
-import { hashOfChunks, type Snapshot, type SnapshotTable } from './snapshot-table.ts';
+import { hashOfChunks, type RaftSnapshot, type RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { Position, StateFile } from './state-file.ts';
 
 export const IMAGE_CHUNK_BYTES = 256 * 1024;
 const HEAD = Buffer.from(encodeCbor(['head', STATE_FORMAT]));
 
-export function markerAt({ meta, chain }: Position): Snapshot {
+export function markerAt({ meta, chain }: Position): RaftSnapshot {
   return { meta, chain, chunkCount: 1, size: HEAD.length, hash: hashOfChunks([HEAD]), head: HEAD };
 }
 
-export function isImage(snapshots: SnapshotTable, { meta, chunkCount }: Snapshot): boolean {
+export function isImage(snapshots: RaftSnapshotTable, { meta, chunkCount }: RaftSnapshot): boolean {
   return chunkCount > 1 && snapshots.chunk(meta.index, 0).equals(HEAD);
 }
 
 /** Stores an image chunk by chunk. The caller makes the transactions, and completes the snapshot. */
 export class ImageWriter {
-  readonly #snapshots: SnapshotTable;
+  readonly #snapshots: RaftSnapshotTable;
   readonly #position: Position;
   readonly #hash = createHash('sha256').update(HEAD);
   #chunkCount = 1;
   /** Bytes of the file so far. */
   size = 0;
 
-  constructor(snapshots: SnapshotTable, position: Position) {
+  constructor(snapshots: RaftSnapshotTable, position: Position) {
     this.#snapshots = snapshots;
     this.#position = position;
   }
@@ -51,7 +51,7 @@ export class ImageWriter {
     this.size += bytes.length;
   }
 
-  finish(): Snapshot {
+  finish(): RaftSnapshot {
     return {
       ...markerAt(this.#position),
       chunkCount: this.#chunkCount,
@@ -62,7 +62,7 @@ export class ImageWriter {
 }
 
 /** Writes an image's file. @throws DamageError */
-export function extractImage(snapshots: SnapshotTable, snapshot: Snapshot, path: string): void {
+export function extractImage(snapshots: RaftSnapshotTable, snapshot: RaftSnapshot, path: string): void {
   const fd = openSync(path, 'wx', 0o600);
   try {
     let position = 0;
@@ -75,8 +75,8 @@ export function extractImage(snapshots: SnapshotTable, snapshot: Snapshot, path:
 
 /** Converts a released snapshot into an empty state. It pauses after each chunk. @throws DamageError */
 export function* importSnapshot(
-  { snapshots, manifests }: { readonly snapshots: SnapshotTable; readonly manifests: ManifestTable },
-  snapshot: Snapshot,
+  { snapshots, manifests }: { readonly snapshots: RaftSnapshotTable; readonly manifests: ManifestTable },
+  snapshot: RaftSnapshot,
   file: StateFile,
   sha256: Sha256,
 ): Generator<void> {

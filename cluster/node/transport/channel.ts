@@ -4,33 +4,33 @@
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../../../codec/auth/identity.ts';
 import { backoffMs } from '../../../codec/backoff.ts';
-import { type LinkApi, linkApi, linkPayloadMax } from '../../../codec/cluster/tracker-link.ts';
+import { type ChannelApi, channelApi, channelPayloadMax } from '../../../codec/cluster/tracker-channel.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { type TrackerHello, trackerHelloSchema } from '../../../codec/tracker/tracker-rpc.ts';
 import { RpcConnection } from '../../../codec/wire/rpc.ts';
-import { DIAL_BACKOFF_MS_MAX, DIAL_BACKOFF_MS_MIN, LINK_KEEP_ALIVE } from '../base/settings.ts';
+import { CHANNEL_KEEP_ALIVE, DIAL_BACKOFF_MS_MAX, DIAL_BACKOFF_MS_MIN } from '../base/settings.ts';
 import { type ClusterKey, dial } from './tls.ts';
 
-export type LinkConnection = RpcConnection<LinkApi, Record<never, never>, typeof trackerHelloSchema>;
+export type ChannelConnection = RpcConnection<ChannelApi, Record<never, never>, typeof trackerHelloSchema>;
 
-export interface LinkOptions {
+export interface ChannelOptions {
   readonly identity: TlsIdentity;
   readonly key: ClusterKey;
   readonly log: Logger;
   /** This tracker's current hello. */
   readonly hello: () => TrackerHello;
-  readonly onUp: (link: Link) => void;
-  readonly onDown: (link: Link, hello: TrackerHello) => void;
+  readonly onUp: (channel: Channel) => void;
+  readonly onDown: (channel: Channel, hello: TrackerHello) => void;
   /** A frame beside the calls: outcomes of forwarded commands. */
-  readonly onFrame: (link: Link, type: string, payload: Buffer) => void;
+  readonly onFrame: (channel: Channel, type: string, payload: Buffer) => void;
 }
 
-export class Link {
+export class Channel {
   readonly number: number;
   readonly address: Address;
-  readonly #options: LinkOptions;
-  #connection: LinkConnection | null = null;
+  readonly #options: ChannelOptions;
+  #connection: ChannelConnection | null = null;
   #hello: TrackerHello | null = null;
   #closed = false;
   #timer: NodeJS.Timeout | undefined;
@@ -42,7 +42,7 @@ export class Link {
   #failures = 0;
   #lastProblem = '';
 
-  constructor(number: number, address: Address, options: LinkOptions) {
+  constructor(number: number, address: Address, options: ChannelOptions) {
     this.number = number;
     this.address = address;
     this.#options = options;
@@ -55,7 +55,7 @@ export class Link {
   }
 
   /** The connection; null while there is none. */
-  get rpc(): LinkConnection | null {
+  get rpc(): ChannelConnection | null {
     return this.#hello ? this.#connection : null;
   }
 
@@ -100,12 +100,15 @@ export class Link {
         socket.destroy();
         return;
       }
-      const connection: LinkConnection = new RpcConnection(socket, {
-        calls: linkApi,
+      const connection: ChannelConnection = new RpcConnection(socket, {
+        calls: channelApi,
         hello: ownHello(),
         helloSchema: trackerHelloSchema,
-        keepAlive: LINK_KEEP_ALIVE,
-        extra: { payloadMax: linkPayloadMax, onFrame: (type, payload) => this.#options.onFrame(this, type, payload) },
+        keepAlive: CHANNEL_KEEP_ALIVE,
+        extra: {
+          payloadMax: channelPayloadMax,
+          onFrame: (type, payload) => this.#options.onFrame(this, type, payload),
+        },
       });
       this.#connection = connection;
       const hello = await connection.ready;

@@ -1,4 +1,4 @@
-// Snapshots of the applied state, in chunks. A snapshot exists once its row does: the row is written last, with the hash of all
+// Snapshots of the applied state, in chunks. A Raft snapshot exists once its row does: the row is written last, with the hash of all
 // chunks. The founding "snapshot" at index 0 has no row and no state: only a membership.
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
@@ -9,7 +9,7 @@ import type { Membership, SnapshotMeta } from '../raft/types.ts';
 import { CHAIN_START } from './checksum.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
 
-export interface Snapshot {
+export interface RaftSnapshot {
   readonly meta: SnapshotMeta;
   /** Chain hash of the entry at meta.index. */
   readonly chain: Uint8Array;
@@ -22,7 +22,7 @@ export interface Snapshot {
 }
 
 /** False for a marker, and for the founding snapshot. */
-export function holdsState({ chunkCount }: Snapshot): boolean {
+export function holdsState({ chunkCount }: RaftSnapshot): boolean {
   return chunkCount > 1;
 }
 
@@ -37,7 +37,7 @@ interface SnapshotRow {
   checksum: number;
 }
 
-export class SnapshotTable {
+export class RaftSnapshotTable {
   readonly #insert: Statement;
   readonly #insertChunk: Statement<[number, number, Uint8Array]>;
   readonly #dropChunks: Statement<[number]>;
@@ -48,7 +48,7 @@ export class SnapshotTable {
   readonly #last: Statement<[], SnapshotRow>;
   readonly #firstRow: Statement<[], { first: number | null }>;
   readonly #every: Statement<[], SnapshotRow>;
-  #newest: Snapshot;
+  #newest: RaftSnapshot;
   #keepOldest = false;
 
   constructor(db: Db, founding: Membership) {
@@ -76,13 +76,13 @@ export class SnapshotTable {
    * Reads again which one is the newest: after a transaction that was rolled back, or when the cluster was founded.
    * @param founding the membership in force at index 0.
    */
-  reload(founding: Membership): Snapshot {
+  reload(founding: Membership): RaftSnapshot {
     const row = this.#last.get();
     this.#newest = row ? readRow(row) : foundingSnapshot(founding);
     return this.#newest;
   }
 
-  newest(): Snapshot {
+  newest(): RaftSnapshot {
     return this.#newest;
   }
 
@@ -96,7 +96,7 @@ export class SnapshotTable {
   }
 
   /** In the caller's transaction: the snapshot whose chunks are all there becomes the newest. */
-  complete(snapshot: Snapshot): void {
+  complete(snapshot: RaftSnapshot): void {
     const { meta, chain, chunkCount, size, hash } = snapshot;
     const membership = encodeCbor(meta.membership);
     const row = { log_index: meta.index, term: meta.term, membership, chain, chunk_count: chunkCount, size, hash };
@@ -129,12 +129,12 @@ export class SnapshotTable {
   }
 
   /** Oldest first. @throws DamageError */
-  all(): Snapshot[] {
+  all(): RaftSnapshot[] {
     return this.#every.all().map(readRow);
   }
 
   /** In a transaction of its own: makes the newest snapshot at or before `index` that holds a state the oldest, and returns it. */
-  anchorFor(index: number): Snapshot | undefined {
+  anchorFor(index: number): RaftSnapshot | undefined {
     const all = this.all();
     const anchor = all.findLast((other) => holdsState(other) && other.meta.index <= index);
     for (const { meta } of all) if (meta.index < (anchor?.meta.index ?? 0)) this.#delete.run(meta.index);
@@ -149,7 +149,7 @@ export class SnapshotTable {
   }
 
   /** Yields a snapshot's chunks, and verifies their hash after the last one. The founding snapshot has none. */
-  *chunks({ meta, chunkCount, hash }: Snapshot): Generator<Buffer> {
+  *chunks({ meta, chunkCount, hash }: RaftSnapshot): Generator<Buffer> {
     const sum = createHash('sha256');
     for (let position = 0; position < chunkCount; position++) {
       const chunk = this.chunk(meta.index, position);
@@ -166,7 +166,7 @@ export function hashOfChunks(chunks: Iterable<Uint8Array>): Buffer {
   return sum.digest();
 }
 
-function foundingSnapshot(membership: Membership): Snapshot {
+function foundingSnapshot(membership: Membership): RaftSnapshot {
   return {
     meta: { index: 0, term: 0, membership },
     chain: CHAIN_START,
@@ -176,7 +176,7 @@ function foundingSnapshot(membership: Membership): Snapshot {
   };
 }
 
-function readRow(row: SnapshotRow): Snapshot {
+function readRow(row: SnapshotRow): RaftSnapshot {
   const isWellFormed = [row.membership, row.chain, row.hash].every(isBlob);
   if (!isWellFormed || checksumOf(row) !== row.checksum)
     throw new DamageError(`the record of the snapshot at ${row.log_index}`);

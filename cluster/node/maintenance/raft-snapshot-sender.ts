@@ -1,4 +1,4 @@
-// The leader's side of a snapshot transfer. Under rules 4 it streams its state file, which has the manifests too. Under rules 1 to 3 it
+// The leader's side of a Raft snapshot transfer. Under rules 4 it streams its state file, which has the manifests too. Under rules 1 to 3 it
 // streams the stored snapshot of an earlier release, which every member can read.
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,13 +9,13 @@ import type { InstallSnapshot } from '../../raft/messages.ts';
 import type { Index, NodeId } from '../../raft/types.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
 import { isDamage } from '../../store/database.ts';
-import type { Snapshot } from '../../store/snapshot-table.ts';
+import type { RaftSnapshot } from '../../store/raft-snapshot-table.ts';
 import type { Image } from '../../store/state-file.ts';
 import type { Store } from '../../store/store.ts';
 import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
-import type { LinkConnection } from '../transport/link.ts';
-import type { Links } from '../transport/links.ts';
+import type { ChannelConnection } from '../transport/channel.ts';
+import type { Channels } from '../transport/channels.ts';
 import { headerOf, type Images, inOrder, windowsOf, wireMeta } from './images.ts';
 
 /** Between two tries with one receiver: doubled each time, since a disk may be full for days. */
@@ -32,9 +32,9 @@ interface Tries {
 }
 
 /** One stream a receiver; a new one replaces the old. */
-export class SnapshotSender {
+export class RaftSnapshotSender {
   readonly #store: Store;
-  readonly #links: Links;
+  readonly #channels: Channels;
   readonly #log: Logger;
   readonly #driver: Driver;
   readonly #images: Images;
@@ -43,9 +43,9 @@ export class SnapshotSender {
   readonly #tries = new Map<NodeId, Tries>();
 
   /** @param scrub called when a receiver finds damage, which may be this tracker's. */
-  constructor(store: Store, links: Links, log: Logger, driver: Driver, images: Images, scrub: () => void) {
+  constructor(store: Store, channels: Channels, log: Logger, driver: Driver, images: Images, scrub: () => void) {
     this.#store = store;
-    this.#links = links;
+    this.#channels = channels;
     this.#log = log;
     this.#driver = driver;
     this.#images = images;
@@ -71,7 +71,7 @@ export class SnapshotSender {
     let { index } = snapshot.meta;
     let image: Image | null = null;
     try {
-      const rpc = this.#links.byNode(to)?.rpc;
+      const rpc = this.#channels.byNode(to)?.rpc;
       if (!rpc) throw new MtError('TRACKER_UNREACHABLE', 'no link to the receiver');
       if (!hasOldRules(this.#driver.state)) {
         image = this.#images.take();
@@ -105,14 +105,14 @@ export class SnapshotSender {
   }
 
   /**
-   * The lowest index after which a connected follower still needs the log. If the leader cut it, a follower behind a slow link would get
+   * The lowest index after which a connected follower still needs the log. If the leader cut it, a follower behind a slow network would get
    * one checkpoint after another, and never catch up.
    */
   neededAfter(): Index {
     const { peers, firstIndex } = this.#driver.status();
     const needs = peers.flatMap(({ id, state, match, fit }) => {
       const index = state === 'snapshot' ? (this.#tries.get(id)?.index ?? -1) : match;
-      return fit && index >= firstIndex - 1 && this.#links.byNode(id) ? index : [];
+      return fit && index >= firstIndex - 1 && this.#channels.byNode(id) ? index : [];
     });
     return Math.min(...needs);
   }
@@ -137,7 +137,7 @@ export class SnapshotSender {
   }
 
   /** The receiver sees a wrong chunk before the hash of all can show it here. An older snapshot may have been removed meanwhile. */
-  #verify(snapshot: Snapshot): void {
+  #verify(snapshot: RaftSnapshot): void {
     if (this.#store.snapshots.newest() !== snapshot) return;
     try {
       for (const _ of this.#store.snapshots.chunks(snapshot));
@@ -147,7 +147,7 @@ export class SnapshotSender {
     }
   }
 
-  async #stream(rpc: LinkConnection, snapshot: Snapshot, term: number, isCurrent: () => boolean): Promise<void> {
+  async #stream(rpc: ChannelConnection, snapshot: RaftSnapshot, term: number, isCurrent: () => boolean): Promise<void> {
     const { meta, chain, chunkCount, size, hash } = snapshot;
     const header = {
       meta: wireMeta(meta),
@@ -168,7 +168,7 @@ export class SnapshotSender {
   }
 
   /** It releases the image after the last byte, so that the WAL does not grow while the receiver verifies. */
-  async #streamImage(rpc: LinkConnection, image: Image, term: number, isCurrent: () => boolean): Promise<void> {
+  async #streamImage(rpc: ChannelConnection, image: Image, term: number, isCurrent: () => boolean): Promise<void> {
     const { index } = image.meta;
     const options = { timeoutMs: SNAPSHOT_CALL_MS };
     try {

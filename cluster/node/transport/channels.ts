@@ -8,16 +8,16 @@ import {
   RAFT_FRAME,
 } from '../../../codec/cluster/raft-messages.ts';
 import {
+  type ChannelApi,
+  channelApi,
+  channelPayloadMax,
   decodeOutcomes,
   decodeProposals,
   type ForwardedProposal,
-  type LinkApi,
-  linkApi,
-  linkPayloadMax,
   type Outcome,
   PROPOSE_FRAME,
   PROPOSED_FRAME,
-} from '../../../codec/cluster/tracker-link.ts';
+} from '../../../codec/cluster/tracker-channel.ts';
 import { toMtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
@@ -25,13 +25,13 @@ import { type TrackerHello, trackerHelloSchema } from '../../../codec/tracker/tr
 import { type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { Entry, NodeId } from '../../raft/types.ts';
-import { LINK_KEEP_ALIVE } from '../base/settings.ts';
+import { CHANNEL_KEEP_ALIVE } from '../base/settings.ts';
 import { BusySignals } from './busy-signals.ts';
-import { Link, type LinkConnection, type LinkOptions, otherCluster } from './link.ts';
+import { Channel, type ChannelConnection, type ChannelOptions, otherCluster } from './channel.ts';
 import { fromWire, toWire, toWireEntry } from './wire.ts';
 
 /** A tracker that dialled us. */
-export interface AcceptedLink {
+export interface AcceptedChannel {
   readonly hello: TrackerHello;
   /** Protocol version of the connection. */
   readonly version: number;
@@ -39,70 +39,70 @@ export interface AcceptedLink {
   send(type: string, payload: Uint8Array): void;
 }
 
-export interface LinksHost {
+export interface ChannelsHost {
   /** From a member of this cluster. */
   onMessage(message: Message): void;
-  onProposals(from: AcceptedLink, proposals: ForwardedProposal[]): void;
+  onProposals(from: AcceptedChannel, proposals: ForwardedProposal[]): void;
   onOutcomes(outcomes: Outcome[]): void;
   onUp(number: number, hello: TrackerHello): void;
   onDown(number: number, hello: TrackerHello): void;
   /** That tracker runs, but its event loop stalls. */
   onBusy(node: NodeId): void;
   /** What other trackers may call. */
-  linkHandlers(from: TrackerHello): Handlers<LinkApi>;
+  channelHandlers(from: TrackerHello): Handlers<ChannelApi>;
   attachment(entry: Entry): Uint8Array | null;
   /** A handler threw an unexpected error: our own bug, or a disk failure. */
   onInternalError(error: unknown): void;
 }
 
-type Accepted = RpcConnection<Record<never, never>, LinkApi, typeof trackerHelloSchema>;
+type Accepted = RpcConnection<Record<never, never>, ChannelApi, typeof trackerHelloSchema>;
 
-export class Links {
+export class Channels {
   readonly busySignals: BusySignals;
-  readonly #host: LinksHost;
-  readonly #options: Omit<LinkOptions, 'onUp' | 'onDown' | 'onFrame'>;
-  readonly #links = new Map<number, Link>();
-  readonly #byNode = new Map<NodeId, Link>();
+  readonly #host: ChannelsHost;
+  readonly #options: Omit<ChannelOptions, 'onUp' | 'onDown' | 'onFrame'>;
+  readonly #channels = new Map<number, Channel>();
+  readonly #byNode = new Map<NodeId, Channel>();
   readonly #accepted = new Set<Accepted>();
-  /** Links with unflushed frames of this turn. */
-  readonly #corked = new Set<LinkConnection>();
+  /** Channels with unflushed frames of this turn. */
+  readonly #corked = new Set<ChannelConnection>();
   #lastEntries: { readonly list: readonly Entry[]; readonly bytes: Uint8Array } | null = null;
 
-  constructor(options: Omit<LinkOptions, 'onUp' | 'onDown' | 'onFrame'>, host: LinksHost) {
+  constructor(options: Omit<ChannelOptions, 'onUp' | 'onDown' | 'onFrame'>, host: ChannelsHost) {
     this.#options = options;
     this.#host = host;
     this.busySignals = new BusySignals(options.identity, options.log);
   }
 
-  get all(): IterableIterator<Link> {
-    return this.#links.values();
+  get all(): IterableIterator<Channel> {
+    return this.#channels.values();
   }
 
-  byNumber(number: number): Link | null {
-    return this.#links.get(number) ?? null;
+  byNumber(number: number): Channel | null {
+    return this.#channels.get(number) ?? null;
   }
 
-  /** The link to that incarnation, while it is up. */
-  byNode(node: NodeId): Link | null {
+  /** The channel to that incarnation, while it is up. */
+  byNode(node: NodeId): Channel | null {
     return this.#byNode.get(node) ?? null;
   }
 
   /** The round trip to the farthest connected tracker. */
   get roundTripMs(): number {
-    return Math.max(0, ...[...this.#links.values()].map((link) => link.roundTripMs));
+    return Math.max(0, ...[...this.#channels.values()].map((channel) => channel.roundTripMs));
   }
 
-  /** Sets the trackers to connect to, without this one. Unchanged links stay open. */
+  /** Sets the trackers to connect to, without this one. Unchanged channels stay open. */
   setPeers(peers: ReadonlyMap<number, Address>): void {
-    for (const [number, link] of this.#links) {
+    for (const [number, channel] of this.#channels) {
       const address = peers.get(number);
-      if (address?.host === link.address.host && address.port === link.address.port) continue;
-      link.close();
-      this.#links.delete(number);
+      if (address?.host === channel.address.host && address.port === channel.address.port) continue;
+      channel.close();
+      this.#channels.delete(number);
     }
     for (const [number, address] of peers) {
-      if (this.#links.has(number)) continue;
-      const link = new Link(number, address, {
+      if (this.#channels.has(number)) continue;
+      const channel = new Channel(number, address, {
         ...this.#options,
         onUp: (up) => {
           this.#byNode.set(up.hello!.incarnation, up);
@@ -118,21 +118,21 @@ export class Links {
           if (type === PROPOSED_FRAME && from.hello) this.#host.onOutcomes(decodeOutcomes(payload));
         },
       });
-      this.#links.set(number, link);
+      this.#channels.set(number, channel);
     }
   }
 
   #aimBusySignals(): void {
-    const links = [...this.#byNode.values()].filter(({ rpc }) => rpc !== null && rpc.version >= CROWD_PROTOCOL);
-    this.busySignals.sendTo(links.map(({ address }) => address));
+    const channels = [...this.#byNode.values()].filter(({ rpc }) => rpc !== null && rpc.version >= CROWD_PROTOCOL);
+    this.busySignals.sendTo(channels.map(({ address }) => address));
   }
 
   #onBusy(number: number): void {
-    const hello = this.#links.get(number)?.hello;
+    const hello = this.#channels.get(number)?.hello;
     if (hello) this.#host.onBusy(hello.incarnation);
   }
 
-  /** Queues a message; it leaves with `flush`, or at the end of the turn. Silently lost when there is no link: Raft repeats. */
+  /** Queues a message; it leaves with `flush`, or at the end of the turn. Silently lost when there is no channel: Raft repeats. */
   send(message: Message): void {
     if (message.type === 'install_snapshot') return; // ends the snapshot's own stream
     const rpc = this.#byNode.get(message.to)?.rpc;
@@ -165,18 +165,18 @@ export class Links {
   accept(socket: TLSSocket, number: number): void {
     if (this.busySignals.accept(socket, number, () => this.#onBusy(number))) return;
     socket.on('handlerError', this.#host.onInternalError);
-    let peer: AcceptedLink | null = null;
+    let peer: AcceptedChannel | null = null;
     /** Frames in the same chunk as the hello arrive before the promise below resolves. */
     let early: [string, Buffer][] = [];
     const connection: Accepted = new RpcConnection(socket, {
       calls: {},
-      serves: linkApi,
+      serves: channelApi,
       handlers: this.#handlersFor(() => connection.ready),
       hello: this.#options.hello(),
       helloSchema: trackerHelloSchema,
-      keepAlive: LINK_KEEP_ALIVE,
+      keepAlive: CHANNEL_KEEP_ALIVE,
       extra: {
-        payloadMax: linkPayloadMax,
+        payloadMax: channelPayloadMax,
         onFrame: (type, payload) => {
           if (peer) this.#onFrame(peer, type, payload);
           else early.push([type, payload]);
@@ -193,14 +193,14 @@ export class Links {
           connection.close(otherCluster(number));
           return;
         }
-        const ready: AcceptedLink = {
+        const ready: AcceptedChannel = {
           hello: theirs,
           version: connection.version,
           send: (type, payload) => connection.send(type, payload),
         };
         peer = ready;
-        // It may just have come back: votes and acknowledgements for it need our own link.
-        this.#links.get(number)?.dialNow();
+        // It may just have come back: votes and acknowledgements for it need our own channel.
+        this.#channels.get(number)?.dialNow();
         try {
           for (const [type, payload] of early) this.#onFrame(ready, type, payload);
         } catch (error) {
@@ -212,19 +212,19 @@ export class Links {
     );
   }
 
-  /** Reconnects all links to send a new hello, after this tracker has joined a cluster. */
+  /** Reconnects all channels to send a new hello, after this tracker has joined a cluster. */
   redial(): void {
-    for (const link of this.#links.values()) link.redial();
+    for (const channel of this.#channels.values()) channel.redial();
     for (const connection of this.#accepted) connection.close();
   }
 
   close(): void {
     this.busySignals.close();
-    for (const link of this.#links.values()) link.close();
+    for (const channel of this.#channels.values()) channel.close();
     for (const connection of this.#accepted) connection.close();
   }
 
-  #onFrame(from: AcceptedLink, type: string, payload: Buffer): void {
+  #onFrame(from: AcceptedChannel, type: string, payload: Buffer): void {
     const own = this.#options.hello();
     // Only within one cluster: a stranger's terms and votes mean nothing here.
     if (own.cluster_id === null || from.hello.cluster_id !== own.cluster_id) return;
@@ -236,14 +236,14 @@ export class Links {
   }
 
   /** Handlers that know who calls. */
-  #handlersFor(caller: () => Promise<TrackerHello>): Handlers<LinkApi> {
+  #handlersFor(caller: () => Promise<TrackerHello>): Handlers<ChannelApi> {
     const handlers: Record<string, unknown> = {};
-    for (const method of Object.keys(linkApi) as (keyof LinkApi)[]) {
+    for (const method of Object.keys(channelApi) as (keyof ChannelApi)[]) {
       handlers[method] = async (params: never, context: never) => {
         const from = await caller();
-        return this.#host.linkHandlers(from)[method](params, context);
+        return this.#host.channelHandlers(from)[method](params, context);
       };
     }
-    return handlers as Handlers<LinkApi>;
+    return handlers as Handlers<ChannelApi>;
   }
 }
