@@ -1,5 +1,7 @@
 // `mt`: wires the words, signals and broken pipes to the runner. Does nothing else.
+
 import { EXIT_OF } from '../codec/errors.ts';
+import { isOutOfSpace } from '../codec/system/errno.ts';
 import { runWords } from './run.ts';
 
 const interrupt = new AbortController();
@@ -16,9 +18,9 @@ for (const signal of ['SIGTERM', 'SIGHUP'] as const) {
 // A closed pipe (`mt list_files lab | head -1`) is not an error.
 for (const stream of [process.stdout, process.stderr]) {
   // Runs before oclif's listener, which throws.
-  stream.prependListener('error', ({ code }: NodeJS.ErrnoException) => {
-    if (code === 'EPIPE') process.exit();
-    const why = code === 'ENOSPC' || code === 'EDQUOT' ? 'its disk is full' : code;
+  stream.prependListener('error', (error: NodeJS.ErrnoException) => {
+    if (error.code === 'EPIPE') process.exit();
+    const why = isOutOfSpace(error) ? 'its disk is full' : error.code;
     if (stream === process.stdout) process.stderr.write(`The answer could not be written: ${why}.\n`);
     process.exit(EXIT_OF.DISK_FULL);
   });

@@ -1,5 +1,6 @@
 // Files that were dropped on the page. A browser does not reveal their paths, so their content is copied to
 // `mini-torrent/<group>` in the user's home directory, and shared from there.
+
 import { createWriteStream } from 'node:fs';
 import { access, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -9,6 +10,7 @@ import { pipeline } from 'node:stream/promises';
 import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameSchema, idSchema, isValidFileName } from '../../codec/ids.ts';
+import { errnoOf, isOutOfSpace } from '../../codec/system/errno.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 
 const HOME_FOLDER = 'mini-torrent';
@@ -43,15 +45,16 @@ export async function receivePart({ batch, path, offset, content }: DroppedPart,
     expect(batch, folder, daemon);
   } catch (cause) {
     await rm(folder, { recursive: true, force: true });
-    const { code } = cause as NodeJS.ErrnoException;
-    if (code === 'ENOSPC' || code === 'EDQUOT') {
+    if (isOutOfSpace(cause)) {
       throw new MtError(
         'DISK_FULL',
         'The disk has no room for a copy of this file',
         'Choose it on this computer instead.',
       );
     }
-    throw new MtError('PERMISSION', `The file could not be copied (${code ?? 'it ended early'})`, undefined, { cause });
+    throw new MtError('PERMISSION', `The file could not be copied (${errnoOf(cause) ?? 'it ended early'})`, undefined, {
+      cause,
+    });
   }
 }
 

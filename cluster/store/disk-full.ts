@@ -1,13 +1,14 @@
 // Tells a full disk from a failing one. SQLite names only ENOSPC as such: it reports a quota, and no room for the WAL's index, as I/O errors,
 // and the binding does not pass errno on.
+
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
-import { constants as system } from 'node:os';
 import Database from 'better-sqlite3';
 import { isMtError } from '../../codec/errors.ts';
+import { errnoOf, isOutOfSpace } from '../../codec/system/errno.ts';
 
 /** More than one page of SQLite, and more than the slack in a file's last block. */
 const PROBE = Buffer.alloc(128 * 1024);
-const NO_ROOM: ReadonlySet<unknown> = new Set(['ENOSPC', 'EFBIG', 'SQLITE_FULL', 'SQLITE_IOERR_SHMSIZE']);
+const NO_ROOM: ReadonlySet<unknown> = new Set(['EFBIG', 'SQLITE_IOERR_SHMSIZE']);
 /** The databases whose last probe found no room. */
 const fullDatabases = new Set<string>();
 
@@ -16,9 +17,7 @@ const fullDatabases = new Set<string>();
  * @param databasePath the database that was written, if this process may write to it.
  */
 export function isDiskFull(error: unknown, databasePath?: string): boolean {
-  const { code, errno } = (error ?? {}) as NodeJS.ErrnoException;
-  // libuv has no name for EDQUOT.
-  if (isMtError(error, 'DISK_FULL') || NO_ROOM.has(code) || errno === -system.errno.EDQUOT) return true;
+  if (isMtError(error, 'DISK_FULL') || isOutOfSpace(error) || NO_ROOM.has(errnoOf(error))) return true;
   const isWrite = error instanceof Database.SqliteError && error.code === 'SQLITE_IOERR_WRITE';
   if (!isWrite || databasePath === undefined) return false;
   const failure = tryToGrow(`${databasePath}-wal`);

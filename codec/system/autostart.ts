@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../errors.ts';
 import { type AutostartEntry, launchdAgent, systemdUnit, windowsCommandLine } from './autostart-formats.ts';
 import { replaceFileSync } from './durable.ts';
+import { isOutOfSpace } from './errno.ts';
 import { SYSTEM } from './kind.ts';
 import { IS_SINGLE } from './own-files.ts';
 import { configDir, homeDir, stateDir } from './places.ts';
@@ -160,7 +161,7 @@ function explaining(what: string, work: () => void): void {
   } catch (cause) {
     if (isMtError(cause)) throw cause;
     const { code, message } = cause as NodeJS.ErrnoException;
-    const isFull = code === 'ENOSPC' || code === 'EDQUOT';
+    const isFull = isOutOfSpace(cause);
     throw new MtError(
       isFull ? 'DISK_FULL' : 'PERMISSION',
       `The autostart entry ${what} (${code ?? message})`,

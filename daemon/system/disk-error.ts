@@ -1,5 +1,7 @@
 // Converts file system errors into messages, for users' files and for the daemon's own data.
+
 import { isMtError, MtError } from '../../codec/errors.ts';
+import { errnoOf, isOutOfSpace } from '../../codec/system/errno.ts';
 import { CAN_UNLINK_OPEN } from '../../codec/system/open-files.ts';
 
 /** Windows reports the same error for a file that another program has open. */
@@ -10,7 +12,7 @@ export function fileError(cause: unknown, path: string): MtError {
   if (isMtError(cause)) return cause;
   const passing = transientError(cause, path);
   if (passing) return passing;
-  const { code } = cause as { code?: string };
+  const code = errnoOf(cause);
   switch (code) {
     case 'ENOSPC':
     case 'EDQUOT':
@@ -38,7 +40,7 @@ export function fileError(cause: unknown, path: string): MtError {
     case 'EFBIG':
       return new MtError('TOO_LARGE', `"${path}" would be larger than this file system allows`);
     default:
-      return new MtError('INTERNAL', `"${path}" could not be written (${code ?? 'unknown error'})`, undefined, {
+      return new MtError('INTERNAL', `"${path}" could not be written (${code || 'unknown error'})`, undefined, {
         cause,
       });
   }
@@ -70,16 +72,16 @@ const DISK_IS_AWAY: ReadonlySet<string> = new Set(
 
 /** The error for a failure on the daemon's own data. `what` is the start of the message. */
 export function stateError(what: string, cause: unknown): MtError {
-  const code = (cause as NodeJS.ErrnoException).code ?? 'unknown error';
+  const code = errnoOf(cause) || 'unknown error';
   return new MtError(isDiskFull(cause) ? 'DISK_FULL' : 'PERMISSION', `${what} (${code})`, undefined, { cause });
 }
 
 /** Whether it is a system error, such as ENOENT or EIO. */
 export function isErrno(cause: unknown): boolean {
-  return /^(E[A-Z0-9]+|UNKNOWN)$/.test((cause as NodeJS.ErrnoException | null)?.code ?? '');
+  return /^(E[A-Z0-9]+|UNKNOWN)$/.test(errnoOf(cause));
 }
 
 /** A full disk may recover, so it must not end the daemon. */
 export function isDiskFull(cause: unknown): boolean {
-  return ['ENOSPC', 'EDQUOT', 'SQLITE_FULL'].includes((cause as NodeJS.ErrnoException).code ?? '');
+  return isOutOfSpace(cause);
 }

@@ -154,6 +154,4 @@ export function hasStamp(a: Stamp | null | undefined, b: Stamp): boolean {
   );
 }
 
-export function errnoOf(error: unknown): string {
-  return (error as NodeJS.ErrnoException | null)?.code ?? '';
-}
+export { errnoOf } from '../../../codec/system/errno.ts';
