@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { uploadBundle } from './bundles.ts';
+import { hashOf } from './ledger.ts';
 import { removePath } from './people.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
@@ -176,6 +177,47 @@ for (const isOffline of [false, true]) {
     },
   );
 }
+
+for (const change of ['replaced', 'removed']) {
+  for (const steps of [1, 2, 3]) {
+    play(
+      `an ignored file stays if the daemon dies ${steps} steps after it archives the ${change} item`,
+      async (script) => {
+        const { sim, ann, bob } = script;
+        ann.computer.kill();
+        await bob.configure({ localRules: ['key'] });
+        bob.write({ 's/c/key': 'secret' });
+        await sim.rest();
+        const trace = sim.trace.bind(sim);
+        sim.trace = (line) => {
+          trace(line);
+          if (!line.includes('bob: rename s .mt-kept')) return;
+          sim.trace = trace;
+          bob.computer.diesIn = steps;
+        };
+        if (change === 'removed') removePath(sim, 's');
+        else uploadBundle(sim, 's', true);
+        await sim.rest();
+        assert.is(bob.computer.engine, undefined);
+        bob.computer.start();
+        await sim.rest();
+        assert.ok(Object.values(bob.content()).includes('secret'));
+        assert.not(sim.trackers.received.has(hashOf('secret')));
+      },
+    );
+  }
+}
+
+play('of a purged item that was renamed and edited meanwhile, only the edit is published', async (script) => {
+  const { sim, bob, group } = script;
+  bob.computer.kill();
+  sh(bob, 'mv s t; put t/b');
+  removePath(sim, 's');
+  assert.ok(sim.purges.purge('s'));
+  bob.computer.start();
+  await sim.rest();
+  assert.is(group(), 't/b');
+});
 
 // With this weight, two files are a mass change.
 for (const [commands, overwritten, deleted] of [

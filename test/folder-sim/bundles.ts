@@ -15,9 +15,9 @@ export interface Bundle {
   readonly entries: readonly (readonly [path: string, text: string | null])[];
 }
 
-/** @returns false if the group has that name. */
-export function uploadBundle(sim: Sim, name: string): boolean {
-  if (sim.trackers.tree().some(({ path }) => path.toLowerCase() === name)) return false;
+/** @param isNextVersion as `--replace`. @returns false if the group has that name. */
+export function uploadBundle(sim: Sim, name: string, isNextVersion = false): boolean {
+  if (!isNextVersion && sim.trackers.tree().some(({ path }) => path.toLowerCase() === name)) return false;
   const paths = ['a', 'b', 'c', 'c/a', ...(sim.scenario.theme.startsWith('last copies') ? [RULED_NAME] : [])];
   const entries = paths.map((path) => [path, path === 'c' ? null : sim.ledger.newText()] as const);
   const kindOf = (text: string | null) => (text === null ? 'directory' : 'file');
@@ -30,7 +30,8 @@ export function uploadBundle(sim: Sim, name: string): boolean {
   const manifest = encodeManifest({ ...pieces, treeSize: document.length, rows: new Uint8Array(52) });
   const hash = Buffer.from(manifestHash(manifest));
   sim.bundles.set(hash.toString('hex'), { manifest, entries, tree: encodeTreeIndex(document, stamps) });
-  sim.trackers.share(name, { manifest_hash: new Uint8Array(hash), size, sha1, piece_size: 65_536, piece_count: 1 });
+  const content = { manifest_hash: new Uint8Array(hash), size, sha1, piece_size: 65_536, piece_count: 1 };
+  sim.trackers.share(name, content, isNextVersion);
   if (!sim.trackers.entryAt(name)) for (const [, text] of files) sim.ledger.live.delete(text!);
   return true;
 }

@@ -188,8 +188,9 @@ export class Trackers {
   }
 
   /** The owner uploads a content. */
-  share(file_name: string, content: Omit<Payloads['share_file'], 'group_id' | 'file_name'>): void {
-    this.#run(this.#owner, 'share_file', { ...G, file_name, ...content });
+  share(file_name: string, content: Omit<Payloads['share_file'], 'group_id' | 'file_name'>, replaces = false): void {
+    if (replaces) this.#run(this.#owner, 'replace_file', { ...G, file_name, ...content, replaces: null });
+    else this.#run(this.#owner, 'share_file', { ...G, file_name, ...content });
   }
 
   /** A new installation keeps its identity here, so the record of the old one must not stand for it. */

@@ -20,6 +20,9 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   const { remote } = source;
   // The group has dropped a file whose last holder stopped sharing it. Under its new name it stays unshared.
   if (!remote && source.marks.stopped) return { op: 'rebase', from: source.path };
+  // Only the edited files of a removed bundle return. A purge of the bundle does not know the others by their own hashes.
+  const isEditedBundle = base.local.kind === 'bundle' && local.kind === 'directory';
+  if (!remote && isEditedBundle && !row.marks.unverified) return { op: 'rebase', from: source.path };
   // The base of a new entry has no id until the change feed has been reconciled with it.
   const isKnown = base.remote.id === 0 ? remote?.began === base.remote.began : remote?.id === base.remote.id;
   if (policy.mode === 'receive' || policy.isReader || row.marks.unmovable || !remote || !isKnown) return null;
@@ -77,6 +80,11 @@ function wasEntry({ base, remote, marks }: Row, local: Local): boolean {
 export function successorsOf({ path, base }: Row, view: TreeView): Row[] {
   const { inode } = base!.local;
   return inode ? view.withInode(inode).filter((other) => other.path !== path && other.local?.inode === inode) : [];
+}
+
+/** Whether a missing bundle is a directory under another name now, so that it was also edited. */
+export function isEditedElsewhere(row: Row, view: TreeView): boolean {
+  return row.base!.local.kind === 'bundle' && successorsOf(row, view).some(({ local }) => local!.kind === 'directory');
 }
 
 /** Whether a missing entry has another name on the disk now. */

@@ -25,7 +25,7 @@ import {
   UNCONFIRMED,
 } from './entries.ts';
 import { MESSAGES } from './messages.ts';
-import { awaitsDestination, awaitsMove, isRenamed, localMove, remoteMove } from './moves.ts';
+import { awaitsDestination, awaitsMove, isEditedElsewhere, isRenamed, localMove, remoteMove } from './moves.ts';
 import { type Displace, type Policy, problem, rest, type Step } from './steps.ts';
 
 interface Situation {
@@ -40,7 +40,8 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   const situation = { row, ancestors: ancestorsOf(row.path, view), view, policy };
   const excluded = exclude(situation);
   if (excluded) return excluded;
-  if (!local && !remote && base && marks.stopped && awaitsDestination(row, view)) return rest('waiting');
+  if (!local && !remote && base && (marks.stopped || isEditedElsewhere(row, view)) && awaitsDestination(row, view))
+    return rest('waiting');
   if (!local && !remote) return { op: 'rest', state: 'synced', forget: true };
 
   const moved = local && !base && !marks.unshared ? localMove(row, local, view, policy) : null;

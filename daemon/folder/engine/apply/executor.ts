@@ -135,12 +135,7 @@ export class Executor {
     this.#parts.archive.take(row, null, undefined, name);
     this.#onRemoved(row, true);
     this.#create(row.path, staged);
-    return () => {
-      for (const path of inner) {
-        disk.rename(join(this.#parts.archive.diskPathOf({ name }), path), join(root, path));
-        space.relyOn(join(root, path));
-      }
-    };
+    return () => this.#parts.archive.moveOut(name, inner, root);
   }
 
   /** @throws StaleScan */
@@ -159,18 +154,10 @@ export class Executor {
     const space = this.#space;
     const { disk } = space;
     const [root, name] = [space.diskPath(row.path), newName(row.local!)];
-    const ensureDirectory = (path: string): void => {
-      if (disk.stat(path)) return;
-      ensureDirectory(parentOf(path));
-      disk.makeDirectory(path);
-    };
     this.#parts.archive.take(row, null, undefined, name);
     disk.unwatch(root, true);
-    for (const { diskPath } of extras) {
-      ensureDirectory(parentOf(diskPath));
-      disk.rename(this.#parts.archive.diskPathOf({ name }) + diskPath.slice(root.length), diskPath);
-      space.relyOn(diskPath);
-    }
+    const inner = extras.map(({ diskPath }) => diskPath.slice(root.length + 1));
+    this.#parts.archive.moveOut(name, inner, root);
     this.#parts.preconditions.reset();
     space.trees.update(row.path, { local: NO_LOCAL, problem: null, state: 'dirty' });
     this.#parts.scanner.request(row.path, true);

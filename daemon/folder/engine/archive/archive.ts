@@ -14,6 +14,7 @@ import { confirmImported } from '../scan/imported.ts';
 import { unreadable } from '../scan/observer.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Archived, ArchiveFate } from '../store/archive-store.ts';
+import { membersOf } from '../workspace/bundle-contents.ts';
 import { bundleStamp } from '../workspace/bundle-stamp.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -58,6 +59,21 @@ export class Archive {
       row.local!.kind === 'bundle' ? { ...row, local: this.#unlinkMembers(archived, row.local!) } : row,
       fate,
     );
+  }
+
+  /** Moves entries of an archived bundle to the same places below `root`. One whose name is taken there stays. */
+  moveOut(name: string, paths: readonly string[], root: string): void {
+    const { disk } = this.#space;
+    const ensureDirectory = (path: string): boolean => {
+      if (!disk.stat(path) && ensureDirectory(parentOf(path))) disk.makeDirectory(path);
+      return disk.stat(path)?.kind === 'directory';
+    };
+    for (const path of paths) {
+      const target = join(root, path);
+      if (!ensureDirectory(parentOf(target)) || disk.stat(target)) continue;
+      disk.rename(join(this.diskPathOf({ name }), path), target);
+      this.#space.relyOn(target);
+    }
   }
 
   /** Replaces the files of an archived bundle that have other names by copies. @returns the bundle with its new stamp. */
@@ -170,9 +186,29 @@ export class Archive {
     const rows = trees.holding(hash);
     // The directory that has its name now may be the one that the crashed run made, whose missing files nobody deleted.
     for (const { path, base } of rows) trees.update(path, { base: unconfirmed(base!), state: 'dirty' });
+    const origin = rows.find(({ base }) => base!.local.inode === inode);
+    if (origin && this.#rescueExtras(name, origin)) return;
     const stamp = { inode, mtime: bundleStamp(disk, this.diskPathOf({ name })), size: rows[0]?.base?.local.size ?? 0 };
     const local: Local = { ...NO_LOCAL, kind: 'bundle', content: hash, ...stamp };
     this.#add(name, { path: rows[0]?.path ?? UNKNOWN_PATH, local, marks: {} }, 'unreceived');
+  }
+
+  /** A crash may have left a user's ignored files in an archived bundle. @returns whether all of it has returned to its vacant path. */
+  #rescueExtras(name: string, { path, base }: Row): boolean {
+    const space = this.#space;
+    const [archived, root] = [this.diskPathOf({ name }), space.diskPath(path)];
+    const members = new Set(membersOf(space, base!.local.content).map(([inner]) => inner));
+    const extras: string[] = [];
+    const isLeftOut = (diskPath: string): boolean => {
+      const inner = diskPath.slice(archived.length + 1);
+      return !members.has(inner.normalize()) && extras.push(inner) > 0;
+    };
+    if (members.size > 0) bundleStamp(space.disk, archived, { isLeftOut });
+    const isVacant = extras.length > 0 && !space.disk.stat(root) && space.disk.stat(parentOf(root)) !== null;
+    if (isVacant) space.disk.rename(archived, root);
+    else this.moveOut(name, extras, root);
+    space.relyOn(root);
+    return isVacant;
   }
 
   /** Another link alone proves nothing: a backup program may have made it. */
