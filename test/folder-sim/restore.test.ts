@@ -179,6 +179,23 @@ playKeeper(
   ({ sim }) => sim.trackers.setRole('bob', 'reader'),
 );
 
+play('a lost version that a keeper has only in its archive is named, and does not expire', {}, async (script) => {
+  const { sim, ann, bob } = script;
+  await bob.configure({ mode: 'receive' });
+  await write(script, bob, { g: 'own' });
+  sim.trackers.takeBackup();
+  await write(script, ann, { g: 'of the group' });
+  ann.computer.kill();
+  await restore(script);
+  await script.daysPass(40);
+  const { status, troubles } = bob.status();
+  assert.equal([status, troubles.map(({ file }) => file), bob.archived()], ['attention', ['g'], ['of the group']]);
+  await start(script, ann);
+  bob.computer.fs.remove('g');
+  await sim.rest();
+  assert.equal([bob.status().status, bob.content()], ['up_to_date', { g: 'of the group' }]);
+});
+
 playKeeper('a keeper that rejoins gives back what left the group with it', async (script) => {
   const { sim, ann, bob } = script;
   sim.trackers.remove('bob');

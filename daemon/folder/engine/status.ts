@@ -15,6 +15,7 @@ import { describeKeptRules } from '../rules/kept-rules.ts';
 import { isNoSpace } from './apply/space-budget.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import { describeShortfall } from './keeper/report.ts';
+import { troublesInArchive } from './round/lost-in-archive.ts';
 import type { Parts } from './round/parts.ts';
 import { ownStateOf } from './workspace/own-state.ts';
 import type { Workspace } from './workspace/workspace.ts';
@@ -42,7 +43,8 @@ export interface StatusInput {
   readonly keeper: Pick<Keeper, 'shortfall' | 'troubles'>;
 }
 
-export function statusOf({ space, guard, budget }: Parts, { probe, isWorking, keeper }: StatusInput): FolderStatus {
+export function statusOf(parts: Parts, { probe, isWorking, keeper }: StatusInput): FolderStatus {
+  const { space, guard, budget } = parts;
   const { trees, db, record } = space;
   const sum = (states: readonly RowState[], what: 'rows' | 'missing'): number =>
     states.reduce((total, state) => total + trees.count(state)[what], 0);
@@ -95,6 +97,7 @@ export function statusOf({ space, guard, budget }: Parts, { probe, isWorking, ke
         .slice(0, LISTED_MAX)
         .map((file) => ({ file, message: MESSAGES.unpurged })),
       ...[...space.confirmations.troubles()].slice(0, LISTED_MAX),
+      ...troublesInArchive(parts).slice(0, LISTED_MAX),
       ...troublesOf(problems),
     ],
     notes: notesOf(space),

@@ -33,7 +33,10 @@ export async function collectArchive(parts: Parts): Promise<void> {
   const own = quota
     ? all.filter(({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.fate === 'evicted'))
     : all;
-  const judged = own.map((one) => ({ ...one, isKeptVersion: kept.has(one), isThinned: thinned.has(one) }));
+  const { lostInArchive } = space.db.progress;
+  const judged = own
+    .filter(({ file }) => !lostInArchive?.[file.local.content])
+    .map((one) => ({ ...one, isKeptVersion: kept.has(one), isThinned: thinned.has(one) }));
   const staying = judged.filter((one) => !destroyer.wouldDestroy(one.file, one, nowMs));
   const over = new Set(quota ? [] : chooseOverLimit(parts, staying, nowMs));
   await evictor.evict(judged.map((one) => ({ file: one.file, standing: { ...one, isOverLimit: over.has(one) } })));

@@ -12,6 +12,7 @@ import { anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts
 import { moveRemoteBelow } from '../apply/rebase.ts';
 import { setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
+import { noteIfOnlyArchived } from './lost-in-archive.ts';
 
 const PAGES_PER_CHECKPOINT = 20;
 
@@ -160,6 +161,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';
   for (const row of trees.below('')) {
+    noteIfOnlyArchived(space, row);
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
     const doubt = {
       unverified: true as const,

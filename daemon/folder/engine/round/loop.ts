@@ -21,6 +21,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { runBatch } from './batch.ts';
 import { collectArchive } from './collector.ts';
 import { claimCounted, readFeed } from './feed.ts';
+import { reviewLostInArchive } from './lost-in-archive.ts';
 import type { Parts } from './parts.ts';
 import { deletePurged } from './purger.ts';
 
@@ -385,6 +386,7 @@ export class Loop {
     if (!this.#committer.isFeedCurrent) return;
     // After the dirty rows, whose transfers have then ended.
     if (!trees.has('dirty') && !space.purgeBacklog.isClean) await deletePurged(this.parts);
+    if (!trees.has('dirty') && space.db.progress.lostInArchive) await reviewLostInArchive(this.parts);
     if (!space.fullScan.isRunning) await this.#noteApplied();
     const isDrained = !trees.has('dirty') && !trees.has('removing');
     if (isDrained) {

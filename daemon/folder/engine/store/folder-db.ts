@@ -114,6 +114,8 @@ export interface Progress {
   negations?: string[];
   localNegations?: string[];
   keptRules?: KeptRules;
+  /** By hash; see lost-in-archive.ts. `isLost`: the trackers were asked, and do not know it. */
+  lostInArchive?: Record<string, { readonly path: string; isLost: boolean }>;
   /** `settings` are from a log that the trackers have left, and have not been compared with the present ones. */
   hasOlderLogSettings?: true;
   scrub?: ScrubCursor;
