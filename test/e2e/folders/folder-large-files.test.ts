@@ -23,13 +23,14 @@ runSideBySide('large files in folders', [
       const { a, b, received } = await pairOf(scene);
       makeFile(a.path('v1.bin'), 16 * MIB, 'v1');
       await settle(a, b);
+      const before = await received();
       a.rename('v1.bin', 'v2.bin');
       appendFileSync(a.path('v2.bin'), 'more');
       await settle(a, b);
       assert.is(sha1Of(b.path('v2.bin')), sha1Of(a.path('v2.bin')));
       assert.not(existsSync(b.path('v1.bin')));
       assert.equal([(await b.versionsOf('v2.bin')).length, await b.listed('--removed')], [2, []]);
-      assert.is((await received()) - 16 * MIB, 4);
+      assert.is((await received()) - before, 4);
     },
   },
   {
