@@ -93,6 +93,10 @@ test('waiting reports enter the log before a member leaves, and before any other
     logout: (world) => world.next('user1', 'logout', {}),
     eviction: (world, folder) => reportOf(world, folder, { evict: [['a', 1]] }),
     release: (world, folder) => reportOf(world, folder, { release: ['a'] }),
+    'replaced entry': (world, folder) => {
+      const report = reportOf(world, folder, {});
+      return { ...report, payload: { ...report.payload, replaced: [999] } } as Command;
+    },
     'missing folder': (world, folder) => reportOf(world, folder, {}, { state: 'missing' }),
     'ended folder': (world, folder) => reportOf(world, folder, {}, { mode: 'off' }),
   };

@@ -3,9 +3,11 @@
 //
 // Only a commit that adds holdings may wait, and nobody is answered before the entry is applied. Any command that could depend on the
 // waiting ones, such as an eviction or a member's leaving, sends them into the log ahead of itself.
+import { isMtError } from '../../../codec/errors.ts';
 import type { Proposal, Ref } from '../../raft/types.ts';
 import { CROWD_SINCE, REPORTED_CONTENTS_MAX, REPORTS_MAX } from '../../state/base/limits.ts';
-import { decodeCommand, encodeCommand, isEncodedAs } from '../../state/log/commands.ts';
+import { decodeCommand, isEncodedAs } from '../../state/log/commands.ts';
+import { encodeForLog } from '../../state/log/gate.ts';
 import type { Command, CommandType, Payloads } from '../../state/log/types.ts';
 import type { Daemon, Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
@@ -73,10 +75,11 @@ export class ReportBatches {
   /** @returns whether the commit has joined a batch. */
   #hold(proposal: Proposal, { clientId, seq, acked, actor, payload }: Commit, nowMs: number): boolean {
     const state = this.#state();
-    const { group_id, folder: report, steps, hold, release, evict } = payload;
+    const { group_id, folder: report, steps, hold, release, evict, proof, replaced = [] } = payload;
+    const onlyHolds = !proof && [steps, release, evict, replaced].every(({ length }) => length === 0);
     const group = state.groups.get(group_id);
     const daemon = state.sessions.get(actor.session ?? '')?.daemon;
-    if (!group || !daemon || steps.length + release.length + evict.length > 0 || !isFollowing(report)) return false;
+    if (!group || !daemon || !onlyHolds || !isFollowing(report)) return false;
     if (state.folders.get({ group, daemon, id: report.id })?.mode !== report.mode) return false;
     if ((this.#open.get(group_id)?.contents ?? 0) + hold.length > REPORTED_CONTENTS_MAX) this.#close(group_id);
     const batch = this.#open.get(group_id) ?? openBatch(state, group, nowMs);
@@ -102,18 +105,21 @@ export class ReportBatches {
     if (batch === undefined) return;
     this.#open.delete(groupId);
     const { proposals, reports } = batch;
-    if (proposals.length === 1) return void this.#ready.push(proposals[0]!);
-    const actor = { fingerprint: null, session: null };
-    const data = encodeCommand({
-      type: 'reports',
-      clientId: null,
-      seq: 0,
-      acked: 0,
-      actor,
-      at: 0,
-      payload: { reports },
-    });
-    this.#ready.push({ ref: this.#join(proposals.map(({ ref }) => ref)), data, sizeBytes: data.length });
+    const data = proposals.length === 1 ? null : entryOf(reports, this.#state().version);
+    if (data === null) this.#ready.push(...proposals);
+    else this.#ready.push({ ref: this.#join(proposals.map(({ ref }) => ref)), data, sizeBytes: data.length });
+  }
+}
+
+/** The entry passes the gate like any other. Null if it is refused: each commit then gets an entry of its own. */
+function entryOf(reports: Batch['reports'], rules: number): Uint8Array | null {
+  const envelope = { clientId: null, seq: 0, acked: 0, actor: { fingerprint: null, session: null }, at: 0 };
+  try {
+    const checked = encodeForLog({ type: 'reports', ...envelope, payload: { reports } }, rules);
+    return checked.rules <= rules ? checked.data : null;
+  } catch (error) {
+    if (isMtError(error)) return null;
+    throw error;
   }
 }
 
