@@ -70,6 +70,8 @@ const linkViewSchema = v.strictObject({
   revision: v.nullable(countSchema),
   /** The link is older than the group's history, so files that have changed since are missing. */
   is_partial: v.boolean(),
+  /** Protocol 6: the revision of the group's latest purge, which also took files out of the revisions before it. */
+  purged: v.optional(countSchema),
   expires_at: countSchema,
   /** Of an upload link: what it still takes, and what decides whether a name is ignored. */
   room: v.nullable(

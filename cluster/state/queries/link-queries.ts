@@ -43,6 +43,7 @@ export function viewOf(state: State, link: Link): LinkView {
     ...{ link_id: id, user_id: maker.id, group_id: group.id, path, mode, expires_at: expiresAt },
     revision: mode === 'fixed' ? revision : null,
     is_partial: mode === 'fixed' && revision < (tree?.start ?? 0),
+    ...(tree?.purged && { purged: tree.purged }),
     room: mode === 'upload' ? room : null,
   };
 }

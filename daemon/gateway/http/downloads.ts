@@ -18,7 +18,7 @@ import { GroupTree, type GroupTreeOptions } from '../../reader/group-tree.ts';
 import type { Reader } from '../../reader/reader.ts';
 import type { Spool } from '../spool/spool.ts';
 import { requireAsAsked } from './archives.ts';
-import { type Exchange, whileAllowed } from './exchange.ts';
+import { type Exchange, isResuming, whileAllowed } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { SmallFiles } from './small-files.ts';
 
@@ -146,8 +146,7 @@ export class Downloads {
         describe(exchange, 'application/zip', attachment(`${name}${archive.missing ? ' (incomplete)' : ''}.zip`));
         await this.#sendFile(exchange, archive, onProgress);
       });
-    const isResumed = /^bytes=(?!0-)/.test(exchange.request.headers.range ?? '');
-    await (isResumed ? this.#resumed.use(exchange.visitor, send) : send()).finally(() => small.close());
+    await (isResuming(exchange) ? this.#resumed.use(exchange.visitor, send) : send()).finally(() => small.close());
   }
 
   #sendFile({ request, response }: Exchange, file: Servable, onProgress?: Download['onProgress']): Promise<void> {

@@ -64,6 +64,11 @@ export function basicCredentialsOf({ request }: Exchange): { user: string; passw
   return colon < 0 ? null : { user: text.slice(0, colon), password: text.slice(colon + 1) };
 }
 
+/** Whether the request asks for bytes that continue earlier ones. */
+export function isResuming({ request }: Exchange): boolean {
+  return /^bytes=(?!0-)/i.test(request.headers.range ?? '');
+}
+
 /** null: the body's length is not known before its end. */
 export function contentLengthOf({ request: { headers } }: Exchange): number | null {
   return headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;

@@ -7,7 +7,7 @@ import { type Archive, zipOf } from '../../../codec/http/zip.ts';
 import type { ReadAccess } from '../../reader/ports.ts';
 import { versionReplaced } from './archives.ts';
 import type { Downloads, TreeChoice } from './downloads.ts';
-import { type Exchange, queryOf } from './exchange.ts';
+import { type Exchange, isResuming, queryOf } from './exchange.ts';
 import { TIMES } from './limits.ts';
 import { wantedAt } from './link-address.ts';
 import { directoryPage, filePage, sendPage } from './link-pages.ts';
@@ -51,6 +51,9 @@ export async function serveContent(downloads: Downloads, visit: Visit, access: R
   }
   const asked = Number(/^r(\d{1,15})$/.exec(version.word)?.[1] ?? Number.NaN);
   if (Number.isNaN(asked)) throw versionReplaced();
+  // A purge and the end of the history take files out of past revisions, so then only an entity tag can tell the bytes that a client has.
+  const mayHaveShrunk = link.is_partial || (link.purged ?? 0) > (link.revision ?? asked);
+  if (mayHaveShrunk && isResuming(exchange) && !exchange.request.headers['if-range']) throw versionReplaced();
   if (link.revision !== null || asked === revision) return await downloads.send(exchange, download);
   // The earlier state is only compared, and never sent: a visitor must not find what was removed by trying revisions.
   const requireUnchanged = async ({ tag }: Archive): Promise<void> => {

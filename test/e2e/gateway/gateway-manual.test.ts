@@ -174,6 +174,25 @@ runSideBySide("the manual's commands", [
     },
   },
   {
+    name: 'an archive is not resumed across a purge',
+    async run(scene) {
+      const { visitor, c } = await setUp(scene, manyFiles('d', 3));
+      const links = [await linkTo(c, 'd'), await linkTo(c, 'd', '--newest')];
+      const urls = await Promise.all(
+        links.map(async ({ bytes }) => (await visitor.send(bytes)).headers['content-location']!),
+      );
+      const resume = (url: string, more = {}) => visitor.status(url, { headers: { range: 'bytes=100-', ...more } });
+      const resumeAll = async () => [await resume(urls[0]!), await resume(urls[1]!)];
+      assert.equal(await resumeAll(), [206, 206]);
+      c.remove('d/0');
+      await settle(c);
+      await c.ok('purge', 'd/0', '--yes');
+      assert.equal(await resumeAll(), [410, 410]);
+      const { etag } = (await visitor.send(urls[0]!)).headers;
+      assert.is(await resume(urls[0]!, { 'if-range': etag }), 206);
+    },
+  },
+  {
     name: 'an archive names what is offline or gone before its first byte, and offers the rest',
     skip: whyNo('curl', 'wget', 'unzip'),
     async run(scene) {
