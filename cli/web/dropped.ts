@@ -52,7 +52,7 @@ export async function receivePart({ batch, path, offset, content }: DroppedPart,
         'Choose it on this computer instead.',
       );
     }
-    throw new MtError('PERMISSION', `The file could not be copied (${errnoOf(cause) ?? 'it ended early'})`, undefined, {
+    throw new MtError('PERMISSION', `The file could not be copied (${errnoOf(cause) || 'it ended early'})`, undefined, {
       cause,
     });
   }
