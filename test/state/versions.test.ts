@@ -371,7 +371,7 @@ test("operators' removals are a part of the past, and a new group has none", () 
   ok(world.runCluster('remove_user', { user_id: 'alice' }));
   assert.equal(past('carol').slice(-2), ['left alice', 'owner_changed bob']);
   ok(world.runCluster('remove_user', { user_id: 'bob' }));
-  assert.ok(past('carol').includes('removed bob'), 'what he alone had went with him');
+  assert.ok(past('carol').includes('lost bob'), 'what he alone had went with him');
   ok(world.runCluster('remove_group', { group_id: 'g' }));
   world.people('zoe');
   ok(world.run('zoe', 'create_group', { group_id: 'g' }));
