@@ -56,9 +56,11 @@ export class Committer {
 
   /** Whether the trackers lack the mode, the applied revision or the state. */
   get isReportDue(): boolean {
-    const { db, clock } = this.#space;
+    const { db, clock, fullScanCount } = this.#space;
     const state = ownStateOf(this.#space);
-    const isBrief = state === 'syncing' && db.progress.reported === reportKey(this.#report('up_to_date'));
+    // Until the scan at its start has ended, the folder may have any change from the time when its daemon was off.
+    const isBrief =
+      state === 'syncing' && fullScanCount > 0 && db.progress.reported === reportKey(this.#report('up_to_date'));
     this.#syncingSinceMs = isBrief ? (this.#syncingSinceMs ?? clock.monotonicMs()) : null;
     if (isBrief && clock.monotonicMs() - this.#syncingSinceMs! < BRIEF_MS) return false;
     return db.progress.reported !== reportKey(this.#report(state));
