@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Sha256 } from '../state/log/types.ts';
 import { StateDamageError } from '../state/storage/database.ts';
 import { DamageError, isOfLaterFormat } from './database.ts';
-import { requireClosedWhole, requireSaved } from './raft-snapshot-forms.ts';
+import { noRoomFor, requireClosedWhole, requireSaved } from './raft-snapshot-forms.ts';
 import { holdsState } from './raft-snapshot-table.ts';
 import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
 import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
@@ -109,6 +109,7 @@ export function* rebuildState(store: Store, sha256: Sha256): Generator<void> {
     yield* completeState(store, file);
   } catch (error) {
     removeStateFile(path);
+    if (store.isFull(error)) throw noRoomFor(path);
     const isOfHistory = error instanceof DamageError && start?.meta.index !== snapshots.newest().meta.index;
     throw isOfHistory ? new NoStateError(error.message) : error;
   }

@@ -107,7 +107,7 @@ export function requireClosedWhole(file: StateFile): void {
   if (!file.closeWhole()) throw noRoomFor(file.path);
 }
 
-function noRoomFor(path: string): MtError {
+export function noRoomFor(path: string): MtError {
   return new MtError(
     'DISK_FULL',
     `The disk is full, so ${path} cannot be written`,

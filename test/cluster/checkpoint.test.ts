@@ -83,7 +83,9 @@ testOrSkip(
     const end = await tamper(process!.pid!, 'pwrite64:error=ENOSPC', join(dataDir, `${STATE_FILE}-wal`));
     const isFull = async () => /disk is full/.test((await ann.call('tracker_status', {})).trackers[0]!.note ?? '');
     let count = 0;
-    for (; !(await isFull()); count += 1_000) await folder.publish(count, count + 1_000);
+    // One commit at a time. The save may fail between the status and the next commit.
+    for (; !(await isFull()); count += 250)
+      if ((await codeOf(folder.publish(count, count + 250, 250))) === 'DISK_FULL') break;
     assert.is(await codeOf(ann.command('create_group', { group_id: 'no-room' })), 'DISK_FULL');
     await hasFiles(cluster, 1, ann, count);
     await end();

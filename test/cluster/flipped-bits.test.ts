@@ -162,8 +162,8 @@ test('a torn end of the write-ahead log is what was never promised, or is notice
     } catch (error) {
       assert.ok(isDamage(error), `round ${round}: ${error}`);
     }
-    // Nothing was promised of it: it is gone, and that is all.
-    rmSync(join(copy, MARK_FILE), { force: true });
+    // Without a mark or a state that knows more, nothing was promised of it: it is gone, and that is all.
+    for (const name of [MARK_FILE, STATE_FILE, `${STATE_FILE}-wal`]) rmSync(join(copy, name), { force: true });
     const { seen, rows } = readAll(copy);
     assert.is(rows, seen.lastIndex);
     rmSync(copy, { recursive: true });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { encodeCommand } from '../../cluster/state/log/commands.ts';
 import { openArchive } from '../../cluster/store/archive.ts';
 import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { encodeManifest } from '../../codec/content/manifest.ts';
@@ -168,7 +169,11 @@ test('a stop saves no state in which a command has failed halfway', async () => 
   try {
     const actor = { fingerprint: null, session: null };
     const command = { type: 'upgrade', clientId: null, seq: 0, acked: 0, actor, payload: { version: 99 } } as const;
-    void cluster.trackers.get(1)!.engine!.propose(command, { timeoutMs: 20_000 });
+    // Straight to the consensus core, as from a later release's leader: the gate would refuse it.
+    const engine = cluster.trackers.get(1)!.engine!;
+    await until('it leads', () => engine.isLeader);
+    const data = encodeCommand({ ...command, at: Date.now() });
+    engine.driver.input({ type: 'propose', proposals: [{ ref: 1_000_000, data, sizeBytes: data.length }] });
     await until('it has failed', () => fatal.length > 0);
     await cluster.stopOne(1);
     const outcome = await cluster.startOne(1).then(() => 'it has skipped the command', String);
