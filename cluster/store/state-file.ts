@@ -277,7 +277,7 @@ export function copyStateFile(from: string, to: string): void {
 
 /** The file goes first: without its WAL it might be half copied. */
 export function removeStateFile(path: string): void {
-  for (const suffix of ['', '-wal', '-shm']) rmSync(path + suffix, { force: true });
+  for (const suffix of ['', '-journal', '-wal', '-shm']) rmSync(path + suffix, { force: true });
 }
 
 /** Both files must be closed, and `from` must have no WAL (`closeWhole`). */
