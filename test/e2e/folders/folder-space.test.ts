@@ -28,7 +28,12 @@ runSideBySide('folder space', [
     async run(scene) {
       const [a, b] = await scene.pair(CONTENT);
       assert.equal(await ls(b, '/'), ['Data directory 9 3 true 2', 'docs directory 1 1 true 2']);
-      assert.equal(await free(b, 'Data', 'Data/x'), { freed: 9, files: 3, kept: [] });
+      assert.equal(await free(b, 'Data', 'Data/x'), {
+        freed: 9,
+        files: 3,
+        kept: [],
+        single_copy: { files: 3, size: 9 },
+      });
       assert.equal([b.content(), b.archived()], [{ 'docs/a': 'a' }, []]);
       assert.is((await free(b, 'Data')).freed, 0);
       await b.ok('pin', 'Data/y #1 é', b.path('Data/sub/'));
@@ -96,7 +101,7 @@ runSideBySide('folder space', [
       b.write({ 'Data/new': 'new' });
       await settle(b, a);
       assert.is(b.read('Data/new'), 'new');
-      assert.equal(await free(b, 'Data/new'), { freed: 3, files: 1, kept: [] });
+      assert.equal(await free(b, 'Data/new'), { freed: 3, files: 1, kept: [], single_copy: { files: 1, size: 3 } });
 
       await a.ok('sync', '--pause');
       b.write({ 'docs/a': 'edited' });
@@ -114,7 +119,7 @@ runSideBySide('folder space', [
       await free(b, 'docs');
       await a.member.program.stop();
       const result = await free(b, 'Data/x');
-      assertKept(result, { 'Data/x': /online confirms/ });
+      assertKept(result, { 'Data/x': /online and confirms/ });
       assert.equal([result.freed, b.read('Data/x')], [0, 'xx']);
       await b.member.fails('NO_SEEDERS', 'pin', scene.group, 'docs', '--timeout', '1');
       await b.ok('pin', 'Data/x');
@@ -141,7 +146,8 @@ runSideBySide('folder space', [
       await settle(await a.sync());
       await b.ok('keep', b.root);
       await settle(b);
-      assert.equal(await free(b, 'big'), { freed: 40 * MIB, files: 1, kept: [] });
+      const { freed, files, kept } = await free(b, 'big');
+      assert.equal({ freed, files, kept }, { freed: 40 * MIB, files: 1, kept: [] });
       assert.equal([b.content(), b.archived()], [{}, []]);
       assert.equal(await b.ok('pin', 'big/one'), {
         group_id: scene.group,
