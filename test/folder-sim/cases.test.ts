@@ -307,7 +307,7 @@ test('a commit may be refused for a limit at one step, and as stale at a later o
   assert.ok(lines.some((line) => /"limit".*"stale"/.test(line)));
 });
 
-play('a folder that reconnects without news adds nothing to the log', { f: 'text' }, async ({ sim, bob }) => {
+play('a folder that reconnects with no change adds nothing to the log', { f: 'text' }, async ({ sim, bob }) => {
   const { index } = sim.trackers.world;
   bob.computer.engine!.onGap();
   await sim.rest();

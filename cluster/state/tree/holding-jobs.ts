@@ -12,7 +12,7 @@ const TWINS_FREE = 4;
 export type Declaration =
   /** `isFetch`: the group's history tells of it. */
   | { readonly kind: 'hold'; readonly isFetch: boolean }
-  /** `fallsBack`: a current version that nobody has any more gives way to an earlier one. */
+  /** `fallsBack`: an earlier version replaces a current one that nobody holds. */
   | { readonly kind: 'release'; readonly fallsBack: boolean };
 
 /** A job's cursor. */
