@@ -4,7 +4,7 @@ import { crc32, deflateRawSync } from 'node:zlib';
 export interface Entry {
   /** Below the root of the archive; a directory ends with "/". */
   readonly path: string;
-  /** Text or bytes of a file, or where a link points to. */
+  /** Text or bytes of a file, or where a symlink points to. */
   readonly content: Buffer | { readonly link: string } | null;
   readonly mode: number;
 }

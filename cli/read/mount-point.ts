@@ -7,7 +7,7 @@ import { isRunning } from '../../codec/system/processes.ts';
 import type { WebDavClient } from '../../codec/system/webdav-client.ts';
 import { foldersAround } from '../input/group-paths.ts';
 
-const LINKS_MAX = 40;
+const SYMLINKS_MAX = 40;
 
 export interface MountPoint {
   /** Absolute and without symlinks, or a drive letter. */
@@ -27,7 +27,7 @@ export async function prepareMountPoint(
   absolute: string,
   { client, folders }: { client: WebDavClient; folders: readonly FolderRoot[] },
 ): Promise<MountPoint> {
-  const path = client.usesDriveLetters ? absolute : withoutSymlinks(resolve(absolute), LINKS_MAX);
+  const path = client.usesDriveLetters ? absolute : withoutSymlinks(resolve(absolute), SYMLINKS_MAX);
   await clearStale(path, client);
   if (client.usesDriveLetters) return { path, release: () => {} };
   const [folder] = foldersAround(folders, path);

@@ -1,4 +1,4 @@
-// A tracker as a member of its cluster. It wires together the engine, presence, snapshots, membership reconciliation
+// A tracker as a member of its cluster. It wires together the engine, presence, Raft snapshots, membership reconciliation
 // and the servers' dependencies. It exists once the tracker belongs to a cluster.
 
 import type { Logger } from 'pino';

@@ -3,7 +3,7 @@
 //
 //   1. its own log's history;
 //   2. the state file of any other tracker whose position is on this log's hash chain;
-//   3. a snapshot from the leader, if this log is too far behind anyway.
+//   3. a Raft snapshot from the leader, if this log is too far behind anyway.
 
 import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
@@ -208,7 +208,7 @@ export class Standby implements DriverHost {
       if (this.#isStopped) throw new MtError('CANCELLED', 'The tracker has stopped');
       endMs = performance.now() + APPLY_MS_MAX;
     }
-    // At once: a snapshot from the leader must not replace the file in between.
+    // At once: a Raft snapshot from the leader must not replace the file in between.
     this.driver.stop();
   }
 

@@ -6,7 +6,7 @@ import type { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { RecordTable } from './record-table.ts';
 
 export interface Cut {
-  /** The first entry that goes. The one before it is in the log or its history, or a stored snapshot is at it. */
+  /** The first entry that goes. The one before it is in the log or its history, or a stored Raft snapshot is at it. */
   readonly before: number;
   /** In force before that entry. */
   readonly membership: Membership;

@@ -242,7 +242,7 @@ export class EventLog implements LogReader {
 
   /**
    * In the caller's transaction: the log begins after `index` now. Rows before it stay as history.
-   * With `chain` the state through `index` came as a snapshot: the log follows it, even where it had not reached it.
+   * With `chain` the state through `index` came as a Raft snapshot: the log follows it, even where it had not reached it.
    */
   startAfter(index: number, term: number, chain: Uint8Array): void {
     const matches = index <= this.#last && this.term(index) === term;

@@ -1,5 +1,5 @@
 // The log's past: rows at and before log_start.purged_index, which the consensus core does not see any more. They are kept for the
-// audit unless the user shortens them, and fetched from other trackers where a snapshot took their place. Rows from elsewhere
+// audit unless the user shortens them, and fetched from other trackers where a Raft snapshot took their place. Rows from elsewhere
 // count once the hash chain through them ends in the one that is here.
 
 import { hash } from 'node:crypto';
@@ -79,7 +79,7 @@ export class History {
     return { from: (this.#lastBefore.get(to + 1)?.last ?? 0) + 1, to };
   }
 
-  /** The stored snapshot that replaying starts from: the oldest that rows follow without a gap. */
+  /** The stored Raft snapshot that replaying starts from: the oldest that rows follow without a gap. */
   anchor(): RaftSnapshot | undefined {
     const first = this.first();
     return this.#snapshots.all().find((snapshot) => holdsState(snapshot) && snapshot.meta.index >= first - 1);

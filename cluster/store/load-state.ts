@@ -1,5 +1,5 @@
 // Opens a tracker's state at its start. A state file that is missing, or does not belong to the log, is built anew beside it: from the
-// newest stored snapshot and the entries after that. So the data of an earlier release is converted, and a backup is unpacked. The log
+// newest stored Raft snapshot and the entries after that. So the data of an earlier release is converted, and a backup is unpacked. The log
 // does not change meanwhile, so a crash only repeats the work.
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export class NoStateError extends StateDamageError {
   }
 }
 
-/** Where the state for a snapshot is built or received, until it replaces the tracker's. */
+/** Where the state for a Raft snapshot is built or received, until it replaces the tracker's. */
 export function incomingStatePath({ dataDir }: Store, name: number | 'new'): string {
   return join(dataDir, `${STATE_FILE}.${name}`);
 }
@@ -44,7 +44,7 @@ export function openState(store: Store, sha256: Sha256, onRebuild: () => void = 
   const path = join(dataDir, STATE_FILE);
   let file = openFitting(store, path);
   if (file === null) {
-    // A crash may have come between the log's record of a received snapshot and the renaming of its file.
+    // A crash may have come between the log's record of a received Raft snapshot and the renaming of its file.
     const { index } = snapshots.newest().meta;
     const received = index === 0 ? null : openFitting(store, incomingStatePath(store, index));
     if (received === null && log.lastIndex() > 0) onRebuild();
@@ -92,8 +92,8 @@ function openFitting(store: Store, path: string): StateFile | null {
 }
 
 /**
- * Builds the state at the newest snapshot from the log's history, and installs it. It pauses after each entry.
- * @throws NoStateError @throws DamageError when the newest snapshot is damaged.
+ * Builds the state at the newest Raft snapshot from the log's history, and installs it. It pauses after each entry.
+ * @throws NoStateError @throws DamageError when the newest Raft snapshot is damaged.
  */
 export function* rebuildState(store: Store, sha256: Sha256): Generator<void> {
   const { snapshots, history } = store;
@@ -116,7 +116,7 @@ export function* rebuildState(store: Store, sha256: Sha256): Generator<void> {
 }
 
 /**
- * Applies the history to a state of this log until it reaches the newest snapshot, closes it, and installs it. It pauses after each entry.
+ * Applies the history to a state of this log until it reaches the newest Raft snapshot, closes it, and installs it. It pauses after each entry.
  * @throws DamageError when the history does not have all that is needed.
  */
 export function* completeState(store: Store, file: StateFile): Generator<void> {

@@ -1,4 +1,4 @@
-// Manifests by their SHA-256, as releases 0.1.0 to 0.3.0 store them: those of their snapshots, and the attachments of entries under log rules
+// Manifests by their SHA-256, as releases 0.1.0 to 0.3.0 store them: those of their Raft snapshots, and the attachments of entries under log rules
 // 1 to 3. Since rules 4 the state has its own, and nothing is added here.
 
 import { hash as digest } from 'node:crypto';
@@ -36,7 +36,7 @@ export class ManifestTable {
     return this.#any.get() !== undefined;
   }
 
-  /** Once no entry or snapshot needs any. */
+  /** Once no entry or Raft snapshot needs any. */
   deleteSome(count: number): void {
     this.#deleteSome.run(count);
   }

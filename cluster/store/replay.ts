@@ -23,7 +23,7 @@ export interface Replayed {
 }
 
 export interface Replay {
-  /** Index that the state starts after: 0, or that of a snapshot. */
+  /** Index that the state starts after: 0, or that of a Raft snapshot. */
   readonly anchor: number;
   readonly state: State;
   /** Entries through the commit index of the moment. Call again for later ones. */
@@ -38,7 +38,7 @@ type Tables = Pick<Archive, 'log' | 'snapshots' | 'manifests'>;
 type Manifests = 'required' | 'optional';
 
 /**
- * From the first entry. Where the history does not reach back that far, from the oldest stored snapshot that it follows, or else from the
+ * From the first entry. Where the history does not reach back that far, from the oldest stored Raft snapshot that it follows, or else from the
  * state file. The state is temporary, and ends with the archive.
  * @throws DamageError @throws UnknownCommandError
  */
@@ -80,7 +80,7 @@ function replayOnto(archive: Archive, file: StateFile, startChain: Uint8Array, m
     anchor: state.index,
     state,
     *more() {
-      // Another process writes: a snapshot may have come in place of the next rows, which are fetched again soon.
+      // Another process writes: a Raft snapshot may have come in place of the next rows, which are fetched again soon.
       if (archive.isBehindGap(state.index)) return;
       for (const replayed of applyRows(archive, state, chain, archive.commit(), manifests)) {
         chain = replayed.row.chain;
@@ -132,7 +132,7 @@ export function* applyRows(
     if (attachment === null && row.manifest_hash !== null && manifests === 'required') {
       throw new DamageError(`the manifest of log row ${row.log_index} is missing`);
     }
-    // The earlier releases deleted a pack after their next snapshot, and kept the manifests that were still in use.
+    // The earlier releases deleted a pack after their next Raft snapshot, and kept the manifests that were still in use.
     const stored = (hash: string) => tables.manifests.get(Buffer.from(hash, 'hex'));
     yield { row, ...applyEntry(state, row.log_index, row.data, attachment ?? stored) };
   }
@@ -158,7 +158,7 @@ function verifyNext(row: EntryRow, index: number, previous: Uint8Array): Uint8Ar
 }
 
 /**
- * The state of a stored snapshot; with null, the empty one.
+ * The state of a stored Raft snapshot; with null, the empty one.
  * @param open makes the file, which `fill` writes unless it is to be empty. @throws DamageError
  */
 export function restoreSnapshot(

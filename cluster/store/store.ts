@@ -1,4 +1,4 @@
-// All that one tracker has promised, in one SQLite file: identity, hard state, log and snapshots. Each batch is one durable
+// All that one tracker has promised, in one SQLite file: identity, hard state, log and Raft snapshots. Each batch is one durable
 // transaction. Any write error except a full disk ends the process, because after a failed fsync nobody knows what is on the disk
 // (scenario 37).
 
@@ -29,7 +29,7 @@ export interface Batch {
   readonly writes: readonly Write[];
   /** The log still follows rules 1 to 3, so a release of those must be able to open this database. */
   readonly asReleased?: boolean;
-  /** The received snapshot at that index, which one of the writes installs. */
+  /** The received Raft snapshot at that index, which one of the writes installs. */
   readonly received: (index: Index) => RaftSnapshot | null;
 }
 
@@ -144,7 +144,7 @@ export class Store {
     return this.#commitIndex;
   }
 
-  /** @param index of the newest snapshot, or of a later entry. */
+  /** @param index of the newest Raft snapshot, or of a later entry. */
   positionAt(index: Index): Position {
     const config = this.log.configEntries().findLast((entry) => entry.index <= index);
     const { meta } = this.snapshots.newest();
@@ -207,7 +207,7 @@ export class Store {
   }
 
   /**
-   * The state file is durable at this snapshot.
+   * The state file is durable at this Raft snapshot.
    * @param kept the most that stays readable before it, for followers that are a little behind.
    * @param neededAfter the entries after this index stay readable in any case. It must be in the log.
    */
@@ -219,7 +219,7 @@ export class Store {
     const { index } = snapshot.meta;
     try {
       this.transaction(() => {
-        // Always at least one entry later: only the snapshot that is replaced here may have the chain hash of the old start.
+        // Always at least one entry later: only the Raft snapshot that is replaced here may have the chain hash of the old start.
         const from = Math.max(index - kept.entries, this.log.firstIndex());
         const start = Math.min(this.log.startWithin(from, index, kept.bytes), neededAfter);
         this.log.startAfter(start, this.log.term(start)!, this.log.chainAt(start));
@@ -231,7 +231,7 @@ export class Store {
     }
   }
 
-  /** A durable transaction of the caller's own, such as chunks of a snapshot. */
+  /** A durable transaction of the caller's own, such as chunks of a Raft snapshot. */
   transaction<T>(work: () => T): T {
     return this.#db.transaction(work)();
   }
@@ -280,7 +280,7 @@ export class Store {
 
   #write(write: Write, { received, asReleased }: Batch): void {
     if (write.hardState) this.#writeHardState(write.hardState, this.#hardState.commit);
-    // Before the snapshot: what it cuts off is not committed history either.
+    // Before the Raft snapshot: what it cuts off is not committed history either.
     if (write.truncateFrom !== null) this.log.truncateFrom(write.truncateFrom);
     if (write.snapshot) {
       const snapshot = received(write.snapshot.index);
@@ -299,7 +299,7 @@ export class Store {
     let end = this.log.lastIndex();
     for (const { truncateFrom, snapshot } of writes) {
       if (truncateFrom !== null) end = Math.min(end, truncateFrom - 1);
-      if (snapshot) end = Math.min(end, snapshot.index); // a diverging log ends at the snapshot
+      if (snapshot) end = Math.min(end, snapshot.index); // a diverging log ends at the Raft snapshot
     }
     if (end === this.log.lastIndex()) return true;
     if (!this.#promise(end)) return false;

@@ -96,7 +96,7 @@ const appendHeadSchema = v.strictObject({
 });
 type AppendHead = v.InferOutput<typeof appendHeadSchema>;
 export type AppendWire = AppendHead & { readonly entries: readonly WireEntry[] };
-/** Every message of the core but install_snapshot, which ends a snapshot's own stream (tracker-channel.ts). */
+/** Every message of the core but install_snapshot, which ends a Raft snapshot's own stream (tracker-channel.ts). */
 export type RaftMessageWire = v.InferOutput<typeof raftMessageSchema> | AppendWire;
 
 const HEAD_SIZE_SIZE = 2;

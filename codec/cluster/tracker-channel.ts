@@ -151,7 +151,7 @@ export const channelApi = {
     result: v.strictObject({ data: bytes }),
   },
 
-  /** The same as a checkpoint under rules 1 to 3, in the snapshot format of their releases. The follower asks for the manifests. */
+  /** The same as a checkpoint under rules 1 to 3, in the Raft snapshot format of their releases. The follower asks for the manifests. */
   snapshot_begin: { params: raftSnapshotHeaderSchema, result: nothing },
   snapshot_chunk: {
     params: v.strictObject({ index: countSchema, position: countSchema, data: bytes }),

@@ -5,7 +5,7 @@ import { pathTextSchema } from '../entry-order.ts';
 import { MtError } from '../errors.ts';
 import { countSchema, fileNameSchema } from '../ids.ts';
 
-/** `path` is as it was asked for, even if it leads through a link or into a bundle. `changed_at` is in Unix ms. */
+/** `path` is as it was asked for, even if it leads through a symlink or into a bundle. `changed_at` is in Unix ms. */
 const common = {
   path: v.string(),
   changed_at: countSchema,

@@ -15,7 +15,7 @@ const rewoundSchema = v.strictObject({
   revision: countSchema,
   undo: countSchema,
   history_since: historySinceSchema,
-  /** Files and links, and then directories. A file that gets its old name back is restored, not removed. */
+  /** Files and symlinks, and then directories. A file that gets its old name back is restored, not removed. */
   restored: countSchema,
   removed: countSchema,
   directories: countSchema,

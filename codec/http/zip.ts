@@ -238,7 +238,7 @@ function tooMany(): MtError {
   return new MtError('TOO_LARGE', message, 'Download the directories in it one by one.');
 }
 
-/** A link into a bundle may be left out of a listing while nobody has that bundle. */
+/** A symlink into a bundle may be left out of a listing while nobody has that bundle. */
 function changed(): MtError {
   return new MtError('NO_SEEDERS', 'A part of this directory is no longer available');
 }

@@ -129,7 +129,7 @@ export function removeAutostart(name: string, env: Env): boolean {
 export const BEFORE_LOGIN_COMMAND: string | null = SYSTEM === 'linux' ? 'loginctl enable-linger' : null;
 
 function thisProgram(): string[] {
-  // Homebrew removes the directory of a version at the next upgrade, and keeps a link to the current one.
+  // Homebrew removes the directory of a version at the next upgrade, and keeps a symlink to the current one.
   const linked = process.execPath.replace(/\/Cellar\/(node[^/]*)\/[^/]+\//, '/opt/$1/');
   const executable = existsSync(linked) ? linked : process.execPath;
   return IS_SINGLE ? [executable] : [executable, realpathSync(process.argv[1]!)];

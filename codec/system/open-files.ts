@@ -20,7 +20,7 @@ export function rootOf(fd: number, path: string): string {
   return CAN_HOLD ? `${OPEN_FILES}/${fd}` : path;
 }
 
-/** The current link-free path of an open directory. Requires CAN_HOLD. */
+/** The current symlink-free path of an open directory. Requires CAN_HOLD. */
 export async function pathOf(fd: number): Promise<string> {
   return await readlink(rootOf(fd, ''));
 }

@@ -109,7 +109,7 @@ async function mount({ url, path, source, isFixed, signal }: MountRequest): Prom
   return { ended: exited.then(([code]) => (code === 0 ? null : failure('stopped serving'))), close };
 }
 
-/** From the descriptors and memory maps of the processes that this user can see. Reading those links never enters the mount. */
+/** From the descriptors and memory maps of the processes that this user can see. Reading those symlinks never enters the mount. */
 async function openPaths(mountPoint: string): Promise<ReadonlySet<string>> {
   const prefix = `${mountPoint}/`;
   const paths = new Set<string>();

@@ -70,7 +70,7 @@ const deletedFileSchema = v.strictObject({
 });
 export type DeletedFile = v.InferOutput<typeof deletedFileSchema>;
 
-/** A link, or a directory that was empty. */
+/** A symlink, or a directory that was empty. */
 const deletedEntrySchema = v.strictObject({
   ...deletedEntries,
   kind: v.picklist(['link', 'directory']),

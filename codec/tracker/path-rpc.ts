@@ -52,7 +52,7 @@ const ofPath = { session: tokenSchema, group_id: idSchema, path: pathTextSchema,
 export const detailedEntry = { detailed: v.optional(v.boolean()) };
 
 export const pathReads = {
-  /** The entry at `path`, or else the file, bundle or link among its ancestors. Null if there is neither, and for the top. */
+  /** The entry at `path`, or else the file, bundle or symlink among its ancestors. Null if there is neither, and for the top. */
   find_entry: {
     params: v.strictObject({ ...ofPath, ...detailedEntry }),
     result: v.strictObject({ revision: countSchema, entry: v.nullable(pathRowSchema) }),

@@ -41,7 +41,7 @@ export const PUBLISHER_PROTOCOL = 6;
 
 /** Every step that creates an entry also creates its missing parent directories. */
 export const stepSchema = v.variant('op', [
-  /** A new file or the next version of one. It may replace a link. */
+  /** A new file or the next version of one. It may replace a symlink. */
   v.strictObject({
     op: v.literal('put'),
     ...at,
@@ -53,9 +53,9 @@ export const stepSchema = v.variant('op', [
   }),
   /** Changes the attributes of a file without making a version. */
   v.strictObject({ op: v.literal('touch'), ...at, ...attributes }),
-  /** Succeeds if the directory exists already. It may replace a file, a link or a bundle, which counts as an edit of that entry. */
+  /** Succeeds if the directory exists already. It may replace a file, a symlink or a bundle, which counts as an edit of that entry. */
   v.strictObject({ op: v.literal('mkdir'), ...at, ...into }),
-  /** It may replace a link or a file. */
+  /** It may replace a symlink or a file. */
   v.strictObject({ op: v.literal('link'), ...at, ...into, target: targetSchema }),
   /** Moves an entry with its versions, and a directory with its descendants. Nothing may exist at `to`. */
   v.strictObject({ op: v.literal('move'), ...at, ...into, to: groupPathSchema }),
@@ -300,7 +300,7 @@ export const treeReads = {
       next: v.nullable(v.string()),
     }),
   },
-  /** Whether each path once had that content, before an edit, a move or a removal. `hash` null: a directory or link there was removed or moved. */
+  /** Whether each path once had that content, before an edit, a move or a removal. `hash` null: a directory or symlink there was removed or moved. */
   check_past: {
     params: v.strictObject({
       ...ofGroup,

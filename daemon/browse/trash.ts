@@ -27,7 +27,7 @@ export function groupDeletions(deleted: readonly Deleted[]): TrashRow[] {
   return rows.sort((a, b) => b.at - a.at || (a.path < b.path ? -1 : 1));
 }
 
-/** @returns how many files and links came back. @throws MtError with the code of the first refusal, after the others were restored. */
+/** @returns how many files and symlinks came back. @throws MtError with the code of the first refusal, after the others were restored. */
 export async function restoreRow(
   trackers: RestoreTrackers,
   { path, since, at }: Pick<TrashRow, 'path' | 'since' | 'at'>,

@@ -14,7 +14,7 @@ import type { LocatedFile, VersionRef } from '../transfer/ports.ts';
 import type { FetchContext } from './context.ts';
 
 /** Links per download. More sources add no speed. */
-const LINKS_MAX = 100;
+const PEER_LINKS_MAX = 100;
 /** A smaller file arrives before parallel streams would help. */
 const BULK_BYTES_MIN = 4 * 1024 * 1024;
 /** The most concurrent dials. */
@@ -251,7 +251,7 @@ export class Sources {
     // Seeders first, since they have every missing piece.
     due.sort((a, b) => Number(b.info.complete) - Number(a.info.complete));
     for (const source of due) {
-      if (dialling >= DIALS_MAX || linked + dialling >= LINKS_MAX) return;
+      if (dialling >= DIALS_MAX || linked + dialling >= PEER_LINKS_MAX) return;
       if (this.#options.isBanned(source.info.fingerprint)) continue;
       dialling++;
       this.#dial(source, this.#ticket);

@@ -1,4 +1,4 @@
-// A group at one revision, or as it is at each call, as a `FileTree` (codec/content/file-tree.ts). A bundle is a directory. A link is what it leads to,
+// A group at one revision, or as it is at each call, as a `FileTree` (codec/content/file-tree.ts). A bundle is a directory. A symlink is what it leads to,
 // and does not exist if it dangles, leaves the root, or leads to a directory that contains it, since a tree with a cycle has no end.
 import { posix } from 'node:path';
 import {
@@ -21,9 +21,9 @@ import type { BundleEntry, BundleIndex, Bundles } from './bundles.ts';
 import type { ContentRef, ReadAccess, Wait } from './ports.ts';
 import type { Reader } from './reader.ts';
 
-/** The links that one path may lead through, as in Linux. */
-const LINKS_MAX = 40;
-const LINKS_AT_ONCE = 16;
+/** The symlinks that one path may lead through, as in Linux. */
+const SYMLINKS_MAX = 40;
+const SYMLINKS_AT_ONCE = 16;
 /** About as many as a page of the trackers has. */
 const BUNDLE_PAGE_NODES = 1_000;
 
@@ -47,12 +47,12 @@ interface Walk {
   symlinksLeft: number;
 }
 
-/** Where a path has led: to an entry that is no link, and for a bundle to a path inside it. */
+/** Where a path has led: to an entry that is no symlink, and for a bundle to a path inside it. */
 interface Place {
   readonly row: PathRow;
   readonly inner: string;
-  /** The links on the way. */
-  readonly links: readonly string[];
+  /** The symlinks on the way. */
+  readonly symlinks: readonly string[];
 }
 
 const TOP: PathRow = { path: '', kind: 'directory', size: 0, changed_at: 0 };
@@ -91,7 +91,7 @@ export class GroupTree implements FileTree {
     };
     const { treeSize } = await reader.manifest(access, this.#contentOf(row), walk.wait);
     const kind = treeSize === undefined ? 'file' : 'bundle';
-    const then = { row: { ...row, kind }, inner: place?.inner ?? '', links: [] } as const;
+    const then = { row: { ...row, kind }, inner: place?.inner ?? '', symlinks: [] } as const;
     return (await this.#nodeAt(then, path, walk.wait)) ?? this.#notFound(path, ` in version ${version}`);
   }
 
@@ -115,9 +115,9 @@ export class GroupTree implements FileTree {
     const at = { groupId, path: row.path, revision: walk.revision };
     const { entries, next } = await access.paths.listDirectory(at, cursor?.from ?? null, walk.wait);
     const nodes = entries.map((child) => (child.kind === 'link' ? null : this.#node(child, pathOf(child))));
-    const links = [...entries.entries()].filter(([, { kind }]) => kind === 'link');
-    await forEachConcurrently(links, LINKS_AT_ONCE, async ([index, link]) => {
-      nodes[index] = await this.#linkedNode(link, place, pathOf(link), this.#walk(signal, walk.revision));
+    const symlinks = [...entries.entries()].filter(([, { kind }]) => kind === 'link');
+    await forEachConcurrently(symlinks, SYMLINKS_AT_ONCE, async ([index, symlink]) => {
+      nodes[index] = await this.#targetNode(symlink, place, pathOf(symlink), this.#walk(signal, walk.revision));
     });
     return {
       nodes: nodes.filter((node) => node !== null),
@@ -139,7 +139,7 @@ export class GroupTree implements FileTree {
   }
 
   #walk(signal: AbortSignal, revision: number | null): Walk {
-    return { wait: { signal, timeoutMs: this.#options.timeoutMs }, revision, symlinksLeft: LINKS_MAX };
+    return { wait: { signal, timeoutMs: this.#options.timeoutMs }, revision, symlinksLeft: SYMLINKS_MAX };
   }
 
   /** @param path untrusted, below the root. */
@@ -148,7 +148,7 @@ export class GroupTree implements FileTree {
   }
 
   /** @param path in the group. */
-  async #resolve(path: string, links: readonly string[], walk: Walk): Promise<Place | null> {
+  async #resolve(path: string, symlinks: readonly string[], walk: Walk): Promise<Place | null> {
     const { access, groupId } = this.#options;
     if (path !== '' && pathProblem(path) !== null) return null;
     const { revision, entry } = await access.paths.findEntry({ groupId, path, revision: walk.revision }, walk.wait);
@@ -156,35 +156,35 @@ export class GroupTree implements FileTree {
     const row = path === '' ? TOP : entry;
     if (!row) return null;
     const rest = path.slice(row.path.length + 1);
-    if (row.kind !== 'link') return { row, inner: rest, links };
-    const target = await this.#follow(row, links, walk);
+    if (row.kind !== 'link') return { row, inner: rest, symlinks };
+    const target = await this.#follow(row, symlinks, walk);
     if (!target || rest === '') return target;
-    return await this.#resolve(join(join(target.row.path, target.inner), rest), target.links, walk);
+    return await this.#resolve(join(join(target.row.path, target.inner), rest), target.symlinks, walk);
   }
 
-  async #follow(link: PathRow, before: readonly string[], walk: Walk): Promise<Place | null> {
-    const target = link.target!.normalize();
-    const joined = posix.join('.', parentOf(link.path), target).replace(/\/$/, '');
+  async #follow(symlink: PathRow, before: readonly string[], walk: Walk): Promise<Place | null> {
+    const target = symlink.target!.normalize();
+    const joined = posix.join('.', parentOf(symlink.path), target).replace(/\/$/, '');
     const path = joined === '.' ? '' : joined;
     const isInside = !target.startsWith('/') && (path === this.#root || isBelow(path, this.#root));
     const place = isInside && walk.symlinksLeft-- > 0 ? await this.#resolve(path, [], walk) : null;
-    const links = [...before, link.path];
-    return place && !links.some((passed) => isBelow(passed, place.row.path)) ? { ...place, links } : null;
+    const symlinks = [...before, symlink.path];
+    return place && !symlinks.some((passed) => isBelow(passed, place.row.path)) ? { ...place, symlinks } : null;
   }
 
   /**
-   * A link into a bundle that is unavailable is left out, so that its directory can still be listed. A detailed listing, from which
+   * A symlink into a bundle that is unavailable is left out, so that its directory can still be listed. A detailed listing, from which
    * copies are made, shows it as a directory that cannot be opened.
    */
-  async #linkedNode(link: PathRow, { links }: Place, path: string, walk: Walk): Promise<TreeNode | null> {
-    const target = await this.#follow(link, links, walk);
+  async #targetNode(symlink: PathRow, { symlinks }: Place, path: string, walk: Walk): Promise<TreeNode | null> {
+    const target = await this.#follow(symlink, symlinks, walk);
     try {
       return target && (await this.#nodeAt(target, path, walk.wait));
     } catch (error) {
       if (!isMtError(error, 'NO_SEEDERS', 'PATH_NOT_FOUND')) throw error;
       if (target?.row.availability === undefined) return null;
       const availability = error.code === 'NO_SEEDERS' ? 'offline' : 'gone';
-      return { kind: 'directory', path, changed_at: link.changed_at, availability };
+      return { kind: 'directory', path, changed_at: symlink.changed_at, availability };
     }
   }
 

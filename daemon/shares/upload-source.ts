@@ -14,7 +14,7 @@ import { FILE_SIZE_MAX } from '../pieces/geometry.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
 import { transientError } from '../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../system/file-identity.ts';
-import { findOpenDirectory, followOwnLinks, mayBePlanted, othersMayWrite, planted } from '../system/other-users.ts';
+import { findOpenDirectory, followOwnSymlinks, mayBePlanted, othersMayWrite, planted } from '../system/other-users.ts';
 
 export interface UploadSource {
   /** Absolute, without symbolic links. */
@@ -40,7 +40,7 @@ export async function openUpload(typed: string, signal: AbortSignal): Promise<Up
   if (isRefusedName(basename(typed))) throw noFilesName(typed);
   let handle: FileHandle | undefined;
   try {
-    const path = (await realpath(typed)) === typed ? typed : await followOwnLinks(typed);
+    const path = (await realpath(typed)) === typed ? typed : await followOwnSymlinks(typed);
     const shared = CAN_HOLD ? null : await findOpenDirectory(path);
     if (shared !== null) throw othersMayWrite(shared);
     handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);

@@ -105,7 +105,7 @@ function amountOf(parts: readonly Part[]): { files: number; size: number } {
   return { files: sum('files'), size: sum('size') };
 }
 
-/** The bytes of the files at or below a path. It follows no link. */
+/** The bytes of the files at or below a path. It follows no symlink. */
 async function bytesAt(path: string, wait: CallSettings): Promise<number> {
   wait.signal?.throwIfAborted();
   const stats = await lstat(path).catch(() => null);

@@ -6,7 +6,7 @@ import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { AS_PLACE, CAN_HOLD, pathOf, rootOf } from '../../codec/system/open-files.ts';
-import { findOpenDirectory, followOwnLinks, mayOthersWrite, othersMayWrite } from './other-users.ts';
+import { findOpenDirectory, followOwnSymlinks, mayOthersWrite, othersMayWrite } from './other-users.ts';
 
 /** Identifies a directory across restarts. */
 export interface DirectoryIdentity {
@@ -39,7 +39,7 @@ export class DirectoryHandle implements DirectoryIdentity {
       // Trust the path of the open descriptor, since resolving the path again could race with a swap. A file system
       // that ignores case or normalisation may report either spelling.
       const fold = (path: string) => path.normalize().toLowerCase();
-      const isMeant = async () => fold(held.path) === fold(await followOwnLinks(typed));
+      const isMeant = async () => fold(held.path) === fold(await followOwnSymlinks(typed));
       if (held.path === typed || (await isMeant())) return held;
     } catch (error) {
       await held.close();

@@ -12,7 +12,7 @@ type Access = Pick<BigIntStats, 'mode' | 'uid' | 'gid'>;
 
 const STICKY = 0o1000;
 /** The kernel's limit on symlinks in one path. */
-const LINKS_MAX = 40;
+const SYMLINKS_MAX = 40;
 
 /**
  * The first directory on the way to `path`, symlinks included, in which another user could replace the next component.
@@ -29,7 +29,7 @@ export async function findOpenDirectory(path: string): Promise<string | null> {
  * change in between.
  * @param typed absolute. @throws MtError PERMISSION when others may have put a symlink there; NodeJS.ErrnoException: ENOENT, ELOOP …
  */
-export async function followOwnLinks(typed: string): Promise<string> {
+export async function followOwnSymlinks(typed: string): Promise<string> {
   if (!HAS_MODES) return await realpath(typed);
   let path = '/';
   for await (const { next, directory, found } of stepsTo(typed)) {
@@ -51,7 +51,7 @@ interface Step {
 async function* stepsTo(path: string): AsyncGenerator<Step> {
   if (!HAS_MODES) return;
   const names = path.split('/');
-  let links = 0;
+  let symlinks = 0;
   for (let at = '/'; names.length > 0; ) {
     const next = join(at, names.shift()!);
     const [directory, found] = [await lstat(at, { bigint: true }), await lstat(next, { bigint: true })];
@@ -60,7 +60,7 @@ async function* stepsTo(path: string): AsyncGenerator<Step> {
       at = next;
       continue;
     }
-    if (++links > LINKS_MAX) throw Object.assign(new Error(`${path} has too many links`), { code: 'ELOOP' });
+    if (++symlinks > SYMLINKS_MAX) throw Object.assign(new Error(`${path} has too many links`), { code: 'ELOOP' });
     const target = await readlink(next);
     names.unshift(...target.split('/'));
     if (isAbsolute(target)) at = '/';
@@ -99,10 +99,10 @@ export function planted(path: string): MtError {
   );
 }
 
-function ledElsewhere(link: string, to: string): MtError {
+function ledElsewhere(symlink: string, to: string): MtError {
   return new MtError(
     'PERMISSION',
-    `${link} is a link that others could have put there. It leads to ${to}`,
+    `${symlink} is a link that others could have put there. It leads to ${to}`,
     'If that is what you mean, name it by that path.',
   );
 }

@@ -1,5 +1,5 @@
 // The entry point of the single executable. It selects the program by the first argument (`mt peerd …`) or by the name
-// of the link that started it (`mt-peerd …`), and runs its bundle with V8's code cache.
+// of the symlink that started it (`mt-peerd …`), and runs its bundle with V8's code cache.
 import { basename } from 'node:path';
 import { getAssetKeys, getRawAsset } from 'node:sea';
 import { Script } from 'node:vm';

@@ -61,16 +61,16 @@ export const PENDING_COMMANDS_MAX = 20_000;
 export const COMMAND_MS_DEFAULT = 10_000;
 
 export interface RaftSnapshotSettings {
-  /** Entries between two snapshots of the state; fewer when they are large (checkpointer.ts). */
+  /** Entries between two Raft snapshots of the state; fewer when they are large (checkpointer.ts). */
   readonly everyEntries: number;
-  /** Entries kept readable behind one, so that a follower that was away for a moment gets them instead of the snapshot. */
+  /** Entries kept readable behind one, so that a follower that was away for a moment gets them instead of the Raft snapshot. */
   readonly entriesKept: number;
 }
 /** Some 300 ms of replay at start. */
 export const SNAPSHOTS_DEFAULT: RaftSnapshotSettings = { everyEntries: 25_000, entriesKept: 10_000 };
-/** Between two chunks of a snapshot being written: the loop is free for everyone else. */
+/** Between two chunks of a Raft snapshot being written: the loop is free for everyone else. */
 export const SNAPSHOT_CHUNK_PAUSE_MS = 4;
-/** For one call of a snapshot transfer. It bounds how long a stalled receiver holds the stream. */
+/** For one call of a Raft snapshot transfer. It bounds how long a stalled receiver holds the stream. */
 export const SNAPSHOT_CALL_MS = 30_000;
 /**
  * The WAL of a state file that is being sent may grow to the larger of these. A network that keeps up with the log carries the file before

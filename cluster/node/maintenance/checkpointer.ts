@@ -1,5 +1,5 @@
 // Decides when the state is saved, and when the log may begin later. The entries before that stay in the database as history, for audits.
-// Under rules 1 to 3 the log is not cut: a tracker of an earlier release can only take entries, or the snapshot that is stored already.
+// Under rules 1 to 3 the log is not cut: a tracker of an earlier release can only take entries, or the Raft snapshot that is stored already.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { hasOldRules } from '../../state/base/limits.ts';
@@ -32,7 +32,7 @@ export class Checkpointer {
   readonly #settings: RaftSnapshotSettings;
   readonly #retainEvents: number | null;
   readonly #neededAfter: () => number;
-  /** The bytes of entries since the last snapshot, and the log's size then, as `Driver.appliedBytes` counts. */
+  /** The bytes of entries since the last Raft snapshot, and the log's size then, as `Driver.appliedBytes` counts. */
   #bytesAtSnapshot: number;
   #logBytesMax = LOG_BYTES_MIN;
   /** When the state was last seen to be saved, and at which index. */
@@ -88,7 +88,7 @@ export class Checkpointer {
     return isSaveDue ? () => this.#driver.saveState() : null;
   }
 
-  /** A snapshot cuts at least one entry. */
+  /** A Raft snapshot cuts at least one entry. */
   #mayCut(): boolean {
     return this.#neededAfter() >= this.#store.log.firstIndex();
   }
@@ -117,7 +117,7 @@ export class Checkpointer {
     const writer = new ImageWriter(store.snapshots, image);
     try {
       while (writer.size < image.size) {
-        // The snapshot's own row, written last, makes all of its chunks durable with it.
+        // The Raft snapshot's own row, written last, makes all of its chunks durable with it.
         const add = () => store.transactionUnsynced(() => writer.add(image.read(writer.size, IMAGE_CHUNK_BYTES)));
         if (!this.#unlessFull(add)) return void this.#unlessFull(() => store.snapshots.dropChunks(image.meta.index));
         await sleep(SNAPSHOT_CHUNK_PAUSE_MS);
@@ -135,7 +135,7 @@ export class Checkpointer {
     this.#log.info({ index: snapshot.meta.index, size: this.#driver.stateFile.size }, 'snapshot taken');
   }
 
-  /** A full disk only postpones a snapshot, since the log is still there. Any other error is fatal. */
+  /** A full disk only postpones a Raft snapshot, since the log is still there. Any other error is fatal. */
   #unlessFull(work: () => void): boolean {
     try {
       work();

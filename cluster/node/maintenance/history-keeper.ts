@@ -1,4 +1,4 @@
-// Maintains the log's history. It backfills, from other trackers, entries that a snapshot replaced here and their manifests, and deletes
+// Maintains the log's history. It backfills, from other trackers, entries that a Raft snapshot replaced here and their manifests, and deletes
 // old ones (--retain-events). It does a little each second, since nothing waits for it.
 
 import type { Logger } from 'pino';
@@ -25,7 +25,7 @@ export class HistoryKeeper {
   readonly #channels: Channels;
   readonly #log: Logger;
   readonly #retainEvents: number | null;
-  /** The missing rows. undefined until they are looked up, at the start and after each installed snapshot. */
+  /** The missing rows. undefined until they are looked up, at the start and after each installed Raft snapshot. */
   #gap: Gap | null | undefined;
   #filled = 0;
   /** The rows through this index have their manifests, or nobody has them. */
@@ -42,7 +42,7 @@ export class HistoryKeeper {
     store.snapshots.keepOldest = retainEvents !== null;
   }
 
-  /** The state was replaced by a snapshot. */
+  /** The state was replaced by a Raft snapshot. */
   onSnapshotInstalled(): void {
     this.#gap = undefined;
     this.#attachedThrough = 0;
@@ -94,7 +94,7 @@ export class HistoryKeeper {
         return { rows: [] };
       });
       if (rows.length === 0) continue;
-      if (this.#gap !== gap) return true; // a snapshot was installed meanwhile
+      if (this.#gap !== gap) return true; // a Raft snapshot was installed meanwhile
       const from = gap.from + rows.length;
       const fits = this.#store.history.fill(gap, rows);
       this.#gap = fits && from <= gap.to ? { from, to: gap.to } : undefined;

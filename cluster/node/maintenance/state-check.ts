@@ -46,7 +46,7 @@ export class StateCheck {
     });
   }
 
-  /** Null if it is unknown: not applied yet, too old, or before a snapshot. */
+  /** Null if it is unknown: not applied yet, too old, or before a Raft snapshot. */
   hashAt(index: number): Uint8Array | null {
     return this.#hashes.get(index) ?? null;
   }

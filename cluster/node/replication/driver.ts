@@ -44,7 +44,7 @@ export interface DriverHost {
   /** Receives the core's output, except the parts that the driver handles itself. */
   onOutput(output: Output): void;
   onApplied(applied: Applied): void;
-  /** A snapshot from the leader has replaced the state, or it was loaded anew. */
+  /** A Raft snapshot from the leader has replaced the state, or it was loaded anew. */
   onStateReplaced(): void;
   /** Every turn, after all of its steps. */
   onTurnEnd(): void;
@@ -76,7 +76,7 @@ export class Driver {
   #diskFull = false;
   #appliedMembership: Membership;
   /**
-   * Received snapshots by index. A write that waits for disk space refers to its own, even after a newer one has
+   * Received Raft snapshots by index. A write that waits for disk space refers to its own, even after a newer one has
    * arrived.
    */
   readonly #received = new Map<Index, ReceivedRaftSnapshot>();
@@ -114,7 +114,7 @@ export class Driver {
     return this.#file;
   }
 
-  /** Without a state, every committed entry counts as applied, so that the core holds no snapshot back. */
+  /** Without a state, every committed entry counts as applied, so that the core holds no Raft snapshot back. */
   get appliedIndex(): Index {
     return this.#file?.state.index ?? this.#commit;
   }
@@ -198,7 +198,7 @@ export class Driver {
     return this.stateFile.isFrozen || (!this.#diskFull && this.saveState()) ? this.stateFile.freeze() : null;
   }
 
-  /** Whether a snapshot at that index has been offered, and waits to be installed. */
+  /** Whether a Raft snapshot at that index has been offered, and waits to be installed. */
   hasSnapshot(index: Index): boolean {
     return this.#received.has(index);
   }
@@ -222,7 +222,7 @@ export class Driver {
     setImmediate(this.#run);
   }
 
-  /** Takes a complete, verified snapshot. It is kept until it is installed or declined. */
+  /** Takes a complete, verified Raft snapshot. It is kept until it is installed or declined. */
   offerSnapshot(received: ReceivedRaftSnapshot, message: Message): void {
     this.#received.set(received.snapshot.meta.index, received);
     this.input({ type: 'message', message });
@@ -301,7 +301,7 @@ export class Driver {
     this.#host.flush();
   }
 
-  /** Replaces the state with the received snapshot. */
+  /** Replaces the state with the received Raft snapshot. */
   #install({ snapshot, path }: ReceivedRaftSnapshot): void {
     const own = join(this.#store.dataDir, STATE_FILE);
     this.closeState();
@@ -314,7 +314,7 @@ export class Driver {
     this.#host.onStateReplaced();
   }
 
-  /** The core holds a snapshot back only while an apply is under way. Otherwise it has installed or declined each one that it was offered. */
+  /** The core holds a Raft snapshot back only while an apply is under way. Otherwise it has installed or declined each one that it was offered. */
   #discardSnapshots(): void {
     if (this.appliedIndex < this.#commit || this.#writes.length > 0) return;
     for (const { path } of this.#received.values()) removeStateFile(path);

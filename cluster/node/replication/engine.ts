@@ -26,7 +26,7 @@ export interface Engine {
    * @throws MtError NO_QUORUM when that cannot be known in time.
    */
   readBarrier(timeoutMs: number): Promise<void>;
-  /** The listener receives every applied command once, in order, and null when a snapshot has replaced the state. */
+  /** The listener receives every applied command once, in order, and null when a Raft snapshot has replaced the state. */
   watch(listener: (applied: Applied | null) => void): () => void;
   status(): EngineStatus;
 }

@@ -24,7 +24,7 @@ import type { TreeWatches } from './watch-tree.ts';
 
 export interface ServerContext {
   readonly engine: Engine;
-  /** The state as it is now; a snapshot may replace it, so it is asked for each time. */
+  /** The state as it is now; a Raft snapshot may replace it, so it is asked for each time. */
   readonly state: () => State;
   /** The cluster's id. A recovery from a backup changes it, so revisions compare only within one. */
   readonly epoch: string;

@@ -49,7 +49,7 @@ function isAnswered({ clients }: State, { request }: { request: RequestId }): bo
   return clients.get(request.client_id)?.replies.has(request.seq) ?? false;
 }
 
-/** An invitation's holder may learn whether a name is taken, since `create_user` reveals that too. */
+/** An invitation's bearer may learn whether a name is taken, since `create_user` reveals that too. */
 function explain(userId: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof MtError) || error.code !== 'BAD_CREDENTIALS') throw error;

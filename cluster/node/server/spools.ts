@@ -138,7 +138,7 @@ const checkBearers: Handler<'spool_check_holders'> = async (context, { fingerpri
     return group !== undefined && spools.some(({ daemon }) => mayReachMembers(state, group, daemon));
   };
   const groups = new Set([...new Set(holders.map(({ group_id }) => group_id))].filter(isReached));
-  const standings = holders.map((holder) => (groups.has(holder.group_id) ? standingOfBearer(state, holder) : 'left'));
+  const standings = holders.map((bearer) => (groups.has(bearer.group_id) ? standingOfBearer(state, bearer) : 'left'));
   return { standings };
 };
 

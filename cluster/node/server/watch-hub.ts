@@ -1,4 +1,4 @@
-// Brings changes of the state to the watch streams, by file and by session. Streams carry only changes. When a snapshot replaced the
+// Brings changes of the state to the watch streams, by file and by session. Streams carry only changes. When a Raft snapshot replaced the
 // state, or a stream is too slow, it starts again from the beginning. This file owns no connection; a stream ends by its own signal.
 //
 // Streams are indexed by user, group and file, so a change visits only those of its own group, and each session once for a command.

@@ -134,7 +134,7 @@ export class Channels {
 
   /** Queues a message; it leaves with `flush`, or at the end of the turn. Silently lost when there is no channel: Raft repeats. */
   send(message: Message): void {
-    if (message.type === 'install_snapshot') return; // ends the snapshot's own stream
+    if (message.type === 'install_snapshot') return; // ends the Raft snapshot's own stream
     const rpc = this.#byNode.get(message.to)?.rpc;
     if (!rpc) return;
     const entries = message.type === 'append' ? this.#encoded(message.entries) : undefined;

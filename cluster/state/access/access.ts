@@ -69,15 +69,15 @@ export function isLockedAgainst(entry: Entry | undefined, user: Pick<User, 'id'>
 /** @throws MtError LOCKED */
 export function requireUnlocked(entry: Entry | undefined, user: User): void {
   if (!isLockedAgainst(entry, user)) return;
-  const holder = lockOf(entry)!.user.id;
+  const lockHolder = lockOf(entry)!.user.id;
   throw new MtError(
     'LOCKED',
-    `"${entry!.path}" is locked by ${holder}`,
-    `Ask ${holder} to unlock it. See when the lock expires: mt list_locks ${entry!.group.id}`,
+    `"${entry!.path}" is locked by ${lockHolder}`,
+    `Ask ${lockHolder} to unlock it. See when the lock expires: mt list_locks ${entry!.group.id}`,
   );
 }
 
-/** Whether the file stays as it is when this user gives up its last copy: neither a reader nor a non-holder changes it that way. */
+/** Whether the file stays as it is when this user gives up its last copy: neither a reader nor a member without its lock changes it that way. */
 export function isProtectedFrom(file: File, user: Pick<User, 'id'>): boolean {
   return file.group.members.get(user.id)?.isReader === true || isLockedAgainst(file, user);
 }

@@ -145,7 +145,7 @@ export type StateEvent =
   | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & OfGroup)
   | ({ readonly type: 'group_ended' } & OfGroup)
   | ({ readonly type: 'role_changed'; readonly role: Role } & OfGroup & OfUser)
-  /** `user_id` is the holder. A lock that ends with its file has no event. */
+  /** `user_id` is the lock holder. A lock that ends with its file has no event. */
   | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & OfGroup & OfUser)
   /** A purge begins, and one of its steps was made. The group has a new epoch after each step. */
   | ({ readonly type: 'path_purged' } & OfFile & OfUser)

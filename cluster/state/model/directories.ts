@@ -31,7 +31,7 @@ const DIRECTORIES = {
     /** Of the directories below it: the longest relative path, in names and in bytes. */
     depth: 'count',
     bytes: 'count',
-    /** The most levels above it that a link below it points to. */
+    /** The most levels above it that a symlink below it points to. */
     climb: 'count',
   },
   local: {},
@@ -271,7 +271,7 @@ export class Directories {
     this.#vacated.add(directory);
   }
 
-  /** Its child directories or its links have changed. */
+  /** Its child directories or its symlinks have changed. */
   reshape(directory: Directory): void {
     this.#reshaped.add(directory);
   }

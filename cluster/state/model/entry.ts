@@ -1,4 +1,4 @@
-// One row of a group's tree, and its form in SQLite. A path has at most one current row: a file with its current version, a directory, a link
+// One row of a group's tree, and its form in SQLite. A path has at most one current row: a file with its current version, a directory, a symlink
 // or a tombstone. Each earlier version of a file is a further row at the same place.
 import { pathProblem } from '../../../codec/group-path.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
@@ -55,7 +55,7 @@ export const ENTRIES = {
     hash: 'hex',
     sha1: 'hex',
     target: 'text',
-    /** How many `..` lead a link's target. */
+    /** How many `..` lead a symlink's target. */
     climb: 'count',
     past: 'text',
   },
@@ -83,7 +83,7 @@ export class Entry implements Attributes {
   /** The last name of its path. */
   leaf: string;
   kind: EntryKind;
-  /** Whose metadata quota it counts against, and who may change a file or link. Null for a directory that no user made. */
+  /** Whose metadata quota it counts against, and who may change a file or symlink. Null for a directory that no user made. */
   publisher: User | null;
 
   // Of the current row of a path, since rules 3.

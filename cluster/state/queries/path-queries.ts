@@ -44,7 +44,7 @@ export function followPath(state: State, actor: Actor, params: OfPath) {
   return { revision, path: followMoves(state, group, params.path, params.revision ?? revision) };
 }
 
-/** The entry at the path, or else the file, bundle or link among its ancestors. */
+/** The entry at the path, or else the file, bundle or symlink among its ancestors. */
 export function entryIn(
   state: State,
   group: Group,

@@ -5,7 +5,7 @@ import { checksumOf } from './content-hash.ts';
 import { type Database, type Parameter, StateDamageError, type Statement } from './database.ts';
 import { type Schema, Table } from './table.ts';
 
-/** Formats 1 and 2 are the snapshots of releases 0.1.0 to 0.3.0 (old-rules/snapshot-import.ts). */
+/** Formats 1 and 2 are the Raft snapshots of releases 0.1.0 to 0.3.0 (old-rules/snapshot-import.ts). */
 export const STATE_FORMAT = 3;
 
 interface Head<T> {

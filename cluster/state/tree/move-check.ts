@@ -110,8 +110,8 @@ export class MoveCheck {
   #cannotMoveAll(directory: Directory): Problem | null {
     const state = this.#state;
     const group = this.#group;
-    const holder = this.#locksByDirectory().get(directory.id);
-    if (holder !== undefined) return lockedBy(holder);
+    const lockHolder = this.#locksByDirectory().get(directory.id);
+    if (lockHolder !== undefined) return lockedBy(lockHolder);
     state.settle();
     const tallies = state.tallies.of(directory);
     for (const { kind, owner } of tallies) {

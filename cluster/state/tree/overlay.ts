@@ -12,7 +12,7 @@ export interface Node {
   /** Before this commit; 0 if one of its steps made the entry. */
   readonly revision: number;
   readonly target: string;
-  /** Who is charged `bytes` of metadata for it. Of a file or link, also who may edit it. */
+  /** Who is charged `bytes` of metadata for it. Of a file or symlink, also who may edit it. */
   readonly publisher: User | null;
   readonly bytes: number;
   /** The current version, unless this commit put one. */

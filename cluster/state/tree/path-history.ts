@@ -24,7 +24,7 @@ export interface PathState {
   readonly stamp: Stamp;
   readonly kind: EntryKind;
   readonly id: number;
-  /** A file's manifest hash in hex, or a link's target. */
+  /** A file's manifest hash in hex, or a symlink's target. */
   readonly content: string;
   readonly size: number;
   readonly mtime: number | null;

@@ -11,7 +11,7 @@ import { talliesBelow } from './tree.ts';
 import { mayEdit } from './versions.ts';
 
 /**
- * Directories without any file or link in them do not stand in the way: older daemons can neither see nor remove them. Nor does a file
+ * Directories without any file or symlink in them do not stand in the way: older daemons can neither see nor remove them. Nor does a file
  * that has the name of a parent: when a directory replaces a file, they publish its contents before they remove the file. Since
  * rules 4 that takes the right to remove it.
  * @param name one that no listed file has. @throws MtError FILE_EXISTS or FORBIDDEN

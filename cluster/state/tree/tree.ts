@@ -69,7 +69,7 @@ export function touchEntry(state: State, entry: Entry, change: EntryChange = {})
   state.entries.update(entry, { ...change, ...revised(state, entry.group) });
 }
 
-/** Deletes the tombstone, link or implicit directory at a place. @returns what the path held before. */
+/** Deletes the tombstone, symlink or implicit directory at a place. @returns what the path held before. */
 export function clearPlace(state: State, place: Place): string {
   const before = state.entries.current(place);
   if (before === undefined) return '';
@@ -105,7 +105,7 @@ function createEntry(state: State, entry: Entry, parents: Parents): void {
 }
 
 /**
- * Prepares the place of a version that is about to be listed. A link or a tree of empty directories there is replaced, and the file's
+ * Prepares the place of a version that is about to be listed. A symlink or a tree of empty directories there is replaced, and the file's
  * publisher pays for new parent directories. @returns the fields that make the version an entry.
  */
 export function makeFileEntry(state: State, file: File): EntryChange {
@@ -125,7 +125,7 @@ export function inheritEntry(state: State, file: File): EntryChange {
   return { began: state.index, id, origin, past: withPast(past, content.manifestHash), ...revised(state, group) };
 }
 
-/** Removes a directory or link. */
+/** Removes a directory or symlink. */
 export function removeEntry(state: State, entry: Entry): void {
   vacate(state, entry, NO_CONTENT, () => state.entries.delete(entry));
 }

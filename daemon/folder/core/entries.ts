@@ -8,10 +8,10 @@ import type { RowState } from './states.ts';
 export interface Local {
   /**
    * `bundle`: an unmodified directory that the group has as one content. `unsettled`: it changed or disappeared too recently, or is being
-   * hashed. `special`: a socket, a device, or a link that leaves the folder. `problem`: it cannot be read or named.
+   * hashed. `special`: a socket, a device, or a symlink that leaves the folder. `problem`: it cannot be read or named.
    */
   readonly kind: 'file' | 'bundle' | 'directory' | 'link' | 'unsettled' | 'ignored' | 'special' | 'problem';
-  /** The manifest hash in hex, or a link's target. */
+  /** The manifest hash in hex, or a symlink's target. */
   readonly content: string;
   /** Decimal, as are the times in Unix ns. */
   readonly inode: string;
@@ -157,7 +157,7 @@ export function entryMarks({ stopped, deselected, replacedWhileOpen }: Marks): M
   };
 }
 
-/** Whether two local entries are one file, directory or link of the disk, perhaps renamed. An edited file is known by its birth time. */
+/** Whether two local entries are one file, directory or symlink of the disk, perhaps renamed. An edited file is known by its birth time. */
 export function isSameFile(a: Local, b: Local): boolean {
   if (a.inode !== b.inode || a.inode === '') return false;
   if (a.birth !== '' && a.birth === (b.kind === 'directory' && a.kind === 'bundle' ? b.ctime : b.birth)) return true;

@@ -117,7 +117,7 @@ export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Pol
   if (local?.kind !== remote.kind || base.local.kind !== remote.kind || source.state === 'publishing') return null;
   if (policy.ignoredBy(source.path, local.kind === 'directory') !== null) return null;
   if (isBelow(row.path, source.path) || ancestorsOf(source.path, view).some(hidesDescendants)) return null;
-  // A link's target may mean another place after a move. A keeper renames no local edit, and a directory may contain one.
+  // A symlink's target may mean another place after a move. A keeper renames no local edit, and a directory may contain one.
   if (remote.kind === 'link') return null;
   if (policy.mode === 'receive' && (remote.kind === 'directory' || !isSame(local, base.local))) return null;
   return { op: 'rename', from: source.path };

@@ -31,7 +31,7 @@ export type LocalStep =
   | { readonly op: 'attributes'; readonly executable: boolean }
   /** Follows the group's move. */
   | { readonly op: 'rename'; readonly from: string }
-  /** Archives a file, or removes a link or an empty directory. */
+  /** Archives a file, or removes a symlink or an empty directory. */
   | { readonly op: 'delete' };
 
 export type PublishStep =

@@ -1,4 +1,4 @@
-// The engine's `Disk` on the real file system. Every path is reached from the open root, one directory at a time and through no link.
+// The engine's `Disk` on the real file system. Every path is reached from the open root, one directory at a time and through no symlink.
 //
 // System calls are synchronous, and the engine yields every 15 ms: for a small file, a round trip through Node's thread pool costs more
 // than the call. That also keeps a precondition and its step in one turn of the event loop. Flushes and the hashing of large files run in
@@ -102,7 +102,7 @@ export class RealDisk implements Disk {
     this.#hashing = fastq.promise((work: () => Promise<Uint8Array>) => work(), 2);
   }
 
-  /** Absolute, without links. */
+  /** Absolute, without symlinks. */
   get root(): string {
     return this.#root?.path ?? this.#identity().path;
   }
@@ -329,7 +329,7 @@ export class RealDisk implements Disk {
   }
 
   copy(from: string, to: string): void {
-    // Opening it refuses a link, which copyfile would follow.
+    // Opening it refuses a symlink, which copyfile would follow.
     this.#withFile(from, O_RDONLY, () => copyDurably(...this.#both(from, to)));
   }
 

@@ -1,6 +1,6 @@
 // What the engine needs of a file system. disk/real-disk.ts implements it with system calls, and the simulator in memory.
 //
-// Paths are relative to the folder's root, spelled as on the disk, with `/` between the names. No call follows a link. Calls are synchronous
+// Paths are relative to the folder's root, spelled as on the disk, with `/` between the names. No call follows a symlink. Calls are synchronous
 // where possible, so that a check and the step that depends on it are adjacent. Failures are NodeJS.ErrnoException.
 import { type Local, NO_LOCAL } from '../core/entries.ts';
 
@@ -43,7 +43,7 @@ export interface DiskSpace {
 }
 
 export interface Disk {
-  /** Absolute, without links. */
+  /** Absolute, without symlinks. */
   readonly root: string;
   /** `exact`: events report every change. `coarse`: they may miss some. `none`: only scans find changes. */
   readonly events: 'exact' | 'coarse' | 'none';
@@ -136,7 +136,7 @@ export function directoryEntry({ inode, birth }: Stat, volume: string): Local {
   return { ...NO_LOCAL, kind: 'directory', inode, ctime: birth, note: volume };
 }
 
-export function linkEntry({ inode }: Stat, target: string): Local {
+export function symlinkEntry({ inode }: Stat, target: string): Local {
   return { ...NO_LOCAL, kind: 'link', inode, content: target };
 }
 

@@ -18,7 +18,7 @@ export interface FolderRecord {
   readonly id: string;
   readonly userId: string;
   readonly groupId: string;
-  /** Absolute, without links. */
+  /** Absolute, without symlinks. */
   readonly path: string;
   readonly inode: bigint;
   readonly mode: Mode;

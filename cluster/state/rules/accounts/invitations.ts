@@ -80,7 +80,7 @@ export const invitationRules = {
 } satisfies Partial<Rules>;
 
 /**
- * The invitation, if that is its secret. The holder of the secret may know the rest.
+ * The invitation, if that is its secret. The bearer of the secret may know the rest.
  * @throws MtError INVALID_INVITATION, the same for a wrong secret and a wrong id.
  */
 export function requireInvitation(state: State, id: string, secretHash: string): Invitation {

@@ -25,7 +25,7 @@ export const LOCKS_PER_GROUP_MAX = 1_000;
 const LOCKS_PER_PAGE_MAX = 100;
 
 export const lockRules = {
-  /** The holder renews a lock by taking it again. An automatic request leaves the holder's manual lock as it is. */
+  /** A lock is renewed by taking it again. An automatic request leaves the lock holder's manual lock as it is. */
   lock(tx, { group_id, path, life_ms, automatic }) {
     const { state } = tx;
     requireTreeRules(state, 'A lock');

@@ -7,7 +7,7 @@ import { hasContent, isIdentical, type Local, lastingMarks, NO_LOCAL, type Row }
 import { MESSAGES } from '../../core/messages.ts';
 import { join, lastName } from '../../core/paths.ts';
 import type { Displace, LocalStep } from '../../core/steps.ts';
-import { directoryEntry, errnoOf, fileEntry, linkEntry, StaleScan, type Stat } from '../../ports/disk.ts';
+import { directoryEntry, errnoOf, fileEntry, StaleScan, type Stat, symlinkEntry } from '../../ports/disk.ts';
 import { type Archive, freeConflictName, newName } from '../archive/archive.ts';
 import { deleteLitter } from '../scan/litter.ts';
 import { spellTarget } from '../scan/names.ts';
@@ -208,7 +208,7 @@ export class Executor {
     const stat = disk.stat(diskPath);
     if (!stat) throw new StaleScan(path);
     if (remote!.kind === 'directory') return directoryEntry(stat, '');
-    if (remote!.kind === 'link') return linkEntry(stat, remote!.content);
+    if (remote!.kind === 'link') return symlinkEntry(stat, remote!.content);
     const { content, size } = remote!;
     return {
       ...NO_LOCAL,
@@ -270,7 +270,7 @@ export class Executor {
     }
   }
 
-  /** Otherwise its entries move one by one. An open database, the daemon's data, and a link that would leave the folder stay behind. */
+  /** Otherwise its entries move one by one. An open database, the daemon's data, and a symlink that would leave the folder stay behind. */
   #mayMoveWhole(from: string, to: string): boolean {
     const { trees, inUse, settings } = this.#space;
     if (inUse.hasOpenDatabaseBelow(from) || settings.data?.some((path) => isBelow(path, from))) return false;

@@ -27,12 +27,12 @@ export function needsListing(disk: Disk, directory: string, name: string): boole
   return other !== name && disk.stat(join(directory, other)) !== null;
 }
 
-/** Whether two targets of a link differ at most in Unicode normalisation. */
+/** Whether two targets of a symlink differ at most in Unicode normalisation. */
 export function isSameTarget(a: string, b: string): boolean {
   return a === b || a.normalize() === b.normalize();
 }
 
-/** The target of the group's link at `path`, with each name as this disk spells it or will spell it. */
+/** The target of the group's symlink at `path`, with each name as this disk spells it or will spell it. */
 export function spellTarget(view: TreeView, path: string, target: string): string {
   if (isAscii(target)) return target;
   let at = parentOf(path);

@@ -8,7 +8,7 @@ import { isErrno } from '../../../system/disk-error.ts';
 import { isSame, LITTER, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { lastName } from '../../core/paths.ts';
-import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../../ports/disk.ts';
+import { directoryEntry, errnoOf, fileEntry, hasStamp, type Stat, symlinkEntry } from '../../ports/disk.ts';
 import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
 import type { Debounce } from '../workspace/debounce.ts';
@@ -82,7 +82,7 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
   const isInside = isInsideSymlink(path, target);
   if (isInside && !row.base && exclusions.retainsLink(path, target))
     return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.outsideSymlinkRule };
-  return isInside ? linkEntry(stat, target) : { ...NO_LOCAL, kind: 'special', note: MESSAGES.outsideSymlinkRule };
+  return isInside ? symlinkEntry(stat, target) : { ...NO_LOCAL, kind: 'special', note: MESSAGES.outsideSymlinkRule };
 }
 
 /** An ignored entry is still read while it may equal its base, so that its content is served. */

@@ -335,7 +335,7 @@ export class Scanner {
     for (const child of below) {
       if (child.local?.kind === 'directory') disk.unwatch(this.#space.diskPath(child.path));
       this.debounce.forget(child.path);
-      // Ignoring publishes nothing, and neither does a link or a socket in a directory's place.
+      // Ignoring publishes nothing, and neither does a symlink or a socket in a directory's place.
       const base =
         local?.kind === 'special'
           ? null

@@ -146,7 +146,7 @@ export class Exclusions {
     this.#retained.set(path, inherited);
   }
 
-  /** Whether a link led out of the folder before its directory was moved. It is retained then. */
+  /** Whether a symlink led out of the folder before its directory was moved. It is retained then. */
   retainsLink(path: string, target: string): boolean {
     const origin = this.#formerPaths(path).find(({ from }) => !isInsideSymlink(from, target))?.from;
     if (origin === undefined) return false;

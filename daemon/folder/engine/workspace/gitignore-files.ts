@@ -117,7 +117,7 @@ export class GitignoreFiles {
     for (const directory of this.records.all.keys()) this.#store(directory, NO_FILE);
   }
 
-  /** As in git, a link has no patterns. */
+  /** As in git, a symlink has no patterns. */
   #read(path: string, known: GitignoreFile): GitignoreFile {
     const diskPath = this.#space.diskPath(path);
     try {
