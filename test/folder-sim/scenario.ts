@@ -130,6 +130,9 @@ function markScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `marks ${scenario.theme}`, isAlone: false, actions };
 }
 
+/** The first seed of each kind of scenario. */
+export const RANGES = [0, MOVES_FROM_SEED, SCANS_FROM_SEED, RESTORES_FROM_SEED, LAST_COPIES_FROM_SEED, MARKS_FROM_SEED];
+
 export function scenarioOf(seed: number): Scenario {
   if (seed >= LAST_COPIES_FROM_SEED && seed < LAST_COPIES_FROM_SEED + 1_000_000) return lastCopiesScenarioOf(seed);
   if (seed >= MARKS_FROM_SEED && seed < MARKS_FROM_SEED + 1_000_000) return markScenarioOf(seed);
