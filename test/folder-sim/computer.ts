@@ -1,6 +1,7 @@
 // One member's computer: a file system, a database that survives crashes, and the real engine in a process that may die at any step.
 import Database from 'better-sqlite3';
 import { Engine } from '../../daemon/folder/engine/engine.ts';
+import { FolderDb } from '../../daemon/folder/engine/store/folder-db.ts';
 import type { Clock } from '../../daemon/folder/ports/clock.ts';
 import { DEFAULT_SETTINGS, type FolderRecord } from '../../daemon/folder/rules/settings.ts';
 import { Prng } from '../sim/prng.ts';
@@ -11,6 +12,9 @@ import type { Sim } from './sim.ts';
 import { type Process, SimDisk } from './sim-disk.ts';
 
 const TICK_MS = 2_000;
+
+/** Migrating once is quicker than once for each computer. */
+const EMPTY_DATABASE = new FolderDb(new Database(':memory:')).sql.serialize();
 
 class Died extends Error {}
 
@@ -53,7 +57,7 @@ export class Computer {
   unplugged: Node | null = null;
   readonly #sim: Sim;
   /** A dead process keeps its own connection, so that it cannot disturb its successor. */
-  readonly #databases = [new Database(':memory:')];
+  readonly #databases = [new Database(EMPTY_DATABASE)];
 
   constructor(
     sim: Sim,

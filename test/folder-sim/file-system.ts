@@ -85,14 +85,22 @@ export class FileSystem {
 
   /** Every entry below the root, parents first. */
   entries(directory = this.root, prefix = ''): [path: string, node: Node][] {
-    return [...directory.children].flatMap(([name, node]) => [
-      [prefix + name, node],
-      ...this.entries(node, `${prefix + name}/`),
-    ]);
+    const all: [string, Node][] = [];
+    const visit = ({ children }: Node, above: string) => {
+      for (const [name, node] of children) {
+        all.push([above + name, node]);
+        if (node.children.size > 0) visit(node, `${above + name}/`);
+      }
+    };
+    visit(directory, prefix);
+    return all;
   }
 
-  linkCount(node: Node): number {
-    return this.entries().filter(([, other]) => other === node).length;
+  linkCount(node: Node, directory = this.root): number {
+    let count = 0;
+    for (const child of directory.children.values())
+      count += child === node ? 1 : child.children.size > 0 ? this.linkCount(node, child) : 0;
+    return count;
   }
 
   get freeFiles(): number {

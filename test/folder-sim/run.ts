@@ -1,6 +1,7 @@
 // Runs one scenario, and shrinks one that fails.
 
 import { Prng } from '../sim/prng.ts';
+import { closeState } from '../state/world.ts';
 import type { Computer } from './computer.ts';
 import { destroy, FAULTS, heal } from './faults.ts';
 import { checkAtRest, pictureOf } from './invariants.ts';
@@ -26,6 +27,7 @@ export async function run(scenario: Scenario): Promise<Outcome> {
     throw error;
   } finally {
     for (const computer of sim.computers) computer.close();
+    closeState(sim.trackers.world.state);
   }
 }
 
@@ -134,6 +136,7 @@ class Run {
 
   /** Notes what the work does to the worker's folder. */
   #tracked<T>(work: () => T): T {
+    if (!this.#sim.scenario.isAlone) return work();
     const before = pictureOf(this.#worker, null);
     const done = work();
     const after = pictureOf(this.#worker, null);

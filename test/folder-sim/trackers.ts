@@ -22,7 +22,7 @@ import { isMass } from '../../daemon/folder/core/guard.ts';
 import type { Devices, FolderTrackers, Listed } from '../../daemon/folder/ports/trackers.ts';
 import { listedOf } from '../../daemon/folder/service/version-listing.ts';
 import { retiredOf } from '../state/rows.ts';
-import { ok, restoreFrom, snapshotOf, tokenOf, World } from '../state/world.ts';
+import { closeState, ok, restoreFrom, snapshotOf, tokenOf, World } from '../state/world.ts';
 import type { Computer } from './computer.ts';
 import { hashOf } from './ledger.ts';
 import type { Purges } from './people.ts';
@@ -135,6 +135,7 @@ export class Trackers {
    */
   recover(isFoundedAnew: boolean): boolean {
     if (!this.#backup) return false;
+    closeState(this.world.state);
     this.world.state = restoreFrom(this.#backup.image);
     this.world.index = this.#backup.index;
     this.#sim.purges.versions = new Set(this.#backup.purged);

@@ -85,7 +85,7 @@ export class ArchiveStore {
   }
 
   since(atMs: number, limit: number): Archived[] {
-    return this.#select('archived_at >= ? ORDER BY archived_at DESC LIMIT ?', atMs, limit);
+    return this.#select('archived_at >= ? ORDER BY archived_at DESC LIMIT ? + 0', atMs, limit);
   }
 
   hasEvicted(): boolean {
@@ -97,7 +97,7 @@ export class ArchiveStore {
   }
 
   orphans(limit: number): Archived[] {
-    return this.#select('orphan = 1 ORDER BY path LIMIT ?', limit);
+    return this.#select('orphan = 1 ORDER BY path LIMIT ? + 0', limit);
   }
 
   /** All files, a page at a time. The caller may change them between two pages. */
@@ -106,7 +106,7 @@ export class ArchiveStore {
   }
 
   #page(after: string, size: number): Archived[] {
-    return this.#select('name > ? ORDER BY name LIMIT ?', after, size);
+    return this.#select('name > ? ORDER BY name LIMIT ? + 0', after, size);
   }
 
   #select(where: string, ...values: unknown[]): Archived[] {

@@ -1,7 +1,7 @@
 // The SQLite file of one folder. It has a connection of its own, so that one transaction can stay open while the engine waits for the disk:
 // no base is durable before the files that it describes.
 
-import Database from 'better-sqlite3';
+import Database, { type Statement } from 'better-sqlite3';
 import { FULL_SYNC } from '../../../../codec/system/durable.ts';
 import type { Cursor, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Sqlite } from '../../../store/store.ts';
@@ -145,6 +145,7 @@ export class FolderDb {
   /** Changes are stored by the next `commit`. */
   progress: Progress;
   #storedProgress: string;
+  readonly #storeProgress: Statement<[string]>;
 
   /** @param path of the file, or ':memory:' */
   constructor(path: string | Sqlite) {
@@ -153,6 +154,7 @@ export class FolderDb {
     this.sql
       .prepare('INSERT INTO progress SELECT ? WHERE NOT EXISTS (SELECT 1 FROM progress)')
       .run(JSON.stringify(FIRST_PROGRESS));
+    this.#storeProgress = this.sql.prepare('UPDATE progress SET value = ?');
     this.#storedProgress = this.sql.prepare('SELECT value FROM progress').pluck().get() as string;
     this.progress = JSON.parse(this.#storedProgress) as Progress;
   }
@@ -166,7 +168,7 @@ export class FolderDb {
     const progress = JSON.stringify(this.progress);
     if (progress !== this.#storedProgress) {
       this.begin();
-      this.sql.prepare('UPDATE progress SET value = ?').run(progress);
+      this.#storeProgress.run(progress);
     }
     if (this.sql.inTransaction) this.sql.exec('COMMIT');
     this.#storedProgress = progress;

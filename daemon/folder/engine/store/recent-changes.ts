@@ -33,7 +33,7 @@ export class RecentChanges {
     this.#expire = sql.prepare('DELETE FROM recent_changes WHERE at NOT BETWEEN ? AND ?');
     this.#refill = sql.prepare(
       `UPDATE recent_changes SET shrinks = 0
-       WHERE path IN (SELECT path FROM recent_changes WHERE shrinks = 1 ORDER BY at DESC LIMIT ?)`,
+       WHERE path IN (SELECT path FROM recent_changes WHERE shrinks = 1 ORDER BY at DESC LIMIT ? + 0)`,
     );
     this.#isEmpty = sql.prepare('SELECT NOT EXISTS (SELECT 1 FROM recent_changes)').pluck() as Statement<[]>;
   }

@@ -234,7 +234,7 @@ export class Trees implements TreeView {
 
   /** The rows that follow a path ('' for the first ones). They are not cached, so the engine may run while the caller uses them. */
   after(path: string, limit: number): Row[] {
-    return this.#select('(parent, name) > (?, ?) ORDER BY parent, name LIMIT ?', ...keyOf(path), limit);
+    return this.#select('(parent, name) > (?, ?) ORDER BY parent, name LIMIT ? + 0', ...keyOf(path), limit);
   }
 
   /** Changes some fields of a row. A row without any of the three entries is deleted. */
@@ -382,7 +382,7 @@ export class Trees implements TreeView {
 
   /** How many of the group's files have a base here, up to `limit`. */
   fileCount(limit: number): number {
-    const files = 'SELECT 1 FROM entries WHERE size IS NOT NULL AND base IS NOT NULL LIMIT ?';
+    const files = 'SELECT 1 FROM entries WHERE size IS NOT NULL AND base IS NOT NULL LIMIT ? + 0';
     return this.#prepare(`SELECT count(*) FROM (${files})`).pluck().get(limit) as number;
   }
 
