@@ -29,9 +29,31 @@ export interface Author {
 /** Since these rules, a folder must have seen the latest purge to publish a purged content. */
 const SEEN_PURGE_SINCE = 5;
 
+/** Of a member's quota, what other members' commits may fill in that member's name. */
+const CREDIT_SHARE_MAX = 1 / 2;
+
 /** Whose a new entry becomes. */
 export function publisherOf(group: Group, step: LoggedStep, author: User): User {
   return (step.op === 'put' && step.publisher !== undefined && group.members.get(step.publisher)?.user) || author;
+}
+
+/**
+ * The steps without the `publisher` fields that do not count. Restored trackers cannot verify whose file it was, so a step may fill only
+ * half of that member's quota. Beyond that the file is the sender's, and a full quota keeps no lost file out of the group.
+ */
+export function withinCredit({ policy }: State, group: Group, steps: readonly LoggedStep[]): LoggedStep[] {
+  const usedBytes = new Map<User, number>();
+  return steps.map((step) => {
+    if (step.op !== 'put' || step.publisher === undefined) return step;
+    const { publisher, ...own } = step;
+    const user = group.members.get(publisher)?.user;
+    if (user === undefined) return own;
+    const before = usedBytes.get(user) ?? user.metadataBytes;
+    const after = before + metadataSizeOf({ pieceCount: step.piece_count });
+    if (after > policy.metadataPerUser * CREDIT_SHARE_MAX) return own;
+    usedBytes.set(user, after);
+    return step;
+  });
 }
 
 /** The first REFUSALS_MAX refused steps. A refused step is skipped, so later ones that depend on it may be refused too. */

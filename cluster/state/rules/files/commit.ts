@@ -31,7 +31,7 @@ import { hasHoldingJob, isReleasing } from '../../tree/holding-jobs.ts';
 import { move } from '../../tree/moves.ts';
 import { createDirectory, createLink, removeEntry, touchEntry, treeOf } from '../../tree/tree.ts';
 import { makeRoom, succeed } from '../../tree/versions.ts';
-import { publisherOf, refusalsOf } from './commit-plan.ts';
+import { publisherOf, refusalsOf, withinCredit } from './commit-plan.ts';
 import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts';
 import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
@@ -54,12 +54,8 @@ export const commitRules = {
     const others = daemon.folders.filter((other) => other.group === group && other !== known);
     const keeps = [report, ...others].some(({ mode }) => receives(mode));
     const shareLimit = shareLimitOf(state, daemon.user, keeps || state.keepers.areOf(daemon.user));
-    const refusals = refusalsOf(
-      state,
-      group,
-      { daemon, shareLimit, seenRevision: commit.cursor?.revision },
-      commit.steps,
-    );
+    const steps = withinCredit(state, group, commit.steps);
+    const refusals = refusalsOf(state, group, { daemon, shareLimit, seenRevision: commit.cursor?.revision }, steps);
     if (refusals.length > 0) return { outcome: 'refused', refusals };
 
     // The last thing that can throw, and it does so before it changes anything.
@@ -67,7 +63,7 @@ export const commitRules = {
     const folder = known ?? newFolder(tx, group, daemon, report.id);
     const publishers = new Set<User>([daemon.user]);
     noteReplaced(tx, group, daemon, commit.replaced);
-    for (const step of commit.steps) applyStep(tx, group, daemon, step, publishers);
+    for (const step of steps) applyStep(tx, group, daemon, step, publishers);
     const kept = applyHoldings(tx, group, daemon, commit, publishers);
     for (const publisher of publishers) makeMetadataRoom(state, publisher);
 
