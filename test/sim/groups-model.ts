@@ -198,6 +198,11 @@ function ofSomebody(versions: readonly Version[]): readonly Version[] {
   return versions.some(({ holders }) => holders.length > 0) ? versions : [];
 }
 
+function isKeptByOther({ plan, gone, keepers }: Group, { user, content }: { user: string; content: string }): boolean {
+  const holders = [...plan, ...gone].flatMap((version) => (version.content === content ? version.holders : []));
+  return holders.some((holder) => holder !== user && keepers.includes(holder));
+}
+
 /** Codes that say the same to a user: which of two truths is told first is not ours to fix here. */
 const SAME: Readonly<Record<string, string>> = { NOT_OWNER: 'NOT_ALLOWED', NOT_MEMBER: 'NOT_ALLOWED' };
 const plain = (output: string) => SAME[output] ?? output;
@@ -210,6 +215,8 @@ interface Box {
 export const groupsModel: Model<Box, SimInput, GroupOutput> = {
   initial: { group: null },
   step: ({ group }, input, output) => {
+    // The rules are upgraded during a run, and since rules 5 only a keeper's copy counts.
+    if (output === 'FORBIDDEN' && group && input.op === 'give_up' && !isKeptByOther(group, input)) return { group };
     const { next, output: expected } = answer(group, input);
     return output === undefined || plain(output) === plain(expected) ? { group: next } : null;
   },

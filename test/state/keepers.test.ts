@@ -15,9 +15,9 @@ const F = { ...G, file_name: 'f' };
 const test = suite('cluster/state keepers');
 
 /** alice owns g, bob published f in it, kim and ken keep the group and have it. */
-function team(): World {
+function team(version = RULES_VERSION): World {
   const world = new World().people('alice', 'bob', 'kim', 'ken').group('g', 'alice', 'bob', 'kim', 'ken');
-  world.runCluster('upgrade', { version: RULES_VERSION });
+  world.runCluster('upgrade', { version });
   ok(world.share('bob', 'g', 'f', 'one'));
   for (const keeper of ['kim', 'ken']) {
     ok(world.run(keeper, 'keep_group', G));
@@ -54,6 +54,7 @@ test('a keeper is one until it says otherwise or leaves; logging out changes not
 
 test('of two keepers that give a copy up at once, the second is refused', () => {
   const world = team();
+  ok(world.run('bob', 'keep_group', G));
   ok(giveUp(world, 'kim', 2));
   refused(giveUp(world, 'ken', 2), 'FORBIDDEN');
   assert.equal(told(ok(giveUp(world, 'kim', 2))), [], 'it has none any more');
@@ -62,8 +63,18 @@ test('of two keepers that give a copy up at once, the second is refused', () => 
   assert.equal(contents(world, 'bob'), ['f v1 listed 0/0/0 here']);
 });
 
+test('since rules 5, a single share or a download is no copy that a keeper may rely on', () => {
+  for (const version of [4, 5]) {
+    const world = team(version);
+    ok(world.recordShare('alice', 'g', 'f', 'one'));
+    ok(giveUp(world, 'kim', 1));
+    assert.is(giveUp(world, 'ken', 1).reply.ok, version === 4);
+  }
+});
+
 test('copies at computers that are all away do not stand for one that is there', () => {
   const world = team();
+  ok(world.run('bob', 'keep_group', G));
   for (const user of ['bob', 'ken']) ok(world.run(user, 'logout', {}));
   refused(giveUp(world, 'kim', 2), 'FORBIDDEN');
   ok(world.login('ken'));

@@ -98,7 +98,9 @@ export class ModelFiles {
     const meant = all.flatMap(({ versions }) => versions).filter((version) => version.content === content);
     const whole = meant.flatMap(({ shares }) => shares).filter(({ complete }) => complete);
     if (whole.some(isMine)) {
-      const others = whole.filter((share) => !isMine(share));
+      const keeps = ({ user, daemon }: ModelShare) =>
+        this.#rules < 5 || this.keepers.some((keeper) => keeper.user === user && keeper.daemon === daemon);
+      const others = whole.filter((share) => !isMine(share) && keeps(share));
       const count = new Set(others.map(({ user, daemon }) => `${user} ${daemon}`)).size;
       const isListed = listed?.versions.at(-1)?.content === content;
       const needed = Math.max(uses - 1, isListed ? 1 : 0);

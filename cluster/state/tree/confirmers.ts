@@ -6,6 +6,7 @@ import type { Daemon, Group } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
 import type { Folder, TreeSnapshot } from '../model/tree-records.ts';
 import { isFolderMissing, receives } from './folders.ts';
+import { isReleasing } from './holding-jobs.ts';
 
 function receiversOf({ folders }: Daemon, group: Group): Folder[] {
   return folders.filter((folder) => folder.group === group && receives(folder.mode));
@@ -21,6 +22,15 @@ export function mayConfirm(state: State, group: Group, daemon: Daemon): boolean 
 /** As `mayConfirm`, by the log rules that are in force. */
 export function countsForEviction(state: State, group: Group, daemon: Daemon): boolean {
   return state.version < CONFIRMERS_SINCE ? !isFolderMissing(daemon, group) : mayConfirm(state, group, daemon);
+}
+
+/** The test for the holders on which an eviction without proof may rely. Nobody then knows whether a copy is in an archive. */
+export function countsWithoutProof(state: State, group: Group, hash: string): (holder: Daemon) => boolean {
+  const needsKeeper = state.version >= CONFIRMERS_SINCE && snapshotWith(state, group, hash) !== undefined;
+  return (holder) =>
+    countsForEviction(state, group, holder) &&
+    !(needsKeeper && editsInPlace(holder, group)) &&
+    !isReleasing(state, group, holder, hash);
 }
 
 /** Whether the daemon's visible files are there to be edited. Only its archive then preserves a snapshot's version. */

@@ -3,14 +3,14 @@
 
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
-import { CONFIRMERS_SINCE, CROWD_SINCE, JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
+import { CROWD_SINCE, JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
 import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
 import { TREE_SINCE } from '../model/tree-records.ts';
-import { countsForEviction, editsInPlace, snapshotWith } from './confirmers.ts';
+import { countsForEviction, countsWithoutProof } from './confirmers.ts';
 import { hasFolder } from './folders.ts';
 import { isReleasing, twinsOrJob } from './holding-jobs.ts';
 import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
@@ -151,15 +151,11 @@ export function needsCopy(state: State, files: readonly File[]): boolean {
 export function mayEvict(state: State, group: Group, daemon: Daemon, hash: string, others: number): boolean {
   const files = [...filesWith(state, group, hash)];
   const held = files.filter(({ sharers }) => sharers.get(daemon)?.complete);
-  // Without proof, nobody knows whether a copy is in an archive.
-  const needsKeeper = state.version >= CONFIRMERS_SINCE && snapshotWith(state, group, hash) !== undefined;
-  const counts = (holder: Daemon): boolean =>
-    holder !== daemon && countsForEviction(state, group, holder) && !(needsKeeper && editsInPlace(holder, group));
+  const counts = countsWithoutProof(state, group, hash);
   const areEnough = (versions: readonly File[], needed: number) => {
     const shares = versions.flatMap(({ sharers }) => sharers.values());
     const holders = new Set(shares.filter((share) => share.complete).map((share) => share.daemon));
-    for (const holder of holders)
-      if (!counts(holder) || isReleasing(state, group, holder, hash)) holders.delete(holder);
+    for (const holder of holders) if (holder === daemon || !counts(holder)) holders.delete(holder);
     return needed === 0 || (holders.size >= needed && [...holders].some(({ session }) => session?.online));
   };
   if (held.length === 0) return true;

@@ -3,13 +3,13 @@
 import { MtError } from '../../../../codec/errors.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import { KEEPERS_PER_MEMBER_MAX } from '../../base/limits.ts';
+import { CONFIRMERS_SINCE, KEEPERS_PER_MEMBER_MAX } from '../../base/limits.ts';
 import { addKeeper, Keeper, removeKeeper } from '../../model/keepers.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
+import { countsWithoutProof } from '../../tree/confirmers.ts';
 import { foldersOf, receives, removeFolder } from '../../tree/folders.ts';
 import { needsCopy } from '../../tree/holding.ts';
-import { isReleasing } from '../../tree/holding-jobs.ts';
 import { allWith } from '../../tree/versions.ts';
 import { dropShares, memberOf } from './files.ts';
 
@@ -40,8 +40,10 @@ export const keeperRules = {
       for (const { sharers } of files) {
         for (const share of sharers.values()) if (share.complete && share.daemon !== daemon) holders.add(share.daemon);
       }
-      for (const holder of holders)
-        if (isReleasing(tx.state, group, holder, toHex(manifest_hash))) holders.delete(holder);
+      if (tx.state.version >= CONFIRMERS_SINCE) {
+        const counts = countsWithoutProof(tx.state, group, toHex(manifest_hash));
+        for (const holder of holders) if (!counts(holder)) holders.delete(holder);
+      }
       // All of them may be gone for good: one at least is there.
       const isThere = [...holders].some(({ session }) => session?.online);
       if (needed > 0 && (holders.size < needed || !isThere)) throw tooFew(file_name, group, holders.size, needed);
