@@ -7,6 +7,9 @@ import { plural } from '../render/numbers.ts';
 import { BaseCommand } from './base-command.ts';
 import { copyLines } from './only-copies.ts';
 
+/** A member who keeps publishing has new last copies at each listing. */
+const QUESTIONS_MAX = 3;
+
 interface Departure {
   readonly group_id: string;
   /** The member whose computers leave; null: this computer, which stays in the group. */
@@ -24,9 +27,15 @@ export abstract class LeavingCommand extends BaseCommand {
   /** At a terminal, asks before last copies are taken away. @throws MtError INTERRUPTED unless the answer is yes. */
   protected async confirmLeaving(departure: Departure, question: string): Promise<void> {
     if (!this.canAsk) return;
-    const preview = await unlessTooOld(this.ask('list_last_copies', departure, { unbounded: true }));
-    this.#previewed = linesOf(preview?.only_copies ?? [], departure.user_id !== null);
-    await this.confirm(this.#previewed, question);
+    // Other computers may give up copies while the question waits for its answer.
+    for (let named = new Set<string>(), count = 0; count < QUESTIONS_MAX; count++) {
+      const preview = await unlessTooOld(this.ask('list_last_copies', departure, { unbounded: true }));
+      const copies = preview?.only_copies ?? [];
+      if (copies.every(({ path }) => named.has(path))) return;
+      named = new Set(copies.map(({ path }) => path));
+      this.#previewed = linesOf(copies, departure.user_id !== null);
+      await this.confirm(this.#previewed, question);
+    }
   }
 
   /** Prints the answer. Files that nobody was asked about also cause a warning. */

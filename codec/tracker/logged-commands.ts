@@ -39,6 +39,9 @@ export const ofMember = { group_id: idSchema, user_id: idSchema };
 export const ofFile = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
 const ofContent = { ...ofFile, manifest_hash: sha256Schema };
 
+/** How many files `list_last_copies` has named for the member who leaves. If there are more by now, the command is refused. */
+const lastCopies = { last_copies: since(5, v.optional(countSchema)) };
+
 /** The empty result. */
 export const nothing = v.strictObject({});
 
@@ -66,10 +69,8 @@ export const userCommands = {
   /** `team`: a group for a shared folder, in which every member may edit. */
   create_group: command({ ...ofGroup, team: since(3, v.optional(v.boolean())) }),
   join_group: command(ofGroup),
-  leave_group: command(ofGroup),
   accept_request: command(ofMember),
   reject_request: command(ofMember),
-  remove_member: command(ofMember),
   transfer_ownership: command(ofMember),
   /** Whether every member may replace, restore and remove the group's files, or only their publisher and the owner. */
   allow_edits: command({ ...ofGroup, everyone: v.boolean() }, { since: 2 }),
@@ -93,6 +94,8 @@ export const userCommands = {
 
 /** The commands that a daemon issues itself, or whose parameters it computes. */
 const daemonCommands = {
+  leave_group: command({ ...ofGroup, ...lastCopies }),
+  remove_member: command({ ...ofMember, ...lastCopies }),
   create_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
   /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
   edit_tree: command({ ...ofGroup, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
@@ -144,7 +147,7 @@ const daemonCommands = {
   unkeep_group: command(ofGroup, { since: 2 }),
   /**
    * As drop_copy, but only while at least `others` other daemons have a complete copy. Of two concurrent requests, one
-   * is refused.
+   * is refused. Since rules 5, only daemons that sync or keep the group count.
    */
   give_up_copy: command({ ...ofContent, others: countSchema }, { since: 2 }),
   /** By the owner or an admin. Removes, then appends; a pattern that the group has already moves to the end. */

@@ -8,6 +8,8 @@ import { type ControlContext, waitOf } from './context.ts';
 
 /** For a million files from a busy tracker. */
 const LISTING_MS_MAX = 300_000;
+/** Then the command is sent without its condition, so that no member can stay in a group by publishing files all the time. */
+const CONDITIONAL_ATTEMPTS_MAX = 3;
 
 type Wait = ReturnType<typeof waitOf>;
 
@@ -33,16 +35,16 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
         user_id === null ? ofThisComputer(group_id, wait) : lastCopies(context, { group_id, user_id }, wait);
       return { only_copies: await listing };
     },
-    remove_member: async ({ group_id, user_id, ...rest }) => {
-      const only_copies = await lastCopies(context, { group_id, user_id }, waitOf(rest));
-      await client.command('remove_member', { group_id, user_id }, waitOf(rest));
-      return { only_copies };
-    },
-    leave_group: async ({ group_id, ...rest }) => {
-      const only_copies = await lastCopies(context, { group_id, user_id: session.userId }, waitOf(rest));
-      await client.command('leave_group', { group_id }, waitOf(rest));
-      return { only_copies };
-    },
+    remove_member: ({ group_id, user_id, ...rest }) =>
+      endMembership(
+        () => lastCopies(context, { group_id, user_id }, waitOf(rest)),
+        (condition) => client.command('remove_member', { group_id, user_id, ...condition }, waitOf(rest)),
+      ),
+    leave_group: ({ group_id, ...rest }) =>
+      endMembership(
+        () => lastCopies(context, { group_id, user_id: session.userId }, waitOf(rest)),
+        (condition) => client.command('leave_group', { group_id, ...condition }, waitOf(rest)),
+      ),
     unsync: async ({ group_id, ...rest }) => {
       const { path } = (await modes.unsync(group_id)).record;
       return { group_id, path, only_copies: await ofThisComputer(group_id, waitOf(rest)) };
@@ -52,6 +54,25 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
       return { group_id, directory: path, only_copies: await ofThisComputer(group_id, waitOf(rest)) };
     },
   };
+}
+
+/** Sends the command on the condition that the group has no more last copies than the answer names. @throws MtError */
+export async function endMembership(
+  list: () => Promise<OnlyCopy[] | null>,
+  send: (condition: { last_copies?: number }) => Promise<unknown>,
+): Promise<{ only_copies: OnlyCopy[] | null }> {
+  for (let attempt = 1; ; attempt++) {
+    const only_copies = await list();
+    try {
+      await send(only_copies && attempt <= CONDITIONAL_ATTEMPTS_MAX ? { last_copies: only_copies.length } : {});
+    } catch (error) {
+      if (isMtError(error, 'VERSION_CONFLICT') && attempt <= CONDITIONAL_ATTEMPTS_MAX) continue;
+      if (!isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) throw error;
+      // Trackers before log rules 5 know no condition.
+      await send({});
+    }
+    return { only_copies };
+  }
 }
 
 /**

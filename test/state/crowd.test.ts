@@ -7,6 +7,7 @@ import { decodeCommand, encodeCommand } from '../../cluster/state/log/commands.t
 import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
 import type { Applied, Command, Reply } from '../../cluster/state/log/types.ts';
 import { batchLocator } from '../../cluster/state/queries/batch-locator.ts';
+import { listLastCopies, listOnlyCopies } from '../../cluster/state/queries/computer-queries.ts';
 import { locateFile } from '../../cluster/state/queries/locating.ts';
 import { noShortfall, type ShortfallOf } from '../../cluster/state/queries/queries.ts';
 import { checkFolder } from '../../cluster/state/queries/tree-queries.ts';
@@ -215,11 +216,21 @@ test('the latest declaration wins, also a publication', () => {
   assert.equal(census(), { 'v1:2': TWINS + 1 });
 });
 
-test('a daemon whose release is under way counts for no eviction', () => {
+test('a daemon whose release is under way counts for no eviction, and as no other copy', () => {
   const { world, bob, carol, census } = twins();
   carol.commit([], { hold: ['same'] });
   world.finishJobs();
   carol.commit([], { release: ['same'] });
+  const computer = { ...G, user_id: bob.daemon, fingerprint: world.actor(bob.daemon).fingerprint!, limit: 2 * TWINS };
+  for (const list of [listLastCopies, listOnlyCopies]) {
+    const paths: string[] = [];
+    for (let after: string | null = null, isDone = false; !isDone; isDone = after === null) {
+      const { files, next } = list(world.state, world.actor(bob.daemon), { ...computer, after });
+      paths.push(...files.map(({ path }) => path));
+      after = next;
+    }
+    assert.is(paths.length, TWINS);
+  }
   assert.not(evicts(world, bob, carol));
   assert.equal(bob.commit([], { evict: [['same', 1]] }).kept, [0]);
   const last = { ...G, file_name: `f${TWINS - 1}`, manifest_hash: hashOf('same'), others: 1 };

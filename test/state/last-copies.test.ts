@@ -1,11 +1,14 @@
 // The files that only leaving computers have: how they are named, and what the history says once they have left with a member.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { metadataSizeOf } from '../../cluster/state/base/limits.ts';
 import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
 import { listLastCopies } from '../../cluster/state/queries/computer-queries.ts';
 import { history } from '../../cluster/state/queries/version-queries.ts';
+import { MtError } from '../../codec/errors.ts';
+import { endMembership } from '../../daemon/control/leaving.ts';
 import { TestFolder } from './folder.ts';
-import { fingerprintOf, ok, World } from './world.ts';
+import { fingerprintOf, ok, refused, World } from './world.ts';
 
 const test = suite('cluster/state last copies');
 const G = { group_id: 'g' };
@@ -52,6 +55,57 @@ test("a member's last copies include those on two of the member's computers, and
   const params = ann.params([]);
   ok(world.run('ann', 'commit', payloadOfCommit({ ...params, folder: { ...params.folder, state: 'missing' } })));
   assert.equal(named(world, 'bob', null), ['both', 'd/one', 'shared']);
+});
+
+test('a member does not leave with more last copies than were listed', () => {
+  const leave = [
+    (world: World, last_copies: number) => world.run('ann', 'remove_member', { ...G, user_id: 'bob', last_copies }),
+    (world: World, last_copies: number) => world.run('bob', 'leave_group', { ...G, last_copies }),
+  ];
+  for (const send of leave) {
+    const { world, ann, bob } = team();
+    ann.commit([ann.put('hers')]);
+    bob.commit([bob.put('his')], { hold: ['hers'] });
+    assert.equal(named(world, 'ann', null), ['his']);
+    ann.commit([], { evict: [['hers', 1]] });
+    refused(send(world, 1), 'VERSION_CONFLICT');
+    ok(send(world, 2));
+  }
+});
+
+test('the daemon names a copy that became the last one after its listing, and nobody can prevent a removal', async () => {
+  for (const [changeCount, expected] of [
+    [1, ['0']],
+    [9, ['0', '1', '2']],
+  ] as const) {
+    const { world, bob } = team();
+    const leavers = { ...G, user_id: 'bob', fingerprint: null, after: null, limit: 100 };
+    let count = 0;
+    const { only_copies } = await endMembership(
+      async () => listLastCopies(world.state, world.actor('ann'), leavers).files,
+      async (condition) => {
+        if (count < changeCount) bob.commit([bob.put(String(count++))]);
+        const { reply } = world.run('ann', 'remove_member', { ...G, user_id: 'bob', ...condition });
+        if (!reply.ok) throw new MtError(reply.error.code as MtError['code'], reply.error.message);
+      },
+    );
+    assert.equal(
+      [only_copies!.map(({ path }) => path), world.state.groups.get('g')!.members.has('bob')],
+      [expected, false],
+    );
+  }
+});
+
+test("a file that is published in another member's name fills at most half of that member's quota", () => {
+  const { world, ann, bob } = team();
+  const limits = { groups_per_user: 10, files_per_user: 100, metadata_per_user: 6 * metadataSizeOf({ pieceCount: 1 }) };
+  ok(world.runCluster('set_limits', limits));
+  const give = (...paths: string[]) => bob.commit(paths.map((path) => ({ ...bob.put(path), publisher: 'ann' })));
+  const publishers = (...paths: string[]) => paths.map((path) => bob.at(path)!.publisher);
+  give('a', 'b', 'c', 'd');
+  ann.commit(['e', 'f', 'g'].map((path) => ann.put(path)));
+  give('h');
+  assert.equal(publishers('a', 'b', 'c', 'd', 'h'), ['ann', 'ann', 'ann', 'bob', 'bob']);
 });
 
 test('since rules 5, what leaves with a member is lost and not deleted, and so is no old copy', () => {

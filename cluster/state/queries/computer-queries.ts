@@ -14,10 +14,11 @@ import { compareText } from '../base/ordered.ts';
 import type { Actor } from '../log/types.ts';
 import { behind } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
-import { type Daemon, type Group, keyOfDaemon } from '../model/records.ts';
-import type { State } from '../model/state.ts';
+import { type Daemon, type Group, keyOfDaemon, type User } from '../model/records.ts';
+import { filesWith, type State } from '../model/state.ts';
 import { isFolderMissing, receives } from '../tree/folders.ts';
-import { aloneByGroup, aloneIn, type DamagedIn } from './copy-queries.ts';
+import { contentsBeingReleased } from '../tree/holding-jobs.ts';
+import { type Alone, aloneByGroup, aloneIn, type DamagedIn } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';
 import { membersGroup, nextOf, noShortfall, type PageParams } from './queries.ts';
 
@@ -108,7 +109,13 @@ export function listOnlyCopies(
   const user = group && user_id !== caller.user.id ? requireManaged(group, caller.user, user_id).user : caller.user;
   const [afterGroup = '', afterName = ''] = after?.split('/') ?? [];
   const page = new FilePage<File>(actor, limit);
-  for (const alone of aloneByGroup(state, requireComputer(user, fingerprint, group_id), shortfallOf, () => [])) {
+  const computer = requireComputer(user, fingerprint, group_id);
+  for (const alone of aloneByGroup(
+    state,
+    computer,
+    shortfallOf,
+    withReleased(state, () => []),
+  )) {
     const isMeant = group ? alone.groupId === group.id : !isBarred(state.groups.get(alone.groupId)!, caller);
     if (!isMeant || alone.groupId < afterGroup || page.isFull) continue;
     for (const file of alone.files(alone.groupId === afterGroup ? behind(afterName) : '')) {
@@ -136,6 +143,23 @@ export function listLastCopies(
   const { user: caller } = requireSession(state, actor).daemon;
   const group = membersGroup(state, actor, group_id);
   const user = user_id === caller.id ? caller : requireManaged(group, caller, user_id).user;
+  const alone = lastCopiesOf(state, group, { user, fingerprint }, shortfallOf, damagedIn);
+  const page = new FilePage<File>(actor, limit);
+  for (const file of alone.files(after ? behind(after) : '')) {
+    if (page.isFull) break;
+    page.add(file, file.name);
+  }
+  return { files: page.rows.map(onlyCopyOf), next: page.next(({ name }) => name) };
+}
+
+/** The current files that only one computer of a user has; with `fingerprint` null, only that user's computers. */
+export function lastCopiesOf(
+  state: State,
+  group: Group,
+  { user, fingerprint }: { readonly user: User; readonly fingerprint: string | null },
+  shortfallOf = noShortfall,
+  damagedIn: DamagedIn = () => [],
+): Alone {
   // A spool passes to the group's owner, and so stays while the group does.
   const stays = ({ session }: Daemon): boolean => session?.gateway?.kind === 'spool' && group.members.size > 1;
   const own = user.daemons
@@ -143,12 +167,16 @@ export function listLastCopies(
     .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
   const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
   const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
-  const page = new FilePage<File>(actor, limit);
-  for (const file of aloneIn(state, group, { own, absent }, shortfallOf, damagedIn).files(after ? behind(after) : '')) {
-    if (page.isFull) break;
-    page.add(file, file.name);
-  }
-  return { files: page.rows.map(onlyCopyOf), next: page.next(({ name }) => name) };
+  return aloneIn(state, group, { own, absent }, shortfallOf, withReleased(state, damagedIn));
+}
+
+/** Adds the files that may list a holder who has given their content up. */
+function withReleased(state: State, damagedIn: DamagedIn): DamagedIn {
+  return (groupId) => {
+    const group = state.groups.get(groupId)!;
+    const files = contentsBeingReleased(state, group).flatMap((hash) => [...filesWith(state, group, hash)]);
+    return [...damagedIn(groupId), ...files.map(({ name }) => name)];
+  };
 }
 
 function onlyCopyOf({ group, path, version }: File): OnlyCopy {

@@ -16,6 +16,7 @@ import type { Sharer, SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
 import { grouped, mapped, paged } from '../storage/sequences.ts';
+import { isReleasing } from '../tree/holding-jobs.ts';
 import { allWith } from '../tree/versions.ts';
 import type { Walk } from '../tree/walk.ts';
 import { flatBranches, walk } from '../tree/walk.ts';
@@ -185,8 +186,10 @@ interface Holders {
 }
 
 /** One of the daemons has something of it, and nobody else has all. */
-function isAlone(file: File, { own, absent }: Holders, shortfallOf: ShortfallOf): boolean {
-  const shares = file.sharers.values().filter(({ complete, daemon }) => complete && !absent.includes(daemon));
+function isAlone(state: State, file: File, { own, absent }: Holders, shortfallOf: ShortfallOf): boolean {
+  const counts = ({ complete, daemon }: Sharer): boolean =>
+    complete && !absent.includes(daemon) && !isReleasing(state, file.group, daemon, file.content.manifestHash);
+  const shares = file.sharers.values().filter(counts);
   const isOwn = ({ daemon }: Sharer): boolean => own.includes(daemon);
   return (
     shares.some((share) => isOwn(share) && leftOf(file, share, shortfallOf) !== 0) &&
@@ -199,7 +202,7 @@ function placeOf({ group, name }: File): { group_id: string; file_name: string }
 }
 
 /** The files of one group that only certain daemons have. */
-interface Alone {
+export interface Alone {
   readonly groupId: string;
   readonly count: number;
   /** By name, from that one on. */
@@ -236,7 +239,7 @@ export function aloneIn(
   const damaged = [...new Set(damagedIn(group.id))]
     .sort(compareText)
     .flatMap((name) => state.entries.file(group, name) ?? []);
-  const exceptions = damaged.filter((file) => isAlone(file, holders, shortfallOf) !== isOnlyCopy(file.sharers));
+  const exceptions = damaged.filter((file) => isAlone(state, file, holders, shortfallOf) !== isOnlyCopy(file.sharers));
   const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
   const source: Walk<Directory, File> = {
     separator: '\u2215',

@@ -52,6 +52,16 @@ export function isReleasing(state: State, group: Group, daemon: Daemon, hash: st
   return state.jobs.size > 0 && state.jobs.byKey.has(keyOf('release', group, hash, daemon));
 }
 
+/** The hashes for which `isReleasing` is true of some daemon. */
+export function contentsBeingReleased(state: State, group: Group): string[] {
+  const hashes = new Set<string>();
+  for (const job of state.jobs.byKey.values({ kind: 'release', tree: group.number, subject: '' })) {
+    if (job.kind !== 'release' || job.tree !== group.number) break;
+    hashes.add(subjectOf(state, job).hash);
+  }
+  return [...hashes];
+}
+
 /** The daemon is undefined once nothing is known of it any more. */
 export function subjectOf(
   state: State,

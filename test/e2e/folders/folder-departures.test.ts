@@ -79,11 +79,15 @@ runSideBySide('folder departures', [
       const asking = new RunningMt(['remove_member', a.group, 'bob'], options);
       await asking.shows('Remove bob? (y/n)');
       assert.match(asking.stdout, 'hers (version 1)');
+      await free(a, 'both');
+      asking.type('y\r');
+      await asking.shows('both (version 1)');
+      await until('it asks again', () => asking.stdout.split('Remove bob? (y/n)').length > 2);
       asking.type('\r');
       assert.is((await asking.done).exit, 130);
       const { stdout, stderr } = await a.member.mt('remove_member', a.group, 'bob', '--json', '--timeout', '60');
-      assert.equal(JSON.parse(stdout).only_copies, onlyCopy(a, 'hers'));
-      assert.match(stderr, /^Warning: 1 file had no other copy/);
+      assert.equal(JSON.parse(stdout).only_copies, [...onlyCopy(a, 'both'), ...onlyCopy(a, 'hers')]);
+      assert.match(stderr, /^Warning: 2 files had no other copy/);
       const { events } = await a.ok<{ events: { type: string; user_id: string }[] }>('history', 'hers');
       assert.equal([events.at(-1)!.type, events.at(-1)!.user_id], ['lost', 'bob']);
       await scene.admit(a.member, b.member);

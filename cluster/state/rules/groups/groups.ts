@@ -16,6 +16,7 @@ import { hasOldRules } from '../../base/limits.ts';
 import { oldGroupNumber } from '../../model/directories.ts';
 import { Group, Member, Request, type User } from '../../model/records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
+import { lastCopiesOf } from '../../queries/computer-queries.ts';
 import { changeTree, raiseRevision, treeOf } from '../../tree/tree.ts';
 import { endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
 import { endKeeping } from '../files/keeping.ts';
@@ -74,7 +75,7 @@ export const groupRules = {
   },
 
   /** Also takes back one's own request. */
-  leave_group(tx, { group_id }) {
+  leave_group(tx, { group_id, last_copies }) {
     const { user } = tx.session().daemon;
     const group = requireGroup(tx.state, group_id);
     const request = group.requests.get(user.id);
@@ -83,7 +84,9 @@ export const groupRules = {
       tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
       return {};
     }
-    endMembership(tx, requireMember(group, tx.session().daemon), false);
+    const member = requireMember(group, tx.session().daemon);
+    requireLastCopiesKnown(tx, member, last_copies);
+    endMembership(tx, member, false);
     return {};
   },
 
@@ -103,7 +106,7 @@ export const groupRules = {
     return {};
   },
 
-  remove_member(tx, { group_id, user_id }) {
+  remove_member(tx, { group_id, user_id, last_copies }) {
     const { user } = tx.session().daemon;
     const group = requireGroup(tx.state, group_id);
     const member = requireManaged(group, user, user_id);
@@ -114,6 +117,7 @@ export const groupRules = {
         `You can leave the group, and its oldest member then owns it: mt leave_group ${group.id}`,
       );
     }
+    requireLastCopiesKnown(tx, member, last_copies);
     endMembership(tx, member, true);
     excludeFromInvitations(tx.state, group, member.user);
     return {};
@@ -177,6 +181,16 @@ function requireRequest(tx: Transaction, { group_id, user_id }: OfMember): Reque
       ? `${user_id} is already a member of ${group.id}`
       : `${user_id} has not asked to join ${group.id}`,
     `List the requests with: mt list_requests ${group.id}`,
+  );
+}
+
+/** Another computer may have given up its copy since the caller listed them. @throws MtError VERSION_CONFLICT */
+function requireLastCopiesKnown({ state }: Transaction, { group, user }: Member, knownCount: number | undefined): void {
+  if (knownCount === undefined) return;
+  if (lastCopiesOf(state, group, { user, fingerprint: null }).count <= knownCount) return;
+  throw new MtError(
+    'VERSION_CONFLICT',
+    `More files of ${group.id} than were listed have no copy but that of ${user.id}`,
   );
 }
 
