@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { ok } from '../state/world.ts';
 import { takeSnapshot } from './rewinds.ts';
 import { type Desk, type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
 
 const test = suite('last copies');
 
@@ -92,5 +93,21 @@ for (const [what, prepare] of Object.entries(PASTS)) {
     },
   );
 }
+
+play('it also returns if its directory is renamed first', { 'd/f': 'text' }, async ({ sim, ann, bob }) => {
+  sh(ann, 'mkdir d/empty');
+  await sim.rest();
+  takeSnapshot(sim);
+  for (const { computer } of [ann, bob]) sim.lastCopies.removeMember(computer);
+  for (const { computer } of [ann, bob]) computer.engine!.onGap();
+  sh(bob, 'mv d e');
+  await sim.rest();
+  for (const { computer } of [bob, ann]) {
+    sim.trackers.admit(computer.name);
+    computer.engine!.onGap();
+    await sim.rest();
+  }
+  assert.equal([listing(ann), listing(bob)], ['e/empty/ e/f', 'e/empty/ e/f']);
+});
 
 test.run();

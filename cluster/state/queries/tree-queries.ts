@@ -18,7 +18,7 @@ import { isForked, revisionTimeOf } from '../tree/cursors.ts';
 import { historyStartOf } from '../tree/expiry.ts';
 import { isFolderMissing, receives } from '../tree/folders.ts';
 import type { Scope } from '../tree/path-history.ts';
-import { directoriesOf, narrow, since, wholeTree } from '../tree/path-history.ts';
+import { directoriesOf, flatPrefixAt, narrow, since, wholeTree } from '../tree/path-history.ts';
 import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
 import { leftOf, membersGroup, noShortfall, type OfGroup } from './queries.ts';
@@ -88,7 +88,8 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
 }
 
 /** Whether the version ended because its last copy left with a member. Nobody replaced or deleted it, so that copy is no old one. */
-function wasLost(state: State, { group, name, began, retired }: File): boolean {
+function wasLost(state: State, { group, dir, leaf, began, retired }: File): boolean {
+  const name = flatPrefixAt(state, dir, retired) + leaf;
   for (const event of state.events.after(group, { log_index: began + 1, position: -1 }, name)) {
     if (event.log_index > retired) break;
     if (event.type === 'lost') return true;

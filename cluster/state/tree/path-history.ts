@@ -84,6 +84,14 @@ export function scopeOfDirectory(dir: Directory): Scope {
   };
 }
 
+/** The directory's `flatPrefix` at a revision, by which the events of that time name its files. */
+export function flatPrefixAt(state: State, dir: Directory, revision: number): string {
+  if (dir.lastMove <= revision) return dir.flatPrefix;
+  const move = state.directories.moves.first('dir', 'dir = ? AND revision > ? ORDER BY revision', dir.id, revision);
+  const parent = move ? state.directories.get(move.old_parent) : dir.parent!;
+  return `${flatPrefixAt(state, parent, revision)}${move?.old_name ?? dir.name}\u2215`;
+}
+
 /** @param path at or below the scope's. */
 export function narrow(state: State, scope: Scope, path: string, window: Window): Scope {
   let { stays } = scope;
