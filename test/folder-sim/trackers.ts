@@ -139,7 +139,9 @@ export class Trackers {
     this.world.state = restoreFrom(this.#backup.image);
     this.world.index = this.#backup.index;
     this.#sim.purges.versions = new Set(this.#backup.purged);
-    this.#sim.purges.barred = new Map([...this.#sim.purges.barred].filter(([node]) => this.#backup!.barred.has(node)));
+    this.#sim.purges.barred = new Map(
+      [...this.#sim.purges.barred].filter(([node, text]) => this.#backup!.barred.get(node) === text),
+    );
     if (isFoundedAnew) this.#epoch++;
     this.trees.clear();
     this.onChanged();
