@@ -34,11 +34,14 @@ export function requireFreedFiles({ trackers }: Sim, { name, selection, engine }
   if (deleted) throw new Violation(`invariant 12: ${name} still leaves out ${deleted}, whose freed file was deleted`);
 }
 
-/** The user shares every stopped file again, by editing it. */
-export function editStopped(sim: Sim, computer: Computer): void {
+/** The user shares every stopped file again, by editing it. @returns whether there is any. */
+export function editStopped(sim: Sim, computer: Computer): boolean {
+  let isEdited = false;
   for (const [path, node] of visibleEntries(computer)) {
     if (node.kind !== 'file' || !computer.engine!.view.rows.get(path.normalize()).marks.stopped) continue;
     sim.passive.delete(computer);
     new User(sim, computer).write(node, path);
+    isEdited = true;
   }
+  return isEdited;
 }

@@ -3,6 +3,7 @@
 import { Prng } from '../sim/prng.ts';
 import { closeState } from '../state/world.ts';
 import type { Computer } from './computer.ts';
+import { editStopped } from './entry-marks.ts';
 import { destroy, FAULTS, heal } from './faults.ts';
 import { checkAtRest, pictureOf } from './invariants.ts';
 import { filesOn } from './ledger.ts';
@@ -163,6 +164,8 @@ class Run {
     sim.trace('heal');
     heal(sim);
     await sim.settle();
+    // A folder that was paused has only now followed the rename of a stopped file.
+    if (sim.computers.filter((computer) => editStopped(sim, computer)).length > 0) await sim.settle();
     let isRenamed = false;
     for (const computer of sim.computers)
       isRenamed = this.#asUser(computer, () => fixNames(sim, computer)) !== undefined || isRenamed;
