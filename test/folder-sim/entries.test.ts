@@ -134,6 +134,19 @@ play('a link that a killed daemon had installed is not published after its direc
   assert.equal([listing(ann), listing(bob)], ['e/a', 'e/a']);
 });
 
+for (const taker of ['m', 'm/inner']) {
+  play(`a stopped file stays, unshared, when somebody creates ${taker}`, async (script) => {
+    const { sim, ann, bob } = script;
+    bob.computer.kill();
+    sh(ann, 'put m');
+    await sim.rest();
+    await stopShare(script, ann, 'm');
+    await during(script, [bob, 'stopped'], bob, `put ${taker}`);
+    assert.is(ann.content()['m (ann 2023-11-14)'], 'ann m');
+    assert.equal([ann.content()[taker], listing(bob), ann.archived()], [`bob ${taker}`, taker, []]);
+  });
+}
+
 play('the trackers count no copy of a stopped file under another name once it has changed', async (script) => {
   const { sim, ann, bob } = script;
   bob.computer.kill();

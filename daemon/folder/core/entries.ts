@@ -179,6 +179,11 @@ export function isAsBundled({ base, local, marks }: Row): boolean {
   return marks.unpacked === true && local !== null && isSame(local, base?.local);
 }
 
+/** Whether the group no longer has, at this path, the entry whose sharing the user has ended. */
+export function isWithdrawn({ base, remote, marks }: Row): boolean {
+  return marks.stopped !== undefined && base !== null && remote?.id !== base.remote.id;
+}
+
 export function isLitter({ local }: Row): boolean {
   return local?.kind === 'ignored' && local.content === LITTER;
 }

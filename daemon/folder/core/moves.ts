@@ -3,7 +3,16 @@
 
 import { isBelow } from '../../../codec/group-path.ts';
 import { ancestorsOf, hidesDescendants } from './ancestors.ts';
-import { isSame, isSameFile, type Local, type Remote, type Row, type TreeView, UNCONFIRMED } from './entries.ts';
+import {
+  isSame,
+  isSameFile,
+  isWithdrawn,
+  type Local,
+  type Remote,
+  type Row,
+  type TreeView,
+  UNCONFIRMED,
+} from './entries.ts';
 import { type Policy, rest, type Step } from './steps.ts';
 
 /** For a local entry without a base: the step that treats it as renamed. */
@@ -19,7 +28,7 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   if (row.remote) return null;
   const { remote } = source;
   // The group has dropped a file whose last holder stopped sharing it. Under its new name it stays unshared.
-  if (!remote && source.marks.stopped) return { op: 'rebase', from: source.path };
+  if (isWithdrawn(source) && (!remote || base.remote.id !== 0)) return { op: 'rebase', from: source.path };
   // Only the edited files of a removed bundle return. A purge of the bundle does not know the others by their own hashes.
   const isEditedBundle = base.local.kind === 'bundle' && local.kind === 'directory';
   if (!remote && isEditedBundle && !row.marks.unverified) return { op: 'rebase', from: source.path };

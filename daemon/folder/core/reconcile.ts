@@ -15,6 +15,7 @@ import {
   isLitter,
   isLostCopy,
   isSame,
+  isWithdrawn,
   type Local,
   mtimeMsOf,
   NO_LOCAL,
@@ -223,6 +224,8 @@ function notWanted(situation: Situation, remote: Remote, isDeleted: boolean): St
 function changedThere(situation: Situation, local: Local): Step {
   const { row, policy } = situation;
   if (local.kind === 'directory') return deleteDirectory(situation);
+  // Another entry has taken the name of a file that the user took back from the group. It is no later version of that file.
+  if (row.remote && local.kind === 'file' && isWithdrawn(row)) return pull(situation, 'conflict');
   return !row.remote || policy.want(row) === 'evict' ? { op: 'delete' } : pull(situation, 'archive');
 }
 

@@ -3,7 +3,16 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { isBelow, isInsideSymlink, parentOf } from '../../../../codec/group-path.ts';
-import { hasContent, isIdentical, type Local, lastingMarks, NO_LOCAL, type Row } from '../../core/entries.ts';
+import {
+  hasContent,
+  isIdentical,
+  isIntact,
+  type Local,
+  lastingMarks,
+  NO_LOCAL,
+  type Row,
+  stopStamp,
+} from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { join, lastName } from '../../core/paths.ts';
 import type { Displace, LocalStep } from '../../core/steps.ts';
@@ -284,8 +293,9 @@ export class Executor {
     const { trees } = this.#space;
     const path = freeConflictName(this.#space, row.path);
     const { deselected, lost, preexisting } = row.marks;
+    const stopped = row.marks.stopped && isIntact(row) ? stopStamp(row.local!) : undefined;
     this.#move(row, path, false);
-    trees.update(path, { marks: { deselected, lost, preexisting, ...(isUnshared && { unshared: true }) } });
+    trees.update(path, { marks: { deselected, lost, preexisting, stopped, ...(isUnshared && { unshared: true }) } });
   }
 
   #move(source: Row, path: string, keepsBase: boolean): void {
