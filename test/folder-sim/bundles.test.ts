@@ -61,6 +61,23 @@ for (const rule of ['a', 'c']) {
   });
 }
 
+play('so does a keeper, which has no rules for such files', async ({ sim, bob }) => {
+  await bob.configure({ mode: 'receive' });
+  sh(bob, `put s/c/${IGNORED_NAME}`);
+  await sim.rest();
+  assert.is(bob.status().status, 'up_to_date');
+});
+
+play('an item that changes before its files are hashed stays whole', async ({ sim, bob, group }) => {
+  await bob.configure({ localRules: ['a'] });
+  uploadBundle(sim, 't');
+  const edit = () => bob.computer.fs.find('t') && sim.onStep.delete(edit) && sh(bob, 'put t/b');
+  sim.onStep.add(edit);
+  await sim.rest();
+  assert.is(group(), 's t');
+  assert.match(troubleOf(bob), 'its a is ignored here, and the item changed before');
+});
+
 const LEFT_OUT = { ignored: { localRules: ['c'] }, 'not selected': { selection: { only: [], skip: ['s/c'] } } };
 for (const [why, settings] of Object.entries(LEFT_OUT)) {
   for (const change of ['write', 'remove']) {

@@ -94,5 +94,7 @@ export const STAYS_WHOLE = {
     `${WHOLE} its ${file} is ignored here and has changed or is missing. Put that file back as it was, or remove the rule`,
   deselected: (file: string): string =>
     `${WHOLE} its ${file} is not selected and has changed or is missing. Put that file back as it was, or select it with mt pin`,
+  unhashed: (file: string): string =>
+    `${WHOLE} its ${file} is ignored here, and the item changed before that file could be compared with the group's. Remove the rule`,
   unreadable: (file: string): string => `${WHOLE} its ${file} cannot be read or keeps changing`,
 } as const;

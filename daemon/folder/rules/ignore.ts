@@ -52,6 +52,7 @@ const VOLUMES = [
   ...['.fseventsd', '.Spotlight-V100', '.Trashes', '.TemporaryItems', '.DocumentRevisions-V100'],
   ...['$RECYCLE.BIN', '$Recycle.Bin', 'System Volume Information', 'lost+found', '.Trash-*', '.fuse_hidden*', '.nfs0*'],
 ];
+const JUNK = [...SIDECARS, ...UNFINISHED, ...EDITORS, ...LITTER, ...VOLUMES];
 const CACHED_DIRECTORIES_MAX = 10_000;
 
 export interface RuleSources {
@@ -185,6 +186,14 @@ export function isTemporaryName(name: string): boolean {
   return new Matcher([...UNFINISHED, ...EDITORS]).judge(name, false) !== null;
 }
 
+let junkMatcher: Matcher | undefined;
+
+/** Whether a default rule for temporary and system files matches the name. A keeper has no such rules. */
+export function isJunkName(name: string, isDirectory: boolean): boolean {
+  junkMatcher ??= new Matcher(JUNK);
+  return Boolean(junkMatcher.judge(name, isDirectory));
+}
+
 /** Whether a file that this rule ignores may be deleted with its directory. */
 export function isLitterRule(rule: string): boolean {
   return LITTER.includes(rule);
@@ -216,7 +225,7 @@ export function fixedRuleOf(path: string): string | null {
 
 /** A keeper holds whatever members shared on purpose, such as `notes.tmp`. */
 function junkOf({ mode }: RuleSources): string[] {
-  return mode === 'receive' ? [] : [...SIDECARS, ...UNFINISHED, ...EDITORS, ...LITTER, ...VOLUMES];
+  return mode === 'receive' ? [] : JUNK;
 }
 
 /** Outside a team group, a keeper takes hidden files only at the top. */

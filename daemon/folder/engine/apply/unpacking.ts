@@ -30,6 +30,8 @@ export function prepareUnpacking(space: Workspace, scanner: Scanner, row: Row): 
     const isIgnored = policy.ignoredBy(path, kind === 'directory') !== null;
     if (unread.has(parentOf(path)) || isUnsettled(trees.get(path))) unread.add(path);
     else if (local?.kind === 'problem' || local?.kind === 'unsettled') return staysWhole(inner, 'unreadable');
+    // The bundle changed before its files were hashed, so nothing shows that this one still has the bundle's bytes.
+    else if (isIgnored && kind === 'file' && content === '') return staysWhole(inner, 'unhashed');
     else if (isIgnored && !(base && marks.unpacked)) {
       const change = { base: baseOfMember(member, UNCONFIRMED), marks: { ...marks, unpacked: true } } as const;
       trees.update(path, { ...change, local: NO_LOCAL, state: 'dirty' });

@@ -4,8 +4,8 @@ import { decodeTree } from '../../../../codec/content/tree.ts';
 import { isBelow } from '../../../../codec/group-path.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import type { Local, Row } from '../../core/entries.ts';
-import { join } from '../../core/paths.ts';
-import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import { join, lastName } from '../../core/paths.ts';
+import { isJunkName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Member } from '../store/contents.ts';
 import { bundleStamp, type StampOptions } from './bundle-stamp.ts';
 import type { Workspace } from './workspace.ts';
@@ -37,7 +37,8 @@ export function extrasTest(space: Workspace, root: string, hash: string): NonNul
   const rules = space.policy ?? space.rules();
   let names: Set<string> | undefined;
   return (diskPath, isDirectory) => {
-    if (rules.ignoredBy(diskPath.normalize(), isDirectory) === null) return false;
+    const isJunk = space.record.mode === 'receive' && isJunkName(lastName(diskPath), isDirectory);
+    if (!isJunk && rules.ignoredBy(diskPath.normalize(), isDirectory) === null) return false;
     names ??= new Set(membersOf(space, hash).map(([inner]) => inner));
     return !names.has(diskPath.slice(root.length + 1).normalize());
   };
