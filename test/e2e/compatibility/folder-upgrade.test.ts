@@ -171,7 +171,14 @@ test(
     await until('all are shared', async () => (await names()).length === 5);
     await out.ok('stop_share', 'stopped');
     await kept.ok('keep', kept.root);
-    await until('all are kept', () => Object.keys(kept.content()).length === 4);
+    const all = 'edited,old/dog,photos/cat,removed';
+    await until('all are kept, and no part file is left', () => {
+      try {
+        return Object.keys(kept.content()).join() === all;
+      } catch {
+        return false; // a part file was renamed while it was read
+      }
+    });
     for (const name of ['removed', 'old']) await out.ok('remove_file', name);
     await Promise.all([kept.untilHas('removed', null), kept.untilHas('old/dog', null)]);
     for (const { program } of [ann, kim]) await program.stop();
