@@ -3,6 +3,8 @@ import { spawn } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+const ROOT = join(import.meta.dirname, '../..');
+
 interface Edit {
   /** Below the project's root. */
   readonly file: string;
@@ -29,10 +31,21 @@ export interface Simulator {
 
 /** @returns whether every mutant was caught. */
 export async function huntAll(mutants: readonly Mutant[], simulator: Simulator): Promise<boolean> {
+  // All mutants share one copy, because Node's compile cache knows a file by its path.
+  const copy = join(ROOT, '.tsbuild', `mutants-${process.pid}`);
+  try {
+    for (const path of simulator.copied) cpSync(join(ROOT, path), join(copy, path), { recursive: true });
+    return await huntIn(copy, mutants, simulator);
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}
+
+async function huntIn(copy: string, mutants: readonly Mutant[], simulator: Simulator): Promise<boolean> {
   let survivors = 0;
   for (const mutant of mutants) {
     const startedAt = performance.now();
-    const [, seed, violation = ''] = /^seed (\d+) FAILED: (.*)$/m.exec(await hunt(mutant, simulator)) ?? [];
+    const [, seed, violation = ''] = /^seed (\d+) FAILED: (.*)$/m.exec(await hunt(mutant, copy, simulator)) ?? [];
     const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
     if (seed === undefined) survivors++;
     const verdict = seed === undefined ? 'SURVIVED' : `caught by seed ${seed}`;
@@ -44,26 +57,25 @@ export async function huntAll(mutants: readonly Mutant[], simulator: Simulator):
   return survivors === 0;
 }
 
-async function hunt(mutant: Mutant, { copied, script, args }: Simulator): Promise<string> {
-  const root = join(import.meta.dirname, '../..');
-  const copy = join(root, '.tsbuild', 'mutants', mutant.name.replaceAll(/[^a-z0-9]+/gi, '-'));
-  rmSync(copy, { recursive: true, force: true });
+/** Runs the simulator in `copy` with the mutant's edits, and undoes them. */
+async function hunt(mutant: Mutant, copy: string, { script, args }: Simulator): Promise<string> {
+  const edits = mutant.also ? [mutant, mutant.also] : [mutant];
   try {
-    for (const path of copied) cpSync(join(root, path), join(copy, path), { recursive: true });
-    for (const { file, find, replace } of mutant.also ? [mutant, mutant.also] : [mutant]) {
+    for (const { file, find, replace } of edits) {
       const parts = readFileSync(join(copy, file), 'utf8').split(find);
       if (parts.length !== 2) throw new Error(`mutant "${mutant.name}": its place in ${file} has changed`);
       writeFileSync(join(copy, file), parts.join(replace));
     }
-    return await outputOf(join(copy, script), mutant.start ? [...args, '--start', String(mutant.start)] : args);
+    return await outputOf(copy, script, mutant.start ? [...args, '--start', String(mutant.start)] : args);
   } finally {
-    rmSync(copy, { recursive: true, force: true });
+    for (const { file } of edits) cpSync(join(ROOT, file), join(copy, file));
   }
 }
 
-function outputOf(script: string, args: readonly string[]): Promise<string> {
+function outputOf(copy: string, script: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [script, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+    const env = { ...process.env, NODE_COMPILE_CACHE: join(copy, 'compiled') };
+    const child = spawn(process.execPath, [join(copy, script), ...args], { env, stdio: ['ignore', 'pipe', 'inherit'] });
     let output = '';
     child.stdout.on('data', (chunk: Buffer) => {
       output += chunk;
