@@ -81,6 +81,14 @@ export const ALONE = files(
   'e2e/transfers/transfer-sharing',
 );
 /** Begun first, so that none of them is left alone at the end. */
-export const LONGEST = files('e2e/cluster/leader-loss', 'e2e/shares/flow', 'e2e/programs/demo', 'e2e/cli/exit-table');
+export const LONGEST = files(
+  'e2e/cli/web-folder',
+  'e2e/programs/packaged',
+  'e2e/programs/windows',
+  'e2e/cluster/leader-loss',
+  'e2e/shares/flow',
+  'e2e/programs/demo',
+  'e2e/cli/exit-table',
+);
 /** Costs nothing but time, for it waits out a default that cannot be made shorter: runs beside all others from the start. */
 export const WAITS = files('e2e/transfers/no-source', 'e2e/keep-watch/keeper-loss');

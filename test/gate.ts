@@ -2,7 +2,7 @@
 //
 // uvu alone exits 0 when a before hook throws, a suite is never run, a `.only` is left or nothing matches, and hangs on a
 // leaked socket. So a file passes here only when it exits 0 in time, prints totals, ran at least one test, passed all of
-// them, gave a reason for each skip, and left no process behind. Files under test/e2e start real programs: they come last.
+// them, gave a reason for each skip, and left no process behind. Files under test/e2e start real programs.
 //
 //   node test/gate.ts [--long] [--only TEXT]... [--skip TEXT]... [--root DIR] [--limit SECONDS] [--jobs N]
 //
@@ -22,10 +22,8 @@ const UNIT_LIMIT_MS = 400_000;
 const E2E_LIMIT_MS = 800_000;
 /** Images are built, machines pulled apart and healed. */
 const CONTAINERS_LIMIT_MS = 900_000;
-/** Two files at a time on the two cores that we promise to be content with. */
+/** Two files at a time on two cores. One more worker runs only end-to-end files, which spend much of their time waiting. */
 const JOBS = 2;
-/** One more of those that mostly wait for time-outs and for each other's programs. */
-const MORE_END_TO_END = 1;
 /** Lines of a failure that are shown at once, below its line: who reads the beginning of a long output sees what is wrong. */
 const EXCERPT_LINES_MAX = 24;
 /** Output of one file that is kept; the end matters most. */
@@ -101,24 +99,16 @@ async function main(): Promise<number> {
   const isEndToEnd = (file: string) => file.startsWith(`e2e${sep}`);
   const isContainers = (file: string) => file.startsWith(CONTAINERS);
   const jobs = Number(flags.jobs);
-  const waiting = runAll(
-    files.filter((file) => WAITS.has(file)),
-    1,
-  );
+  const waiting = runInTurn(files.filter((file) => WAITS.has(file)));
   const working = files.filter((file) => !WAITS.has(file) && !ALONE.has(file));
+  const units = working.filter((file) => !isEndToEnd(file) && !isContainers(file));
+  const endToEnd = longestFirst(working.filter(isEndToEnd));
   const results = [
-    ...(await runAll(
-      working.filter((file) => !isEndToEnd(file) && !isContainers(file)),
-      jobs,
-    )),
-    ...(await runAll(longestFirst(working.filter(isEndToEnd)), jobs + MORE_END_TO_END)),
+    ...(await runQueues([...Array.from({ length: jobs }, () => [units, endToEnd]), [endToEnd]])),
     ...(await waiting),
-    ...(await runAll(
-      files.filter((file) => ALONE.has(file)),
-      1,
-    )),
+    ...(await runInTurn(files.filter((file) => ALONE.has(file)))),
     // One at a time: each has six containers already.
-    ...(await runAll(working.filter(isContainers), 1)),
+    ...(await runInTurn(working.filter(isContainers))),
   ];
 
   const sum = (of: (result: FileResult) => number) => results.reduce((total, result) => total + of(result), 0);
@@ -154,18 +144,23 @@ function readFloor(): number {
   return executed;
 }
 
-async function runAll(files: string[], jobs: number): Promise<FileResult[]> {
+function runInTurn(files: string[]): Promise<FileResult[]> {
+  return runQueues([[files]]);
+}
+
+/** @param workers for each worker, the queues that it empties, in order. Workers may share a queue. */
+async function runQueues(workers: string[][][]): Promise<FileResult[]> {
   const results: FileResult[] = [];
-  const queue = [...files];
-  const worker = async () => {
-    for (let file = queue.shift(); file !== undefined; file = queue.shift()) {
+  const work = async (queues: string[][]) => {
+    const next = () => queues.find((queue) => queue.length > 0)?.shift();
+    for (let file = next(); file !== undefined; file = next()) {
       const result = await runFile(file);
       results.push(result);
       console.log(line(result));
       if (result.problems.length > 0) console.log(excerpt(result.output));
     }
   };
-  await Promise.all(Array.from({ length: jobs }, worker));
+  await Promise.all(workers.map(work));
   return results.sort((a, b) => (a.file < b.file ? -1 : 1));
 }
 

@@ -98,7 +98,7 @@ test(
     } finally {
       await fresh.mt(['daemon', 'stop']);
     }
-  }),
+  }, 1),
 );
 
 test(
