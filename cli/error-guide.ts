@@ -72,7 +72,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   NOT_MEMBER: {
     means: 'You are not a member of this group.',
-    why: 'Only members can list, share and fetch its files. Perhaps the owner has not accepted your request yet, or removed you.',
+    why: 'Only members can list, share and fetch its files. Perhaps your request has not been accepted yet, or you were removed.',
     todo: 'Ask to join with `mt join_group <group_id>`. `mt list_groups` shows whether you were accepted.',
   },
   NOT_OWNER: {
@@ -82,13 +82,13 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   FORBIDDEN: {
     means: 'You are not allowed to do this.',
-    why: 'Only the owner of a group and the publisher of a file can change or remove the file, unless the owner lets everyone do that: `mt allow_edits`. A reader can change nothing. There are also limits for each user, which the message names.',
+    why: 'Only the publisher of a file and the owner and admins of its group can change or remove the file, unless the group lets everyone do that: `mt allow_edits`. A reader can change nothing. There are also limits for each user, which the message names.',
     todo: 'Do what the message suggests. The person who runs the trackers raises a limit with `mt trackerd limits`.',
   },
   LOCKED: {
     means: 'Another member has locked the file.',
     why: 'Only the holder of a lock can change, move, remove or lock the file.',
-    todo: '`mt list_locks <group_id>` shows who holds it and until when. The owner can end it with `mt unlock --force`.',
+    todo: '`mt list_locks <group_id>` shows who holds it and until when. The owner or an admin can end it with `mt unlock --force`.',
   },
   UNTRUSTED_CLUSTER: {
     means: 'The daemon does not trust these trackers.',
@@ -227,7 +227,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   ALREADY_REQUESTED: {
     means: 'You have already asked to join this group.',
-    why: 'Its owner has not decided yet.',
+    why: 'Its owner and admins have not decided yet.',
     todo: 'Wait, or withdraw your request with `mt leave_group`.',
   },
   FILE_EXISTS: {
