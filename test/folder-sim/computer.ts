@@ -116,6 +116,7 @@ export class Computer {
       },
       gate: () => new Promise((resolve) => running.gates.push(resolve)),
       onDestroyed: (node) => sim.ledger.onDaemonDestroyed(this, node),
+      onDirectoryChanged: (path) => sim.links.onDaemonChanged(this, path),
     };
     const clock: Clock = {
       ...{ wallMs: () => sim.nowMs, surelyMs: () => sim.nowMs, monotonicMs: () => sim.nowMs },

@@ -2,6 +2,7 @@
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { withFreedFile } from '../../daemon/folder/core/selection.ts';
 import type { Computer } from './computer.ts';
+import { giveUp } from './people.ts';
 import { type Sim, Violation } from './sim.ts';
 import { User, visibleEntries } from './users.ts';
 
@@ -19,6 +20,9 @@ export function stopShare(sim: Sim, computer: Computer): string | false {
     await engine.stopSharing(path);
     sim.trackers.world.run(computer.name, 'stop_share', { group_id: 'g', file_name: fileNameOfPath(path) });
     sim.trackers.onChanged();
+    // A reader's or a locked file stays listed without a copy, and another member's file may then be published over it.
+    const listed = sim.trackers.entryAt(path)?.hash;
+    if (listed && sim.trackers.holdersOf(fileNameOfPath(path), listed).length === 0) giveUp(sim, [listed]);
   });
   return isGiven && path;
 }

@@ -1,5 +1,6 @@
 // What goes wrong, and what administrators do. Each returns false if it does not apply now.
 import { isDeepStrictEqual } from 'node:util';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import { DEFAULT_SETTINGS } from '../../daemon/folder/rules/settings.ts';
 import { isInBundle, uploadBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
@@ -143,6 +144,8 @@ export const FAULTS = {
     return String(!had);
   }),
   keepPrivate: resurrecting((sim, computer) => sim.privacy.keepPrivate(computer)),
+  useGitignore: (sim) => sim.trackers.setRules([GITIGNORE_DIRECTIVE], []),
+  cover: resurrecting((sim, computer) => sim.gitignores.cover(computer)),
   changeGroupRule: resurrecting((sim) => sim.privacy.changeGroupRule()),
   limitArchive: (_, computer) => {
     computer.hasArchiveLimit = true;
@@ -247,6 +250,7 @@ export function heal(sim: Sim): void {
   ledger.secrets.clear();
   ledger.misnamed.clear();
   sim.privacy.release();
+  sim.gitignores.release();
   sim.privacy.removeKeptRules();
   trackers.limitEntries(0);
   if (trackers.rules.length > 0) trackers.setRules([], trackers.rules);

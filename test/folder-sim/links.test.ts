@@ -3,10 +3,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { toHex } from '../../cluster/state/base/bytes.ts';
 import { isBelow } from '../../codec/group-path.ts';
-import type { LinkMode } from '../../codec/tracker/link-api.ts';
 import { Prng } from '../sim/prng.ts';
-import { fingerprintOf, ok, secretHashOf } from '../state/world.ts';
+import { ok } from '../state/world.ts';
 import { hashOf } from './ledger.ts';
+import { makeLink, standing } from './links.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
 import type { Sim } from './sim.ts';
@@ -28,25 +28,6 @@ function play(name: string, body: (script: Script) => Promise<void>): void {
       })();
     }
   });
-}
-
-/** @returns the link's id. */
-function makeLink({ trackers: { world } }: Sim, path: string, mode: LinkMode, live = false): string {
-  const secret = `${path} ${mode} ${live} ${world.index}`;
-  ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
-  ok(
-    world.run('owner', 'create_link', {
-      ...{ group_id: 'g', path, mode, life_ms: 86_400_000, files_max: 1, bytes_max: 1, password: null },
-      ...{ secret_hash: secretHashOf(secret), fingerprint: fingerprintOf(secret), ...(live && { live }) },
-    }),
-  );
-  return toHex(secretHashOf(secret)).slice(0, 12);
-}
-
-/** Its path while it works. */
-function standing({ trackers }: Sim, id: string): string {
-  const link = trackers.world.state.gateway.links.get(id);
-  return !link ? 'ended' : link.suspension ? 'suspended' : link.terms.path;
 }
 
 /** The oracle, before every step: no working link shows a content that was written outside `out`, or after the links were made. */

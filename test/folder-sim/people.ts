@@ -23,7 +23,7 @@ function versionsOf({ trackers }: Sim): { path: string; hash: string; copies: nu
 }
 
 /** The users' texts with these hashes need no longer be shown by a folder. */
-function giveUp({ ledger }: Sim, hashes: readonly string[]): void {
+export function giveUp({ ledger }: Sim, hashes: readonly string[]): void {
   for (const text of ledger.live) if (hashes.includes(hashOf(text))) ledger.live.delete(text);
 }
 
@@ -137,6 +137,7 @@ export class Purges {
     if (waiting.length === 0 || computer.isCommanded) return false;
     // The engine of a watch takes the same answer, for which its user has `mt upload_file`.
     return computer.command(async (own) => {
+      this.#sim.gitignores.release(computer);
       const released = (await own.confirmWaiting()).map(({ path }) => path);
       this.#sim.trace(`  ${computer.name} confirms ${released}`);
       for (const [path, node] of visibleEntries(computer)) {

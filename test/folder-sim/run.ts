@@ -64,6 +64,8 @@ class Run {
       if (!(await this.#play(action))) return;
       await sim.run(action.steps);
       if (action.seed % 8 === 0) takeSnapshot(sim);
+      if (action.seed % 3 === 0 || action.kind === 'rest')
+        for (const computer of sim.computers) sim.links.makeFor(computer, action.seed % 2 === 0);
     }
     if (!(await this.#check())) return;
     if (sim.prng.chance(0.5)) await checkRetention(sim);
@@ -130,7 +132,10 @@ class Run {
   }
 
   #asUser<T>(computer: Computer, work: () => T): T {
-    const done = this.#tracked(work);
+    const { links, gitignores } = this.#sim;
+    links.observe();
+    const done = gitignores.duringUserAction(() => this.#tracked(work));
+    links.observe();
     if (done !== undefined) this.#sim.passive.delete(computer);
     return done;
   }

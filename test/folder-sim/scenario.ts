@@ -130,11 +130,35 @@ function markScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `marks ${scenario.theme}`, isAlone: false, actions };
 }
 
+/** A million seeds from here on keep files private with a .gitignore, whole or flawed, while others rename, edit and delete that. */
+export const GITIGNORES_FROM_SEED = 10_000_000;
+const GITIGNORES = kinds('cover cover cover renameDirectory renameDirectory rename edit remove kill start rest rest');
+
+function gitignoreScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const scenario = themedScenarioOf(seed);
+  const first = [...kinds('useGitignore'), ...PLANTING, 'rest' as const];
+  const planting = first.map((kind) => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 }));
+  const work = scenario.actions.map((action) =>
+    prng.chance(0.6) ? { ...action, kind: prng.pick(GITIGNORES) } : action,
+  );
+  return { ...scenario, theme: `gitignores ${scenario.theme}`, isAlone: false, actions: [...planting, ...work] };
+}
+
 /** The first seed of each kind of scenario. */
-export const RANGES = [0, MOVES_FROM_SEED, SCANS_FROM_SEED, RESTORES_FROM_SEED, LAST_COPIES_FROM_SEED, MARKS_FROM_SEED];
+export const RANGES = [
+  0,
+  MOVES_FROM_SEED,
+  SCANS_FROM_SEED,
+  RESTORES_FROM_SEED,
+  LAST_COPIES_FROM_SEED,
+  MARKS_FROM_SEED,
+  GITIGNORES_FROM_SEED,
+];
 
 export function scenarioOf(seed: number): Scenario {
   if (seed >= LAST_COPIES_FROM_SEED && seed < LAST_COPIES_FROM_SEED + 1_000_000) return lastCopiesScenarioOf(seed);
+  if (seed >= GITIGNORES_FROM_SEED && seed < GITIGNORES_FROM_SEED + 1_000_000) return gitignoreScenarioOf(seed);
   if (seed >= MARKS_FROM_SEED && seed < MARKS_FROM_SEED + 1_000_000) return markScenarioOf(seed);
   if (seed >= RESTORES_FROM_SEED && seed < RESTORES_FROM_SEED + 1_000_000) return restoreScenarioOf(seed);
   const scenario = themedScenarioOf(seed);

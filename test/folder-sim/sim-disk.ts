@@ -10,6 +10,8 @@ export interface Process {
   gate(): Promise<void>;
   /** The daemon has removed the last name of a user's or an archived file. */
   onDestroyed(node: Node): void;
+  /** The daemon has made or removed the directory at this path, or has moved one from or to there. */
+  onDirectoryChanged(path: string): void;
 }
 
 export const BLOCK_BYTES = 4096;
@@ -138,6 +140,7 @@ export class SimDisk implements Disk {
   makeDirectory(path: string) {
     this.#process.step(`mkdir ${path}`);
     this.#fs.add(path, this.#fs.newNode('directory', ''));
+    this.#process.onDirectoryChanged(path);
   }
 
   makeSymlink(path: string, target: string) {
@@ -170,6 +173,7 @@ export class SimDisk implements Disk {
     this.#process.step(`rename ${from} ${to}`);
     const [node, replaced] = [this.#fs.find(from), this.#fs.find(to)];
     this.#fs.rename(from, to);
+    if (node!.kind === 'directory') for (const path of [from, to]) this.#process.onDirectoryChanged(path);
     if (replaced && replaced !== node) this.#onUnlinked(to, replaced);
     for (const moved of [node!, ...this.#fs.entries(node).map(([, inner]) => inner)]) {
       moved.archivedAtMs = isArchived(to) ? this.#fs.nowMs() : undefined;
@@ -192,6 +196,7 @@ export class SimDisk implements Disk {
     this.#process.step(`rmdir ${path}`);
     if (this.#require(path, 'directory').children.size > 0) throw errno('ENOTEMPTY', path);
     this.#fs.remove(path);
+    this.#process.onDirectoryChanged(path);
   }
 
   removeTree(path: string) {

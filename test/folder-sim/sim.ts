@@ -4,8 +4,10 @@ import { Prng } from '../sim/prng.ts';
 import { START_MS } from '../state/world.ts';
 import type { Bundle } from './bundles.ts';
 import { Computer } from './computer.ts';
+import { Gitignores } from './gitignores.ts';
 import { LastCopies } from './last-copies.ts';
 import { Ledger } from './ledger.ts';
+import { Links } from './links.ts';
 import { Purges } from './people.ts';
 import { Privacy } from './privacy.ts';
 import type { Scenario } from './scenario.ts';
@@ -30,6 +32,8 @@ export class Sim {
   readonly purges = new Purges(this);
   readonly lastCopies = new LastCopies(this);
   readonly privacy = new Privacy(this);
+  readonly gitignores = new Gitignores(this);
+  readonly links = new Links(this);
   /** By hash. */
   readonly bundles = new Map<string, Bundle>();
   /** Computers whose users have changed nothing since everything was last in sync. */

@@ -309,6 +309,7 @@ export class Trackers {
     const payload = payloadOfCommit(commit);
     this.world.at = this.#sim.tick();
     const [before, tree] = [this.#protectedFrom(computer.name), this.tree()];
+    this.#sim.links.observe();
     const { reply } = this.world.run(computer.name, 'commit', payload);
     this.#tree = null;
     if (this.#protectedFrom(computer.name) !== before)
@@ -340,6 +341,8 @@ export class Trackers {
       step.op === 'put' ? { path: step.path, hash: hexOf(step.manifest_hash) } : [],
     );
     for (const { path, hash } of puts) sim.privacy.onPublished(computer, path, hash);
+    for (const { path, hash } of puts) sim.gitignores.onPublished(computer, path, hash);
+    sim.links.onCommitted(computer, steps);
     for (const { hash } of puts) this.received.add(hash);
     sim.lastCopies.onCommitted(computer, steps, before);
     for (const { path, hash } of puts) sim.purges.onPublished(computer, path, hash);

@@ -1,0 +1,62 @@
+// Users who keep a file private with a .gitignore, whole or flawed, and the oracle that only their own action publishes that file.
+import { isDeepStrictEqual } from 'node:util';
+import type { Computer } from './computer.ts';
+import { hashOf } from './ledger.ts';
+import type { Sim } from './sim.ts';
+import { User } from './users.ts';
+
+const COVERED_NAME = 'q.env';
+/** The second is what PowerShell's `>>` appends. */
+const LINES = [`${COVERED_NAME}\n`, Buffer.from(`${COVERED_NAME}\r\n`, 'utf16le').toString('latin1')];
+
+export class Gitignores {
+  #secrets: { readonly computer: Computer; readonly text: string }[] = [];
+  readonly #sim: Sim;
+
+  constructor(sim: Sim) {
+    this.#sim = sim;
+  }
+
+  /** The user writes a .gitignore into a directory, and then the file that it is meant to cover. */
+  cover(computer: Computer): string | false {
+    const { ledger, prng, passive } = this.#sim;
+    const { fs } = computer;
+    const user = new User(this.#sim, computer);
+    const [path, directory] = user.pick('directory') ?? [];
+    if (!directory || computer.record.mode === 'receive') return false;
+    if (directory.children.has('.gitignore') || directory.children.has(COVERED_NAME)) return false;
+    const line = prng.pick(LINES);
+    const rules = fs.newNode('file', `# ${this.#sim.newToken()}\n${line}`);
+    fs.add(`${path}/.gitignore`, Object.assign(rules, { durableText: rules.text }));
+    ledger.live.add(rules.text);
+    const text = user.create(`${path}/${COVERED_NAME}`);
+    this.#secrets.push({ computer, text });
+    passive.delete(computer);
+    fs.flushNames();
+    return `${path} ${text}${line === LINES[0] ? '' : ', flawed'}`;
+  }
+
+  /** A user who moves or copies a covered file, or changes the .gitignore beside it, may publish that file. */
+  duringUserAction<T>(work: () => T): T {
+    const placesOf = ({ computer: { fs }, text }: { computer: Computer; text: string }) =>
+      [fs.root, ...fs.entries().map(([, node]) => node)].flatMap(({ birthMs, children }) =>
+        [...children].flatMap(([name, node]) =>
+          node.text === text ? `${birthMs} ${name} ${children.get('.gitignore')?.text}` : [],
+        ),
+      );
+    const before = this.#secrets.map(placesOf);
+    const done = work();
+    this.#secrets = this.#secrets.filter((secret, index) => isDeepStrictEqual(placesOf(secret), before[index]));
+    return done;
+  }
+
+  /** The user has confirmed or undone something, or the owner has ended the use of .gitignore files. */
+  release(computer?: Computer): void {
+    this.#secrets = this.#secrets.filter((secret) => computer !== undefined && secret.computer !== computer);
+  }
+
+  onPublished({ name }: Computer, path: string, hash: string): void {
+    if (this.#secrets.some(({ text }) => hashOf(text) === hash))
+      this.#sim.fail(`invariant 10: ${name} published ${path}, which a .gitignore was meant to cover`);
+  }
+}
