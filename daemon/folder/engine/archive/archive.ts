@@ -155,13 +155,15 @@ export class Archive {
     return changed.length === 0;
   }
 
-  /** Takes up the files that a crash or an earlier installation left without a row. */
+  /** Takes up the files that a crash or an earlier installation left without a row, and the rows that it left without a file. */
   sweep(): void {
     const { disk, archived, archiveDirectory, trees, db } = this.#space;
     const { evicting = {} } = db.progress;
     // An archived file has lost the protection of its directory. Earlier releases left the archive open.
     disk.makePrivate(archiveDirectory);
-    for (const name of disk.list(archiveDirectory)) {
+    const names = new Set(disk.list(archiveDirectory));
+    for (const page of archived.pages(1_000)) this.check(page.filter(({ name }) => !names.has(name)));
+    for (const name of names) {
       const hash = NAME.exec(name)?.[1];
       const stat = hash && !archived.get(name) ? disk.stat(this.diskPathOf({ name })) : null;
       if (!hash || !stat) continue;
