@@ -23,7 +23,8 @@ function versionsOf({ trackers }: Sim): { path: string; hash: string; copies: nu
 }
 
 /** The users' texts with these hashes need no longer be shown by a folder. */
-export function giveUp({ ledger }: Sim, hashes: readonly string[]): void {
+export function giveUp({ ledger, bundles }: Sim, hashes: readonly string[]): void {
+  for (const [, text] of hashes.flatMap((hash) => bundles.get(hash)?.entries ?? [])) ledger.live.delete(text!);
   for (const text of ledger.live) if (hashes.includes(hashOf(text))) ledger.live.delete(text);
 }
 
