@@ -163,6 +163,25 @@ playKeeper('its text becomes a conflict copy beside one that was written after t
   assert.equal([ann.content()['d/new'], texts(ann)], ['later', ['later', 'new', 'v2']]);
 });
 
+playKeeper('so it does if the trackers go back again while the keeper cannot read the file', async (script) => {
+  const { sim, ann, bob } = script;
+  const { fs } = bob.computer;
+  bob.computer.kill();
+  await restore(script);
+  await write(script, ann, { 'd/new': 'later' });
+  const spoil = () => {
+    const copy = fs.entries().find(([path]) => path.includes('(bob'));
+    if (copy && sim.onStep.delete(spoil)) fs.modify(copy[1], { isUnreadable: true });
+  };
+  sim.onStep.add(spoil);
+  await start(script, bob);
+  await restore(script);
+  for (const [, node] of fs.entries()) if (node.isUnreadable) fs.modify(node, { isUnreadable: false });
+  await ann.configure(EVERYTHING);
+  await script.daysPass(1);
+  assert.equal(texts(ann), ['later', 'new', 'v2']);
+});
+
 playKeeper(
   'a keeper that may not write names the files, and keeps them without any room',
   async (script) => {

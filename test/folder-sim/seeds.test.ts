@@ -2,7 +2,14 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from './run.ts';
-import { LAST_COPIES_FROM_SEED, MOVES_FROM_SEED, RESTORES_FROM_SEED, SCANS_FROM_SEED, scenarioOf } from './scenario.ts';
+import {
+  GITIGNORES_FROM_SEED,
+  LAST_COPIES_FROM_SEED,
+  MOVES_FROM_SEED,
+  RESTORES_FROM_SEED,
+  SCANS_FROM_SEED,
+  scenarioOf,
+} from './scenario.ts';
 
 const test = suite('folder simulator');
 const SEEDS = 60;
@@ -33,6 +40,11 @@ test('so do the first seeds that restore the trackers beside private files', asy
 
 test('so do the first seeds about last copies', async () => {
   for (let seed = LAST_COPIES_FROM_SEED; seed < LAST_COPIES_FROM_SEED + 6; seed++)
+    assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
+});
+
+test('so do the first seeds with .gitignore files', async () => {
+  for (let seed = GITIGNORES_FROM_SEED; seed < GITIGNORES_FROM_SEED + 3; seed++)
     assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
 });
 

@@ -174,6 +174,12 @@ export function isLostCopy({ local, marks }: Row): boolean {
   return marks.lost !== undefined && isSame(local, marks.lost);
 }
 
+/** As `isLostCopy`, or the scanner has not read the entry. */
+export function mayBeLostCopy(row: Row): boolean {
+  const kind = row.marks.lost && row.local?.kind;
+  return isLostCopy(row) || kind === 'unsettled' || kind === 'ignored' || kind === 'problem';
+}
+
 /** Whether the row is an ignored part of a bundle that is being unpacked, and has the bundle's bytes. */
 export function isAsBundled({ base, local, marks }: Row): boolean {
   return marks.unpacked === true && local !== null && isSame(local, base?.local);

@@ -12,6 +12,7 @@ import {
   isDelayedEviction,
   isSame,
   lastingMarks,
+  mayBeLostCopy,
   type Row,
 } from '../../core/entries.ts';
 import { isCurrentElsewhere } from '../../core/moves.ts';
@@ -221,7 +222,8 @@ class Batch {
   #ignore(row: Row, rule: string): void {
     const { space, scanner } = this.#parts;
     const base = row.base && (row.local || row.remote) ? unconfirmed(row.base) : null;
-    const marks = base ? { ...row.marks, rule } : { spelling: row.marks.spelling, rule };
+    const lost = mayBeLostCopy(row) ? row.marks.lost : undefined;
+    const marks = base ? { ...row.marks, rule } : { spelling: row.marks.spelling, rule, lost };
     space.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
     // A move may have brought the base to a path that the scanner did not read.
     if (base && row.local?.kind === 'ignored') scanner.request(row.path, true);

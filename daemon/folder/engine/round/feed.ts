@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../system/hex.ts';
-import { isLostCopy, isSame, type Marks, type Remote, type Row } from '../../core/entries.ts';
+import { isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import { GroupReplaced } from '../../rules/failures.ts';
 import { keepLostRules } from '../../rules/kept-rules.ts';
@@ -165,7 +165,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
     const doubt = {
       unverified: true as const,
-      lost: isLostCopy(row) ? row.marks.lost : lostOf(row),
+      lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(row),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
     const marks = { ...row.marks, incoming: undefined, ...(row.local && doubt) };
