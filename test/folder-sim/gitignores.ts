@@ -1,5 +1,6 @@
 // Users who keep a file private with a .gitignore, whole or flawed, and the oracle that only their own action publishes that file.
 import { isDeepStrictEqual } from 'node:util';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import type { Computer } from './computer.ts';
 import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
@@ -19,11 +20,12 @@ export class Gitignores {
 
   /** The user writes a .gitignore into a directory, and then the file that it is meant to cover. */
   cover(computer: Computer): string | false {
-    const { ledger, prng, passive } = this.#sim;
+    const { ledger, prng, passive, trackers } = this.#sim;
     const { fs } = computer;
     const user = new User(this.#sim, computer);
     const [path, directory] = user.pick('directory') ?? [];
-    if (!directory || computer.record.mode === 'receive') return false;
+    const isOn = trackers.rules.includes(GITIGNORE_DIRECTIVE) && (computer.engine?.view.rules().usesGitignore ?? true);
+    if (!directory || !isOn || computer.record.mode === 'receive') return false;
     if (directory.children.has('.gitignore') || directory.children.has(COVERED_NAME)) return false;
     const line = prng.pick(LINES);
     const rules = fs.newNode('file', `# ${this.#sim.newToken()}\n${line}`);
