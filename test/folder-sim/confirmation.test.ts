@@ -174,6 +174,35 @@ for (const isOffline of [false, true]) {
   });
 }
 
+const AFTERWARDS: Record<string, (script: Script) => unknown> = {
+  'a repair of another .gitignore above': async ({ sim, bob }) => {
+    for (const text of [APPENDED, '*.log\n']) {
+      bob.write({ '.gitignore': text });
+      await sim.rest();
+    }
+  },
+  'a rename of the waiting directory': ({ bob }) => bob.computer.fs.rename('p/new', 'p/other'),
+  'a rename of its parent during a restore': ({ sim, bob }) => {
+    sim.trackers.takeBackup();
+    bob.computer.fs.rename('p', 'q');
+    sim.trackers.recover(true);
+  },
+};
+for (const [what, act] of Object.entries(AFTERWARDS)) {
+  playGitignore(`after another member's repair, ${what} releases nothing`, async (script) => {
+    const { sim, ann, bob } = script;
+    bob.write({ 'p/.gitignore': APPENDED, 'p/new/.env': 'secret' });
+    await sim.rest();
+    ann.write({ 'p/.gitignore': '*.log\n' });
+    await sim.rest();
+    await act(script);
+    await sim.rest();
+    assert.not(Object.values(ann.content()).includes('secret'));
+    await confirm(script);
+    assert.ok(Object.values(ann.content()).includes('secret'));
+  });
+}
+
 playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
   const { sim, ann, bob } = script;
   bob.write({ 'p/.gitignore': APPENDED });

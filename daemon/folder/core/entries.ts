@@ -68,6 +68,14 @@ export interface Problem {
   readonly retry?: 'disk' | 'source' | 'tracker';
 }
 
+/** The .gitignore files above an entry that could not be applied whole. */
+export interface Unapplied {
+  /** Why, for the nearest one. */
+  readonly flaw: string;
+  /** How far above the entry each is, which a rename of its directory does not change. 0: beside it. */
+  readonly levels: readonly number[];
+}
+
 export interface Marks {
   /** The last name as the disk spells it, if that is not NFC. */
   readonly spelling?: string | undefined;
@@ -98,8 +106,8 @@ export interface Marks {
   readonly deselected?: 'stays' | 'leaves' | undefined;
   /** The local content that the user confirmed to the guard; '' for a deletion. */
   readonly confirmed?: string | undefined;
-  /** Why a .gitignore above this new entry could not be applied whole. The entry waits until the user repairs that file, or confirms. */
-  readonly unapplied?: { readonly flaw: string } | 'confirmed' | undefined;
+  /** The new entry waits until the user repairs those .gitignore files, or confirms. */
+  readonly unapplied?: Unapplied | 'confirmed' | undefined;
   /** Whether this local content waits for the user's confirmation, as of the purge that the folder saw at that Unix ms. */
   readonly purge?: { readonly content: string; readonly seenAtMs: number; readonly waits: boolean } | undefined;
   /** An office program had an earlier version open when this one arrived, so what it saves is a conflict. */

@@ -276,7 +276,7 @@ export class Scanner {
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
-          ...this.#space.confirmations.markOfNew(row),
+          ...this.#space.confirmations.markOfNew({ ...row, local }),
         }
       : marksOfMissing(row);
     trees.update(row.path, { local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
@@ -286,8 +286,9 @@ export class Scanner {
    * A directory that another one has replaced is debounced like a missing one: a program that rebuilds it may be about to delete the renamed
    * original. That covers the entries below it.
    */
-  #isVanishing({ path, base, local: before }: Row, local: Local | null): boolean {
-    if (before === null || base === null) return false;
+  #isVanishing({ path, base, local: before, marks }: Row, local: Local | null): boolean {
+    // An entry that waits for confirmation keeps its mark while an editor saves it, or a rename is being scanned.
+    if (before === null || (base === null && typeof marks.unapplied !== 'object')) return false;
     const isNewDirectory = local?.kind === 'directory' && !isIdentical(before, local) && isReplaced({ base, local });
     return (local === null || isNewDirectory) && !isReplaced(this.#space.trees.get(parentOf(path)));
   }

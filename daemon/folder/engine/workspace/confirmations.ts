@@ -8,7 +8,15 @@
 
 import type { Waiting } from '../../../../codec/control/folder-api.ts';
 import type { PurgeVerdict } from '../../../../codec/tracker/purge-rpc.ts';
-import { isLostCopy, type Local, type Marks, mtimeMsOf, type Problem, type Row } from '../../core/entries.ts';
+import {
+  isLostCopy,
+  type Local,
+  type Marks,
+  mtimeMsOf,
+  type Problem,
+  type Row,
+  type Unapplied,
+} from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Exclusions } from './exclusions.ts';
@@ -28,8 +36,15 @@ export class Confirmations {
   /** The mark for an entry that the scanner has found or that is about to be published. Another member's change does not end it. */
   markOfNew(row: Row): Pick<Marks, 'unapplied'> | null {
     if (row.base || row.remote || row.marks.unapplied) return null;
-    const unapplied = this.#exclusions.flawAbove(row.path);
+    const unapplied = this.#markBeforeRename(row) ?? this.#exclusions.flawAbove(row.path);
     return unapplied && { unapplied };
+  }
+
+  /** The .gitignore may have lost its flaw through another member since. */
+  #markBeforeRename({ local }: Row): Unapplied | null {
+    if (!local?.inode || !this.#exclusions.usesGitignore) return null;
+    const marks = this.#space.trees.withInode(local.inode).map((other) => other.marks.unapplied);
+    return marks.find((mark) => typeof mark === 'object') ?? null;
   }
 
   /** Makes the row wait if it must. `ask`: that depends on the trackers' verdict, which `onChecked` takes. */

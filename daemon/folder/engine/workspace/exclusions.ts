@@ -7,7 +7,7 @@ import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
 import { isBelow, isInsideSymlink, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isSame, isSameFile, type Local, type Row } from '../../core/entries.ts';
+import { isSame, isSameFile, type Local, type Row, type Unapplied } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { join, lastName } from '../../core/paths.ts';
 import { describeFlaw, flawOf, GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
@@ -179,15 +179,17 @@ export class Exclusions {
   }
 
   /** Why a .gitignore above the path cannot be applied whole, now or before a change that has not been scanned. */
-  flawAbove(path: string): { flaw: string } | null {
+  flawAbove(path: string): Unapplied | null {
     if (!this.usesGitignore) return null;
     const { current, beforeAll } = this.gitignores;
     const paths = [path, ...this.#formerPaths(path).map(({ from }) => from)];
-    for (const directory of paths.flatMap(directoriesAbove)) {
-      const flaw = flawOf(current(directory)) ?? flawOf(beforeAll(directory));
-      if (flaw && path !== join(directory, GITIGNORE)) return { flaw: describeFlaw(directory, flaw) };
-    }
-    return null;
+    const flawed = paths.flatMap((one) =>
+      directoriesAbove(one).flatMap((directory, level) => {
+        const flaw = flawOf(current(directory)) ?? flawOf(beforeAll(directory));
+        return flaw && path !== join(directory, GITIGNORE) ? { flaw: describeFlaw(directory, flaw), level } : [];
+      }),
+    );
+    return flawed[0] ? { flaw: flawed[0].flaw, levels: [...new Set(flawed.map(({ level }) => level))] } : null;
   }
 
   /** One sentence for each .gitignore that cannot be applied whole. */
@@ -317,12 +319,15 @@ export class Exclusions {
       );
   }
 
-  /** The user has changed a .gitignore that could not be applied whole. The entries below it are judged anew. */
+  /** The user has changed a .gitignore that could not be applied whole. The entries that waited for no other are judged anew. */
   #onRepaired(directory: string): void {
     const { trees } = this.#space;
-    for (const { path, marks } of trees.below(directory))
-      if (typeof marks.unapplied === 'object')
-        trees.update(path, { marks: { ...marks, unapplied: undefined }, state: 'dirty' });
+    for (const { path, marks } of trees.below(directory)) {
+      if (typeof marks.unapplied !== 'object') continue;
+      const levels = marks.unapplied.levels.filter((level) => directoriesAbove(path)[level] !== directory);
+      const unapplied = levels.length > 0 ? { ...marks.unapplied, levels } : undefined;
+      trees.update(path, { marks: { ...marks, unapplied }, state: 'dirty' });
+    }
   }
 
   /** An ignored entry in a bundle has no row. */
