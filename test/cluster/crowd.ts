@@ -26,7 +26,10 @@ const HOST = '127.0.0.1';
 const PEER_ADDRESS = { host: HOST, port: 1 };
 const CALL = { timeoutMs: 60_000 };
 const SEEDED_AT_ONCE = 200;
-const STARTED_AT_ONCE = 40;
+/** One thread does all their handshakes. With more, a dial would take so long that the client dials a second tracker. */
+const STARTED_AT_ONCE = 16;
+const FOLDER = { mode: 'two-way', name: 'light', state: 'up_to_date' } as const;
+const NOTHING = { steps: [], hold: [], release: [], evict: [] };
 const token = () => randomBytes(16).toString('hex');
 
 interface Account {
@@ -38,6 +41,9 @@ interface Account {
   /** Of the login; 0 before it. */
   epoch: number;
   requests: number;
+  readonly folderId: string;
+  /** The group's creation time. */
+  createdAt: number;
 }
 
 export class LightDaemon {
@@ -51,9 +57,8 @@ export class LightDaemon {
   /** The first call that failed. */
   failure: unknown = null;
   readonly #closing = new AbortController();
-  readonly #folderId = token();
-  #group = { epoch: '', created_at: 0 };
-  #token = 0;
+  #clusterId = '';
+  #token = 1;
   #revision = 0;
   #hasGap = false;
   #rounds: Promise<unknown> = Promise.resolve();
@@ -73,8 +78,11 @@ export class LightDaemon {
       settings,
       addresses: ports.map((port) => ({ host: HOST, port })),
       onConnection: (link) => {
-        if (link) this.counts.links++;
-        else this.isBack = false;
+        if (link === null) this.isBack = false;
+        else {
+          this.counts.links++;
+          this.#clusterId = link.hello.cluster_id!;
+        }
       },
     });
     this.client.setSession(account.session);
@@ -89,9 +97,7 @@ export class LightDaemon {
     const { signal } = this.#closing;
     const group_id = this.account.groupId;
     void this.#stayOnline(this.account.epoch).catch(this.#onFailure);
-    const page = await client.read('changes', { group_id, since: 0, after: null }, CALL);
-    this.#group = { epoch: page.epoch, created_at: page.settings!.created_at };
-    await this.#commit([], []);
+    const opened = Promise.withResolvers<void>();
     const onSession = ({ reset }: { reset: boolean }) => {
       counts.sessionEvents++;
       if (!reset) return;
@@ -101,10 +107,12 @@ export class LightDaemon {
     const onTree = ({ revision }: { revision: number }) => {
       counts.treeEvents++;
       this.isBack = true;
+      opened.resolve();
       if (revision !== this.#revision) this.#wake();
     };
     client.watch('watch_session', {}, onSession, signal).catch(this.#onFailure);
-    client.watch('watch_tree', { group_id }, onTree, signal).catch(this.#onFailure);
+    client.watch('watch_tree', { group_id }, onTree, signal).catch(this.#onFailure).finally(opened.resolve);
+    await opened.promise;
   }
 
   /** @returns the commit's revision. */
@@ -182,7 +190,7 @@ export class LightDaemon {
     this.#hasGap = false;
     const { folder } = await this.client.read(
       'check_folder',
-      { group_id: this.account.groupId, id: this.#folderId },
+      { group_id: this.account.groupId, id: this.account.folderId },
       CALL,
     );
     if (folder?.token !== this.#token) throw new Error('the trackers have another token');
@@ -190,15 +198,9 @@ export class LightDaemon {
 
   async #commit(steps: CommitStep[], hold: Uint8Array<ArrayBuffer>[], applied = this.applied): Promise<number> {
     const tokens = { previous: this.#token, next: this.#token + 1 };
-    const folder = {
-      id: this.#folderId,
-      mode: 'two-way',
-      name: 'light',
-      state: 'up_to_date',
-      applied,
-      ...tokens,
-    } as const;
-    const commit = { group_id: this.account.groupId, ...this.#group, folder, steps, hold, release: [], evict: [] };
+    const { groupId: group_id, createdAt: created_at, folderId: id } = this.account;
+    const folder = { ...FOLDER, id, applied, ...tokens };
+    const commit = { ...NOTHING, group_id, created_at, epoch: this.#clusterId, folder, steps, hold };
     const seq = this.account.requests++;
     const request = { client_id: this.account.session, seq, acked: seq };
     const result = await this.client.command('commit', commit, { ...CALL, request });
@@ -227,6 +229,8 @@ export class Crowd {
           session: token(),
           epoch: 0,
           requests: 0,
+          folderId: token(),
+          createdAt: 0,
         };
       }),
     );
@@ -261,7 +265,7 @@ export class Crowd {
   }
 }
 
-/** Writes the accounts to the cluster's log with trackers in this process. Signing up would hash each password twice, for 60 ms each. */
+/** Writes the accounts and their folders to the cluster's log with trackers in this process. Signing up would hash each password twice, for 60 ms each. */
 async function seed(cluster: TestCluster, groups: readonly Account[][]): Promise<void> {
   const pem = makeClusterKeyPem();
   const keyPath = join(cluster.dir, 'mini-torrent', 'cluster.key');
@@ -310,6 +314,13 @@ async function seed(cluster: TestCluster, groups: readonly Account[][]): Promise
       await send(owner, 'invite', { ...invitation, group_id: owner.groupId, uses: members.length, life_ms: 3_600_000 });
       await inParallel(others, SEEDED_AT_ONCE, async (account) => {
         account.epoch = (await send(account, 'join', { ...invitation, ...loginOf(account), password })).epoch;
+      });
+      await engine.readBarrier(CALL.timeoutMs);
+      const { id: group_id, createdAt: created_at } = engine.state.groups.get(owner.groupId)!;
+      await inParallel(members, SEEDED_AT_ONCE, (account) => {
+        account.createdAt = created_at;
+        const folder = { ...FOLDER, id: account.folderId, applied: 0, previous: 0, next: 1 };
+        return send(account, 'commit', { ...NOTHING, group_id, created_at, folder });
       });
     });
   } finally {
