@@ -94,6 +94,10 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
       if (received) offer(received, term);
       return { is_verified: received !== null };
     },
+    last_change: () => {
+      requireLog();
+      return { index: context.store().lastChangeIndex };
+    },
     lend_state: () => requireMember().lender.lend(from.incarnation),
     read_state: ({ index, offset }) => ({ data: requireMember().lender.read(from.incarnation, index, offset) }),
     snapshot_begin: (header) => {

@@ -9,6 +9,7 @@ import { MtError } from '../../codec/errors.ts';
 import { decodeMembership } from '../raft/membership.ts';
 import type { Entry, HardState, Index, Membership, NodeInfo, Write } from '../raft/types.ts';
 import { detach } from './attachments.ts';
+import { KIND_NAME } from './checksum.ts';
 import { DamageError, type Db, openDatabase } from './database.ts';
 import { isDiskFull } from './disk-full.ts';
 import type { Promised } from './durable-mark.ts';
@@ -142,6 +143,14 @@ export class Store {
   /** Known to be committed and durable here. */
   get commitIndex(): Index {
     return this.#commitIndex;
+  }
+
+  /** The log's last index, without the uncommitted entries at its end that only begin a term. */
+  get lastChangeIndex(): Index {
+    let index = this.log.lastIndex();
+    const isNoop = (): boolean => [...this.log.rows(index, index + 1)].some(({ kind }) => KIND_NAME[kind] === 'noop');
+    while (index > this.#commitIndex && isNoop()) index--;
+    return index;
   }
 
   /** @param index of the newest Raft snapshot, or of a later entry. */

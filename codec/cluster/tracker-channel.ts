@@ -144,6 +144,9 @@ export const channelApi = {
     result: v.strictObject({ is_verified: v.boolean() }),
   },
 
+  /** For a read without a leader: no durable entry after this index changes anything. */
+  last_change: { params: nothing, result: v.strictObject({ index: countSchema }) },
+
   /** From a tracker without a state: the receiver holds its state file as it is, until the last byte is read or the caller stops reading. */
   lend_state: { params: nothing, result: checkpointHeaderSchema },
   read_state: {

@@ -119,13 +119,6 @@ export class Driver {
     return this.#file?.state.index ?? this.#commit;
   }
 
-  /** The index that answers a read while a full disk keeps a sole voter from leading; null otherwise. */
-  get loneReadIndex(): Index | null {
-    if (!this.#diskFull) return null;
-    const { id, membership } = this.#raft.status();
-    return isSoleVoter(membership, id) && isSoleVoter(this.#appliedMembership, id) ? this.#store.commitIndex : null;
-  }
-
   /** The membership in force at the applied index. */
   get appliedMembership(): Membership {
     return this.#appliedMembership;

@@ -37,6 +37,7 @@ import { Changes, type TransferOutcome } from './changes.ts';
 import { Driver, type DriverHost } from './driver.ts';
 import type { Engine, EngineStatus, Proposed, ProposeOptions } from './engine.ts';
 import { inFrames, receive } from './forwarding.ts';
+import { LeaderlessReads, LOG_END_MS } from './leaderless-reads.ts';
 import { PendingCommands, sizeOf } from './pending-commands.ts';
 import { ReadBarriers } from './read-barriers.ts';
 import { ReportBatches } from './report-batches.ts';
@@ -70,6 +71,10 @@ export class RaftEngine implements Engine, DriverHost {
     (refs) => this.#commands.join(refs),
   );
   readonly #reads = new ReadBarriers();
+  readonly #leaderless = new LeaderlessReads(this.#reads, {
+    applied: () => ({ index: this.state.index, voters: this.driver.appliedMembership.voters }),
+    of: (voter) => this.#logEndOf(voter),
+  });
   readonly #watchers = new Set<(applied: Applied | null) => void>();
   /** Commands of this leader's log that somebody waits for, by index. */
   readonly #refAtIndex = new Map<number, Ref>();
@@ -249,9 +254,7 @@ export class RaftEngine implements Engine, DriverHost {
     if (this.#reads.hasWaiting) {
       const ref = this.#commands.nextRef();
       this.#reads.take(ref);
-      const index = this.driver.loneReadIndex;
-      if (index === null) inputs.push({ type: 'read', ref });
-      else this.#reads.answered(ref, index, this.state.index);
+      inputs.push({ type: 'read', ref });
     }
     return inputs;
   }
@@ -302,6 +305,8 @@ export class RaftEngine implements Engine, DriverHost {
     this.#options.channels.busySignals.tick();
     this.#ticks += ticks;
     this.#reads.retry();
+    if (this.#leader === null || this.driver.isDiskFull)
+      this.#leaderless.poll().catch((error: unknown) => this.driver.fail(error));
     if (this.#ticks >= SWEEP_TICKS) {
       this.#ticks = 0;
       const nowMs = performance.now();
@@ -313,6 +318,12 @@ export class RaftEngine implements Engine, DriverHost {
 
   onFatal(error: unknown): void {
     this.#options.onFatal(error);
+  }
+
+  async #logEndOf(voter: NodeId): Promise<number | null> {
+    if (voter === this.id) return this.#options.store.lastChangeIndex;
+    const asked = this.#options.channels.byNode(voter)?.rpc?.call('last_change', {}, { timeoutMs: LOG_END_MS });
+    return (await asked?.catch(() => null))?.index ?? null;
   }
 
   /** Forwards waiting commands to the leader, if it is known and connected. */

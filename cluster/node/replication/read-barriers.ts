@@ -68,6 +68,12 @@ export class ReadBarriers {
     return this.#waiting.length > 0;
   }
 
+  /** @returns a function that lets the present readers pass without the core's answer; null if there are none. */
+  waitingNow(): (() => void) | null {
+    const readers = [...this.#groups()].flatMap((group) => group.filter(({ over }) => !over));
+    return readers.length === 0 ? null : () => finish(readers);
+  }
+
   /** Fails the readers whose deadline has passed. */
   sweep(nowMs: number): void {
     for (const readers of this.#groups()) {

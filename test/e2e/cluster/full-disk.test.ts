@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, run, type TestClient, type TestCluster, until } from '../../cluster/harness.ts';
+import { codeOf, run, type TestClient, type TestCluster, type TestTracker, until } from '../../cluster/harness.ts';
 import { again, clusterTest, groupsOf, withAnn } from '../../cluster/repairs.ts';
 import { tamper, whyNoTampering } from '../../harness/syscalls.ts';
 
@@ -73,6 +73,36 @@ clusterTest(test, 'a tracker starts on a full disk', { count: 1, skip: whyNoMoun
     });
   }),
 );
+
+clusterTest(test, 'most trackers restart on full disks', { count: 3, skip: whyNoMount }, (cluster) => {
+  const [first, second, third] = cluster.trackers as [TestTracker, TestTracker, TestTracker];
+  const restartFull = async (tracker: TestTracker) => {
+    await tracker.kill('SIGTERM');
+    const makeRoom = fill(tracker.dataDir);
+    cluster.spawn(tracker.number);
+    return makeRoom;
+  };
+  const body = async () => {
+    const ann = await withAnn(cluster);
+    await again(cluster, 1, ann);
+    const makeRoom = await restartFull(first);
+    await writes(await again(cluster, 2, ann), 'later');
+    await again(cluster, 2, ann);
+    await restartFull(second);
+    await third.kill('SIGTERM');
+    cluster.spawn(3);
+    for (const number of [2, 3]) assert.equal(await groupsOf(await again(cluster, number, ann)), ['g', 'later']);
+    const behind = await cluster.client(1, ann.identity);
+    const page = { session: ann.session, after: null, limit: 9 };
+    assert.is(await codeOf(behind.call('list_groups', page, { timeoutMs: 500 })), 'NO_QUORUM', 'it lacks a group');
+    const client = await again(cluster, 2, ann);
+    assert.is(await codeOf(client.call('register_client', {}, { timeoutMs: 200 })), 'DISK_FULL');
+    makeRoom();
+    await writes(await again(cluster, 3, ann), 'with-room');
+    assert.match(await codeOf(client.call('list_groups', page, { timeoutMs: 500 })), /^(NO_QUORUM|CLOSED)$/);
+  };
+  return onSmallDisk(first.dataDir, () => onSmallDisk(second.dataDir, body));
+});
 
 clusterTest(test, 'a quota is a full disk', { count: 1, skip: whyNoTampering }, async (cluster) => {
   const ann = await withAnn(cluster);
