@@ -9,7 +9,7 @@ import { DamageError, isOfLaterFormat } from './database.ts';
 import { noRoomFor, requireClosedWhole, requireSaved } from './raft-snapshot-forms.ts';
 import { holdsState } from './raft-snapshot-table.ts';
 import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
-import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
+import { type Position, removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
 import type { Store } from './store.ts';
 
 /** There is no state, and this log's history cannot make one. The part of the log that the consensus core reads is whole. */
@@ -42,7 +42,7 @@ export function openState(store: Store, sha256: Sha256, onRebuild: () => void = 
   const { snapshots, log, dataDir } = store;
   verifyLog(store);
   const path = join(dataDir, STATE_FILE);
-  let file = openFitting(store, path);
+  let file = openFitting(store, path, (position) => requireInLog(store, position));
   if (file === null) {
     // A crash may have come between the log's record of a received Raft snapshot and the renaming of its file.
     const { index } = snapshots.newest().meta;
@@ -82,12 +82,21 @@ function catchUp(store: Store, file: StateFile): void {
   for (const _ of rows());
 }
 
-function openFitting(store: Store, path: string): StateFile | null {
+/** A tracker applies only entries that its log has, so its own state shows a lost end of the log even when the mark is lost too. */
+function requireInLog({ log, identity }: Store, { meta }: Position): void {
+  // `recover` may cut the log, and makes a new incarnation.
+  if (meta.index > log.lastIndex() && identity.incarnation in meta.membership.info)
+    throw new DamageError(`the log ends at ${log.lastIndex()}, but the state has applied ${meta.index}`);
+}
+
+/** @param onUnfit called before a file that does not fit the log is given up. */
+function openFitting(store: Store, path: string, onUnfit?: (position: Position) => void): StateFile | null {
   if (!existsSync(path)) return null;
   if (isOfLaterFormat(path)) throw new StateDamageError('the state file is marked as read-only');
   const file = new StateFile(path);
   if (fitsLog(store, file.position)) return file;
   file.close();
+  if (file.position) onUnfit?.(file.position);
   return null;
 }
 

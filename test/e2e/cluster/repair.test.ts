@@ -72,33 +72,43 @@ clusterTest(test, 'three damaged states, three damaged logs, then one tracker al
   assert.equal(await groupsOf(await again(cluster, 1, ann)), ['g']);
 });
 
-clusterTest(test, 'a stale WAL beside the state, and a log that has vanished', { count: 1 }, async (cluster) => {
-  const ann = await withAnn(cluster);
-  const tracker = cluster.tracker(1);
-  const wal = join(tracker.dataDir, `${STATE_FILE}-wal`);
-  const [stale, kept] = [join(cluster.dir, 'stale-wal'), join(cluster.dir, 'kept')];
-  // A reader keeps the tracker from deleting its WAL when it stops.
-  const reader = new Database(join(tracker.dataDir, STATE_FILE), { readonly: true });
-  reader.pragma('user_version');
-  await stop([tracker]);
-  copyFileSync(wal, stale);
-  reader.close();
-  assert.ok(readFileSync(stale).length > 0);
-  cluster.spawn(1);
-  await (await (await again(cluster, 1, ann)).register()).command('create_group', { group_id: 'later' });
-  await stop([tracker]);
-  copyFileSync(stale, wal);
-  cluster.spawn(1);
-  assert.equal(await groupsOf(await again(cluster, 1, ann)), ['g', 'later']);
-  await says(tracker, /the state is at entry \d+, but was saved at \d+/);
+clusterTest(
+  test,
+  'a stale WAL beside the state, and a log that is older or has vanished',
+  { count: 1 },
+  async (cluster) => {
+    const ann = await withAnn(cluster);
+    const tracker = cluster.tracker(1);
+    const wal = join(tracker.dataDir, `${STATE_FILE}-wal`);
+    const [stale, kept] = [join(cluster.dir, 'stale-wal'), join(cluster.dir, 'kept')];
+    // A reader keeps the tracker from deleting its WAL when it stops.
+    const reader = new Database(join(tracker.dataDir, STATE_FILE), { readonly: true });
+    reader.pragma('user_version');
+    await stop([tracker]);
+    copyFileSync(wal, stale);
+    reader.close();
+    const older = readFileSync(join(tracker.dataDir, DATABASE_FILE));
+    assert.ok(readFileSync(stale).length > 0);
+    cluster.spawn(1);
+    await (await (await again(cluster, 1, ann)).register()).command('create_group', { group_id: 'later' });
+    await stop([tracker]);
+    copyFileSync(stale, wal);
+    cluster.spawn(1);
+    assert.equal(await groupsOf(await again(cluster, 1, ann)), ['g', 'later']);
+    await says(tracker, /the state is at entry \d+, but was saved at \d+/);
 
-  await stop([tracker]);
-  cpSync(tracker.dataDir, kept, { recursive: true });
-  for (const name of [DATABASE_FILE, MARK_FILE]) rmSync(join(tracker.dataDir, name));
-  for (const start of ['first', 'second'])
-    assert.is(await cluster.spawn(1).exit, 8, `the ${start} start founds nothing`);
-  assert.equal(readFileSync(join(tracker.dataDir, STATE_FILE)), readFileSync(join(kept, STATE_FILE)));
-});
+    await stop([tracker]);
+    cpSync(tracker.dataDir, kept, { recursive: true });
+    rmSync(join(tracker.dataDir, MARK_FILE));
+    writeFileSync(join(tracker.dataDir, DATABASE_FILE), older);
+    assert.is(await cluster.spawn(1).exit, 8);
+    assert.match(tracker.stderr, /the log ends at \d+, but the state has applied \d+/);
+    rmSync(join(tracker.dataDir, DATABASE_FILE));
+    for (const start of ['first', 'second'])
+      assert.is(await cluster.spawn(1).exit, 8, `the ${start} start founds nothing`);
+    assert.equal(readFileSync(join(tracker.dataDir, STATE_FILE)), readFileSync(join(kept, STATE_FILE)));
+  },
+);
 
 /** Makes `apply` throw when it tells of the group `poison`, as a bug would. */
 const BUG = `const { push } = Array.prototype;
