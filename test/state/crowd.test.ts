@@ -2,13 +2,16 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ReportBatches } from '../../cluster/node/replication/report-batches.ts';
+import { toHex } from '../../cluster/state/base/bytes.ts';
 import { JOB_ROWS_PER_COMMAND } from '../../cluster/state/base/limits.ts';
 import { decodeCommand, encodeCommand } from '../../cluster/state/log/commands.ts';
 import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
 import type { Applied, Command, Reply } from '../../cluster/state/log/types.ts';
+import { samplesWith } from '../../cluster/state/model/state.ts';
 import { batchLocator } from '../../cluster/state/queries/batch-locator.ts';
 import { listLastCopies, listOnlyCopies } from '../../cluster/state/queries/computer-queries.ts';
 import { locateFile } from '../../cluster/state/queries/locating.ts';
+import { locateHolders } from '../../cluster/state/queries/proof-queries.ts';
 import { noShortfall, type ShortfallOf } from '../../cluster/state/queries/queries.ts';
 import { checkFolder } from '../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult } from '../../codec/tracker/tree-rpc.ts';
@@ -254,6 +257,38 @@ test('no file is lost or falls back while another copy is being recorded', () =>
     world.finishJobs();
     assert.equal(census(), { 'v2:1': TWINS });
   }
+});
+
+test("a leave is settled while another member's holdings never are, and falls back to a version that is being recorded", () => {
+  const { world, ann, bob, carol, census } = twins('earlier');
+  ann.commit([], { release: ['earlier'] });
+  world.finishJobs();
+  carol.commit([], { hold: ['earlier'] });
+  ok(world.run(bob.daemon, 'leave_group', G));
+  const isSettling = () => [...world.state.jobs.byKey.items()].some(({ kind }) => kind === 'orphans');
+  for (let step = 0; isSettling(); step++) {
+    assert.ok(step < 20, 'the leave is settled');
+    carol.commit([], { hold: ['earlier'] }); // starts the job again
+    world.runCluster('expire', { sessions: [] });
+  }
+  world.finishJobs();
+  assert.equal(census(), { 'v3:1': TWINS });
+});
+
+test('questions about a content read a bounded number of its files, and still find every holder and snapshot', () => {
+  const { world, ann, bob, carol } = twins();
+  const [group, hash] = [world.state.groups.get('g')!, toHex(hashOf('same'))];
+  const last = `f${TWINS - 1}`;
+  ok(world.run(carol.daemon, 'record_share', { ...G, file_name: last, manifest_hash: hashOf('same') }));
+  ok(world.run(ann.daemon, 'create_snapshot', { ...G, name: 'early' }));
+  bob.pull();
+  const touch = (at: number) => ({ ...bob.putAsPulled(`f${at}`, 'same'), mtime_ms: 5 });
+  bob.commit(Array.from({ length: TWINS - 10 }, (_, at) => touch(at)));
+  const samples = [...samplesWith(world.state, group, hash)];
+  assert.ok(samples.length < TWINS - 40, `${samples.length} files`);
+  const { copies, snapshots } = locateHolders(world.state, world.actor(ann.daemon), { ...G, hashes: [hashOf('same')] });
+  assert.equal([copies, snapshots], [[2], ['early']]);
+  assert.equal(carol.commit([], { evict: [['same', 2]] }).kept, [0]);
 });
 
 test('when the last copy is gone, every file falls back', () => {

@@ -10,7 +10,7 @@ import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { needsProofRules, payloadOfCommit } from '../../state/log/commit-payload.ts';
 import type { Actor } from '../../state/log/types.ts';
-import { filesWith } from '../../state/model/state.ts';
+import { samplesWith } from '../../state/model/state.ts';
 import { PROOF_SINCE, TREE_SINCE } from '../../state/model/tree-records.ts';
 import { locateHolders } from '../../state/queries/proof-queries.ts';
 import { leftOf } from '../../state/queries/queries.ts';
@@ -62,7 +62,7 @@ function withoutDamaged(
   const group = state().groups.get(group_id);
   if (proof || leases.areSharesWhole || group === undefined) return evict;
   return evict.map(({ hash, others }) => {
-    const files = [...filesWith(state(), group, toHex(hash))];
+    const files = [...samplesWith(state(), group, toHex(hash))];
     const shares = files.flatMap((file) =>
       file.sharers.values().filter((share) => leftOf(file, share, leases.shortfallOf) !== null),
     );

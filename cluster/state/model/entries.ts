@@ -34,6 +34,8 @@ interface Twins {
 
 /** Up to this many versions of a place or a content are read with the first query for it. */
 const FEW = 4;
+/** About 10 ms. */
+const TWINS_READ_MAX = 500;
 
 export type EntryChange = Partial<Omit<Entry, 'row' | 'isDeleted' | 'content'>>;
 
@@ -148,6 +150,23 @@ export class Entries {
       if (page === undefined) return;
       yield* page.files;
       after = page.until;
+    }
+  }
+
+  /**
+   * As `withContent`, for questions about holders and snapshots. After the first TWINS_READ_MAX, it gives only the current and the earlier
+   * version with the least revision for each set of sharers. SQLite finds those some ten times as fast as all can be read.
+   */
+  *samplesWith(group: Group, hash: string): Generator<File> {
+    const given: File[] = [];
+    for (const file of this.withContent(group, hash)) {
+      if (given.length === TWINS_READ_MAX) {
+        const rowids = new Set(given.map(({ row }) => row?.rowid));
+        const key = [prefixOf(group.number, hash), -1, Number.MAX_SAFE_INTEGER, group.number, hash];
+        return yield* (this.select(null, SAMPLES, ...key) as File[]).filter(({ row }) => !rowids.has(row?.rowid));
+      }
+      given.push(file);
+      yield file;
     }
   }
 
@@ -370,5 +389,7 @@ function byRank(a: File, b: File): number {
 }
 
 const AT_PLACE = `dir = ? AND stage IN (0, 1, 2) AND name = ? ORDER BY stage, name, retired LIMIT ${FEW + 1}`;
+const SAMPLES = `rowid IN (SELECT entry FROM (SELECT rowid AS entry, min(revision) FROM entries NOT INDEXED
+  WHERE ${IN_CONTENT_INDEX} AND tree = ? AND hash = unhex(?) GROUP BY retired > 0, sharers)) ORDER BY retired > 0, sharers`;
 const SUMMARY = 'SELECT count(*), coalesce(max(retired), 0) FROM entries WHERE dir = ? AND stage = 2 AND name = ?';
 const CHILD_COUNT = `SELECT count(*) FROM (SELECT 1 FROM entries WHERE dir = ? AND stage = 0 ${LIMIT})`;

@@ -7,6 +7,7 @@
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
 import { invariant } from '../base/bytes.ts';
 import {
+  CROWD_SINCE,
   FILES_PER_USER_DEFAULT,
   GROUPS_PER_USER_AT_FIRST,
   JOB_ROWS_PER_COMMAND,
@@ -430,4 +431,10 @@ export function stateHash(state: State, sha256: Sha256): Uint8Array {
 /** Every version of any file of the group that has this content. Before rules 3, holders are not found by content. */
 export function filesWith(state: State, group: Group, manifestHash: string): Iterable<File> {
   return group.tree === null ? [] : state.entries.withContent(group, manifestHash);
+}
+
+/** Enough of `filesWith` to know every holder, and every snapshot, of the content. Earlier rules take the order of events from all. */
+export function samplesWith(state: State, group: Group, manifestHash: string): Iterable<File> {
+  if (group.tree === null || state.version < CROWD_SINCE) return filesWith(state, group, manifestHash);
+  return state.entries.samplesWith(group, manifestHash);
 }

@@ -3,7 +3,7 @@
 
 import { CONFIRMERS_SINCE } from '../base/limits.ts';
 import type { Daemon, Group } from '../model/records.ts';
-import { filesWith, type State } from '../model/state.ts';
+import { type State, samplesWith } from '../model/state.ts';
 import type { Folder, TreeSnapshot } from '../model/tree-records.ts';
 import { isFolderMissing, receives } from './folders.ts';
 import { isReleasing } from './holding-jobs.ts';
@@ -42,7 +42,7 @@ export function editsInPlace(daemon: Daemon, group: Group): boolean {
 export function snapshotWith(state: State, group: Group, hash: string): TreeSnapshot | undefined {
   const snapshots = group.tree?.snapshots ?? [];
   if (snapshots.length === 0) return undefined;
-  const current = [...filesWith(state, group, hash)].filter(({ retired }) => retired === 0);
+  const current = [...samplesWith(state, group, hash)].filter(({ retired }) => retired === 0);
   const pins = state.spans.pinsOf(group, hash);
   return snapshots.find(
     ({ revision }) =>

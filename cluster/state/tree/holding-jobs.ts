@@ -41,10 +41,17 @@ export function twinsOrJob(state: State, group: Group, daemon: Daemon, hash: str
   return [];
 }
 
-/** Whether the group has a job of this kind; for this content, if one is named. */
-export function hasHoldingJob(state: State, kind: Declaration['kind'], group: Group, hash = ''): boolean {
-  const [job] = state.jobs.size === 0 ? [] : state.jobs.byKey.values({ kind, tree: group.number, subject: hash });
-  return job?.kind === kind && job.tree === group.number && job.subject.startsWith(hash);
+/** Whether a job adds a holder in the group; to this content, if one is named. */
+export function hasHoldJob(state: State, group: Group, hash = ''): boolean {
+  return state.jobs.size > 0 && !holdJobsOf(state, group, hash).next().done;
+}
+
+/** The jobs that add a holder to this content. */
+export function* holdJobsOf(state: State, group: Group, hash: string): Generator<Job> {
+  for (const job of state.jobs.byKey.values({ kind: 'hold', tree: group.number, subject: hash })) {
+    if (job.kind !== 'hold' || job.tree !== group.number || !job.subject.startsWith(hash)) return;
+    yield job;
+  }
 }
 
 /** Whether the daemon has given the content up, although some versions still list it. */

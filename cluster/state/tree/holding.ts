@@ -8,7 +8,7 @@ import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { filesWith } from '../model/state.ts';
+import { filesWith, samplesWith } from '../model/state.ts';
 import { TREE_SINCE } from '../model/tree-records.ts';
 import { countsForEviction, countsWithoutProof } from './confirmers.ts';
 import { hasFolder } from './folders.ts';
@@ -57,12 +57,19 @@ export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string
  * @returns the version that they were taken from.
  */
 export function inheritHolders(tx: Transaction, file: File): File | undefined {
+  let left = twinsExaminedMax(tx.state);
   for (const other of filesWith(tx.state, file.group, file.content.manifestHash)) {
+    if (left-- === 0) break;
     if (other === file || other.completeCount === 0) continue;
     inheritFrom(tx, file, other);
     return other;
   }
   return undefined;
+}
+
+/** A folder holds a content under all of its names, so the first versions tell, however many there are. */
+function twinsExaminedMax({ version }: State): number {
+  return version < CROWD_SINCE ? Number.POSITIVE_INFINITY : JOB_ROWS_PER_COMMAND;
 }
 
 /** @param source a version with the same content. */
@@ -98,7 +105,7 @@ export function unheldWith(state: State, group: Group, hash: string): File[] {
 /** The other daemons with a complete copy of a content, each with one version that it has. */
 export function otherHolders(state: State, group: Group, daemon: Daemon, hash: string): Map<Daemon, File> {
   const holders = new Map<Daemon, File>();
-  for (const file of filesWith(state, group, hash)) {
+  for (const file of samplesWith(state, group, hash)) {
     for (const share of file.sharers.values()) {
       if (share.complete && share.daemon !== daemon && holders.get(share.daemon)?.retired !== 0)
         holders.set(share.daemon, file);
@@ -130,8 +137,7 @@ export function isProven(
     !isReleasing(state, group, holder, hash) &&
     countsForEviction(state, group, holder) &&
     holder.folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
-  // A folder holds a content under all of its names, so the first versions tell, however many there are.
-  let left = state.version < CROWD_SINCE ? Number.POSITIVE_INFINITY : JOB_ROWS_PER_COMMAND;
+  let left = twinsExaminedMax(state);
   for (const { sharers } of filesWith(state, group, hash)) {
     for (const share of sharers.values())
       if (share.complete && isValid(share.daemon)) named.delete(share.daemon.fingerprint);
@@ -149,7 +155,7 @@ export function needsCopy(state: State, files: readonly File[]): boolean {
 
 /** Whether enough other daemons have the content. A current version needs them under its own name, the only one that older daemons serve. */
 export function mayEvict(state: State, group: Group, daemon: Daemon, hash: string, others: number): boolean {
-  const files = [...filesWith(state, group, hash)];
+  const files = [...samplesWith(state, group, hash)];
   const held = files.filter(({ sharers }) => sharers.get(daemon)?.complete);
   const counts = countsWithoutProof(state, group, hash);
   const areEnough = (versions: readonly File[], needed: number) => {

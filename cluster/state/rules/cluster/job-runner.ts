@@ -6,7 +6,6 @@ import { addJob, type Job, type JobKey, removeJob } from '../../model/jobs.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { expireGroup, isDayOver, passDay, rewindQuota, shrinkToQuota, sweep } from '../../tree/expiry.ts';
-import { hasHoldingJob } from '../../tree/holding-jobs.ts';
 import { THINNING_ROWS, thinSpans, unpin } from '../../tree/timeline.ts';
 import { thinVersions } from '../../tree/versions.ts';
 import { continueHolding } from '../files/holding-job.ts';
@@ -27,8 +26,7 @@ function ofGroup(step: (state: State, group: Group, job: Job, tx: Transaction) =
 }
 
 const STEPS: Readonly<Record<JobKey['kind'], Step>> = {
-  // A file is no orphan if another member's copy is still being recorded.
-  orphans: ofGroup((state, group, job, tx) => !hasHoldingJob(state, 'hold', group) && settleOrphans(tx, group, job)),
+  orphans: ofGroup((_state, group, job, tx) => settleOrphans(tx, group, job)),
   bequeath,
   erase: ({ state }, { tree }) => erase(state, tree),
   sweep: ({ state }, job) => sweep(state, job),

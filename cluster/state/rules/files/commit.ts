@@ -27,7 +27,7 @@ import {
   shareWhole,
   unheldWith,
 } from '../../tree/holding.ts';
-import { hasHoldingJob, isReleasing } from '../../tree/holding-jobs.ts';
+import { hasHoldJob, isReleasing } from '../../tree/holding-jobs.ts';
 import { move } from '../../tree/moves.ts';
 import { createDirectory, createLink, removeEntry, touchEntry, treeOf } from '../../tree/tree.ts';
 import { makeRoom, succeed } from '../../tree/versions.ts';
@@ -196,7 +196,7 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   if (!fallsBack) return kept;
   // A job decides about its own files, and one that is still adding a holder leaves none of them lost.
   const settled = released.filter(
-    (hash) => !isReleasing(tx.state, group, daemon, hash) && !hasHoldingJob(tx.state, 'hold', group, hash),
+    (hash) => !isReleasing(tx.state, group, daemon, hash) && !hasHoldJob(tx.state, group, hash),
   );
   // Since rules 4 a folder may say that a content is gone after it has given it up for another reason.
   const lost = tx.state.version < PROOF_SINCE ? last : settled.flatMap((hash) => unheldWith(tx.state, group, hash));

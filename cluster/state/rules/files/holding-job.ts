@@ -8,7 +8,7 @@ import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { hasFolder } from '../../tree/folders.ts';
 import { addHolder, fallBack, removeHolder } from '../../tree/holding.ts';
-import { type HoldingPosition, hasHoldingJob, subjectOf } from '../../tree/holding-jobs.ts';
+import { type HoldingPosition, hasHoldJob, holdJobsOf, subjectOf } from '../../tree/holding-jobs.ts';
 import { placeOf } from '../../tree/versions.ts';
 
 /** What a fallback takes of a command's budget: it leaves a version, a span and an event. */
@@ -38,13 +38,29 @@ export function continueHolding(tx: Transaction, group: Group, job: Job): boolea
   const isListed = files.some(({ sharers }) => sharers.has(daemon));
   job.setPosition({ declaration, after: until, hasChanged: hasChanged || isListed });
   if (declaration.kind === 'release') {
-    releasePage(tx, daemon, files, mayFallBack && !hasHoldingJob(state, 'hold', group, hash));
+    releasePage(tx, daemon, files, mayFallBack && !hasHoldJob(state, group, hash));
     return false;
   }
-  const gained = files.filter((file) => countsHolders(state, file) && addHolder(tx, file, daemon));
-  const fetched = gained.filter(({ retired }) => retired === 0);
-  if (declaration.isFetch) emitFetches(tx, group, daemon.user, fetched);
+  holdPage(tx, group, daemon, files, declaration.isFetch);
   return false;
+}
+
+/** Gives a version without a copy a holder that a job would add later, so that the version does not count as lost meanwhile. */
+export function holdAheadOfJobs(tx: Transaction, file: File): void {
+  const { group } = file;
+  for (const job of holdJobsOf(tx.state, group, file.content.manifestHash)) {
+    if (file.completeCount > 0) return;
+    const { daemon } = subjectOf(tx.state, job);
+    const { declaration } = JSON.parse(job.cursor) as HoldingPosition;
+    if (declaration.kind === 'hold' && daemon !== undefined && hasFolder(daemon, group))
+      holdPage(tx, group, daemon, [file], declaration.isFetch);
+  }
+}
+
+function holdPage(tx: Transaction, group: Group, daemon: Daemon, files: readonly File[], isFetch: boolean): void {
+  const gained = files.filter((file) => countsHolders(tx.state, file) && addHolder(tx, file, daemon));
+  const fetched = gained.filter(({ retired }) => retired === 0);
+  if (isFetch) emitFetches(tx, group, daemon.user, fetched);
 }
 
 function releasePage(tx: Transaction, daemon: Daemon, files: readonly File[], fallsBack: boolean): void {

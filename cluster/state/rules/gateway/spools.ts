@@ -11,7 +11,7 @@ import type { Payloads } from '../../log/types.ts';
 import type { File } from '../../model/entry.ts';
 import { addressOf, type Daemon, type Group, Session, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { filesWith } from '../../model/state.ts';
+import { samplesWith } from '../../model/state.ts';
 import { locateHolders } from '../../queries/proof-queries.ts';
 import { checkPurged } from '../../queries/purge-plan.ts';
 import { checkContents } from '../../queries/tree-queries.ts';
@@ -152,13 +152,13 @@ function isInherited({ session }: Daemon): boolean {
 }
 
 function holds(state: State, group: Group, daemon: Daemon, hash: string): boolean {
-  return [...filesWith(state, group, hash)].some(({ sharers }) => sharers.has(daemon));
+  return [...samplesWith(state, group, hash)].some(({ sharers }) => sharers.has(daemon));
 }
 
 /** The current files with this content that any spool at the daemon's key holds. */
 function currentAtKey(state: State, group: Group, { fingerprint }: Daemon, hash: string): File[] {
   const isAtKey = (daemon: Daemon) => daemon.fingerprint === fingerprint && isSpool(daemon);
-  return [...filesWith(state, group, hash)].filter(
+  return [...samplesWith(state, group, hash)].filter(
     ({ retired, sharers }) => !retired && sharers.values().some(({ daemon }) => isAtKey(daemon)),
   );
 }
@@ -174,7 +174,7 @@ function isSpool({ session }: Daemon): boolean {
 
 /** The gateway may not have noticed a handover, so a content leaves the spools of all users at its key. */
 function releaseAtKey(tx: Transaction, group: Group, { fingerprint }: Daemon, hash: string): void {
-  const sharers = [...filesWith(tx.state, group, hash)].flatMap((file) => file.sharers.values());
+  const sharers = [...samplesWith(tx.state, group, hash)].flatMap((file) => file.sharers.values());
   for (const daemon of new Set(sharers.map((sharer) => sharer.daemon))) {
     if (daemon.fingerprint === fingerprint && isSpool(daemon)) release(tx, group, daemon, hash);
   }

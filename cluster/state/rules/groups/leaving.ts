@@ -10,8 +10,10 @@ import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { bequeathAtOnce } from '../../old-rules/leaving.ts';
 import { LIMIT, storedName } from '../../storage/database.ts';
+import { hasHoldJob } from '../../tree/holding-jobs.ts';
 import { forgetLost } from '../../tree/versions.ts';
 import { loseFile, setPublisher } from '../files/files.ts';
+import { holdAheadOfJobs } from '../files/holding-job.ts';
 
 /** What losing a file takes of a command's budget: it leaves a version, a span, a tombstone and an event. */
 const ROWS_PER_ORPHAN = 2;
@@ -60,11 +62,20 @@ export function settleOrphans(tx: Transaction, group: Group, { subject: id }: Jo
   for (const file of files) state.entries.update(file, { sharers: state.sharerSets.of(group, file.sharers.values()) });
   for (const file of files.sort(byNameAndAge)) {
     if (file.isDeleted) continue;
+    if (hasHoldJob(state, group) && isHeldAfterAll(tx, file)) continue;
     if (file.retired > 0) forgetLost(state, file);
     else loseFile(tx, file, { id }, true);
   }
   state.budget -= files.length * ROWS_PER_ORPHAN;
   return files.length < limit;
+}
+
+/** Another member's copy may still be on its way into the state: of this version, or of one that would take its place. */
+function isHeldAfterAll(tx: Transaction, file: File): boolean {
+  holdAheadOfJobs(tx, file);
+  if (file.completeCount > 0) return true;
+  for (const version of tx.state.entries.versions(file)) holdAheadOfJobs(tx, version);
+  return false;
 }
 
 /** The user has no session and no membership any more. Nobody can log in, and the name stays taken until the user's files have passed on. */
