@@ -29,6 +29,7 @@ import { makeRouter } from './http/routes.ts';
 import { HttpServer } from './http/server.ts';
 import { PeerPort } from './peers/peer-port.ts';
 import { Presence } from './peers/presence.ts';
+import { TrackerList } from './peers/tracker-list.ts';
 import type { GatewayArguments } from './process/arguments.ts';
 import { type Certificate, certificateFor, hostNamedBy, readCertificate } from './process/certificate.ts';
 import { gatewayFiles, openDataDir } from './process/data-dir.ts';
@@ -86,7 +87,7 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
     },
   });
   await peers.open();
-  const presence = new Presence({ client, peers, log });
+  const presence = new Presence({ client, trackerList: new TrackerList(client, settings), peers, log });
   const onStranded = (uploads: readonly Upload[]) => recordStranded(args.dataDir, uploads);
   const drain = new Drain({ spool, client, peers, presence, askForProof, log, onStranded });
   const cache = new SliceCache({ directory: files.cache, sizeBytesMax: args.cacheBytes, log, isOptional: true });

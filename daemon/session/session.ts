@@ -104,10 +104,11 @@ export class Session {
     if (this.#current) this.#enter(this.#current, null);
   }
 
-  /** Called when a tracker connects. A session that another cluster refused is tried again. */
+  /** Called when a tracker connects. A session or a logout that another cluster refused is tried again. */
   onTracker(): void {
-    const { client, settings } = this.#parts;
+    const { client, settings, outbox } = this.#parts;
     const clusterId = client.tracker?.clusterId;
+    if (clusterId) this.#note(() => outbox.onCluster(clusterId));
     if (this.#refusedBy === undefined || !clusterId || clusterId === this.#refusedBy) return;
     const session = settings.get('session');
     if (session) this.#enter(session, null);
@@ -139,11 +140,9 @@ export class Session {
    */
   async logout(timeoutMs?: number): Promise<void> {
     const { db, settings, outbox, log } = this.#parts;
-    const session = this.#current;
-    if (!session) {
-      settings.delete('session'); // one that another cluster refused must not come back
-      throw notLoggedIn();
-    }
+    // One that another cluster refused is still valid in its own.
+    const session = this.#current ?? settings.get('session');
+    if (!session) throw notLoggedIn();
     const row = db.transaction(() => {
       settings.delete('session');
       return outbox.add({ session: session.token, method: 'logout', userId: session.userId, file: null });

@@ -14,6 +14,8 @@ const SETTINGS = {
   session: sessionSchema,
   /** The cluster that last accepted the session. Only that one can end it. */
   session_cluster: tokenSchema,
+  /** Logouts that a cluster did not know the session of. It may have been the wrong cluster, so the next other one is told too. */
+  refused_logouts: v.array(v.strictObject({ ...sessionSchema.entries, refusedBy: v.nullable(tokenSchema) })),
   /** The session's token and the computer's name, once the trackers have that name. */
   announced_name: v.string(),
   /** The trusted cluster keys, as SPKI PEM with their fingerprints. */
@@ -24,6 +26,8 @@ const SETTINGS = {
   cluster_id: tokenSchema,
   /** The cluster's membership, as last reported by a tracker. */
   members: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
+  /** A gateway's: the cluster that reported `members`, and the addresses that earlier clusters reported, newest first. */
+  members_source: v.strictObject({ cluster: tokenSchema, earlier: v.array(addressSchema) }),
   /** The last rates set by `mt limits`; null if never set. */
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),
   /** The size of the read cache, as last set by `--cache`. */

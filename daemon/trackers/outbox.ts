@@ -21,6 +21,8 @@ const RETRY_MS_MAX = 2_000;
 const TOGETHER_MAX = 32;
 /** More would not fit through a slow uplink within one attempt. */
 const TOGETHER_BYTES_MAX = 64 * 1024;
+/** One whose session had ended already is refused by every cluster, and stays until newer ones replace it. */
+const REFUSED_LOGOUTS_MAX = 8;
 const TOGETHER: ReadonlySet<OutboxRow['method']> = new Set(['share_file', 'record_share']);
 
 /** What the trackers answered. */
@@ -150,6 +152,22 @@ export class Outbox {
         if (!this.#owner?.isBack(row)) this.add({ ...row, session: token });
         store.delete(row.seq);
       }
+    })();
+    this.kick();
+  }
+
+  /** Called when a tracker connects. Repeats the logouts that another cluster has refused. */
+  onCluster(clusterId: string): void {
+    const { db, settings } = this.#parts;
+    const refused = settings.get('refused_logouts') ?? [];
+    const due = refused.filter(({ refusedBy }) => refusedBy !== clusterId);
+    if (due.length === 0) return;
+    db.transaction(() => {
+      for (const { token, userId } of due) this.add({ session: token, method: 'logout', userId, file: null });
+      settings.set(
+        'refused_logouts',
+        refused.filter((logout) => !due.includes(logout)),
+      );
     })();
     this.kick();
   }
@@ -289,7 +307,7 @@ export class Outbox {
     try {
       const forget = db.transaction(() => {
         this.#owner!.delivered(row, delivery, this.#waiters.has(seq));
-        if (isUnheard(row, delivery)) this.#park(row);
+        if ('error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN')) this.#keepUnheard(row);
         store.delete(seq);
       });
       // A refusal must be durable, so that it is not resent after a power loss. An accepted command gets the same reply
@@ -305,6 +323,14 @@ export class Outbox {
     this.#unnoted.delete(seq);
     this.#waiters.get(seq)?.settle(delivery);
     return true;
+  }
+
+  #keepUnheard(row: OutboxRow): void {
+    const { client, settings } = this.#parts;
+    if (row.method === 'stop_share' || row.method === 'drop_copy') this.#park(row);
+    if (row.method !== 'logout') return;
+    const logout = { token: row.session, userId: row.userId, refusedBy: client.tracker?.clusterId ?? null };
+    settings.set('refused_logouts', [logout, ...(settings.get('refused_logouts') ?? [])].slice(0, REFUSED_LOGOUTS_MAX));
   }
 
   /** Keeps a command for the user's next session. Otherwise the trackers would count a copy that no longer exists. */
@@ -333,11 +359,6 @@ export class Outbox {
     if (waiter.withdrawable && !wasSent && this.#finish(seq, { error })) return;
     waiter.settle({ error });
   }
-}
-
-function isUnheard({ method }: OutboxRow, delivery: Delivery): boolean {
-  const isEnd = method === 'stop_share' || method === 'drop_copy';
-  return isEnd && 'error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN');
 }
 
 /** Whether the row stays for a retry: the trackers are unreachable, lack a quorum, or are not trusted yet. */

@@ -7,19 +7,27 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { PeerPort } from './peer-port.ts';
+import type { TrackerList } from './tracker-list.ts';
 
 type Answer = Result<TrackerApi, 'gateway_heartbeat'>;
 
 const RETRY_MS = 500;
 
+interface PresenceParts {
+  readonly client: TrackerClient;
+  readonly trackerList: TrackerList;
+  readonly peers: PeerPort;
+  readonly log: Logger;
+}
+
 export class Presence {
   /** Why the last heartbeat failed; null if it did not. */
   problem: MtError | null = new MtError('TRACKER_UNREACHABLE', 'No tracker has answered yet');
-  readonly #parts: { readonly client: TrackerClient; readonly peers: PeerPort; readonly log: Logger };
+  readonly #parts: PresenceParts;
   readonly #closing = new AbortController();
   #next = Promise.withResolvers<Answer>();
 
-  constructor(parts: { client: TrackerClient; peers: PeerPort; log: Logger }) {
+  constructor(parts: PresenceParts) {
     this.#parts = parts;
     void this.#run();
   }
@@ -49,13 +57,13 @@ export class Presence {
   }
 
   async #beat(): Promise<void> {
-    const { client, peers } = this.#parts;
+    const { client, trackerList, peers } = this.#parts;
     const { addresses } = peers;
     const wait = { timeoutMs: HEARTBEAT_MS, signal: this.#closing.signal };
     const reach = { addresses: [...addresses.others] };
     const answer = await client.read('gateway_heartbeat', { address: addresses.main, reach }, wait);
     client.clock.heard(answer.now);
-    client.setMembers(answer.trackers);
+    trackerList.update(answer.trackers);
     addresses.seenFrom(answer.seen);
     if (answer.spools.some(({ online }) => !online)) {
       await client.command('resume_spools', { address: addresses.main }, wait);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { formatAddress } from '../../../codec/ids.ts';
+import { Gateway } from '../../harness/gateway.ts';
 import { BINS, type Program } from '../../harness/program.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
@@ -16,8 +17,8 @@ async function operator(world: World, ...args: string[]): Promise<string> {
   return program.stdout;
 }
 
-const isLoggedIn = async (daemon: Daemon): Promise<boolean> =>
-  (await daemon.ok<{ user_id: string | null }>('status')).user_id !== null;
+type Status = { user_id: string | null; tracker: { outbox: number } };
+const isLoggedIn = async (daemon: Daemon): Promise<boolean> => (await daemon.ok<Status>('status')).user_id !== null;
 
 test(
   'one tracker grows to three by the steps that it prints, and then refills an empty directory',
@@ -89,6 +90,37 @@ test(
     );
     assert.ok(new Date(lost.last_seen).getTime() <= lostAt, `${lost.last_seen} is after ${lostAt}`);
   }, 1),
+);
+
+test(
+  'logouts at a second cluster reach the own one, and a gateway keeps the addresses of its trackers',
+  inWorld(async (world) => {
+    await world.startTrackers();
+    const { ann, bob } = await world.people('ann', 'bob');
+    const outdated = join(world.dir, 'outdated.txt');
+    writeFileSync(outdated, `${formatAddress(world.trackerAddress(1))}\n`);
+    const gateway = await new Gateway(world, ['--tracker-info', outdated]).start();
+    const answersAgain = () => gateway.program.stderr.split('the trackers answer again').length;
+    await Promise.all([...world.trackers.values()].map((tracker) => tracker.kill()));
+    await ann.fails('TRACKER_UNREACHABLE', 'logout', '--timeout', '0.2');
+    await until('the gateway misses them', () => gateway.program.stderr.includes('the trackers do not answer'));
+
+    const before = answersAgain();
+    const second = world.spawn('second', BINS.trackerd, [outdated, '1', '--data-dir', join(world.dir, 'second')]);
+    await until('it has answered the gateway', () => answersAgain() > before);
+    await until('it has refused bob', async () => !(await isLoggedIn(bob)));
+    await bob.ok('logout');
+    await until('it has refused ann', async () => (await ann.ok<Status>('status')).tracker.outbox === 0);
+    await second.kill();
+    await gateway.program.stop();
+
+    await Promise.all([2, 3].map((number) => world.startTracker(number)));
+    await gateway.start();
+    const dataDir = join(world.dir, 'state', 'mini-torrent', 'tracker-2');
+    const logouts = async () => (await operator(world, 'events', '--data-dir', dataDir)).match(/logout.*/g) ?? [];
+    await until('both sessions have ended', async () => (await logouts()).length >= 2, { everyMs: 500 });
+    await gateway.browserOf(ann);
+  }),
 );
 
 test.run();

@@ -1,0 +1,34 @@
+// The gateway's list of trackers. A daemon takes its list only from a cluster that knows its session. A gateway has none, and cannot tell a
+// recovered cluster from a second one that was founded by mistake. So a cluster with another id adds its addresses, and removes none.
+import { formatAddress } from '../../../codec/ids.ts';
+import type { Setting, SettingsStore } from '../../store/settings-store.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+
+/** The trackers of a few clusters. */
+const EARLIER_MAX = 16;
+
+export class TrackerList {
+  readonly #client: TrackerClient;
+  readonly #settings: SettingsStore;
+
+  constructor(client: TrackerClient, settings: SettingsStore) {
+    this.#client = client;
+    this.#settings = settings;
+    client.hints = settings.get('members_source')?.earlier ?? [];
+  }
+
+  /** @param members as the connected tracker has just reported them. */
+  update(members: Setting<'members'>): void {
+    const client = this.#client;
+    const cluster = client.tracker?.clusterId;
+    if (!cluster) return;
+    if (cluster !== this.#settings.get('members_source')?.cluster) {
+      const known = [...(this.#settings.get('members') ?? []).map(({ address }) => address), ...client.hints];
+      const earlier = new Map(known.map((address) => [formatAddress(address), address]));
+      for (const { address } of members) earlier.delete(formatAddress(address));
+      client.hints = [...earlier.values()].slice(0, EARLIER_MAX);
+      this.#settings.set('members_source', { cluster, earlier: [...client.hints] });
+    }
+    client.setMembers(members);
+  }
+}
