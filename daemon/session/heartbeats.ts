@@ -63,7 +63,7 @@ export class Heartbeats {
    */
   async beat(epoch: number, signal: AbortSignal): Promise<'online' | 'offline' | 'superseded'> {
     const { client, localAddresses } = this.#parts;
-    const options = { timeoutMs: this.#pace * HEARTBEAT_MS, signal };
+    const options = { timeoutMs: this.#pace * HEARTBEAT_MS, signal, isUrgent: false };
     const content = this.#content(epoch);
     this.#pace = 1;
     this.#hadPieces = content.downloads.length > 0 || content.shortfalls !== undefined;
@@ -83,7 +83,8 @@ export class Heartbeats {
   #content(epoch: number) {
     const { client, shares, dataPlane, localAddresses, portCheck } = this.#parts;
     const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
-    const tellsReach = (client.connection?.version ?? 0) >= REACH_VERSION_MIN;
+    // While it waits to redial there is no connection, but only trackers that know the field name a pace.
+    const tellsReach = this.#pace > 1 || (client.connection?.version ?? 0) >= REACH_VERSION_MIN;
     return {
       epoch,
       downloads: rowsThatFit(dataPlane.partials(), PARTIALS_MAX),

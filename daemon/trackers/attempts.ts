@@ -6,6 +6,7 @@ export interface Attempts {
   readonly method: string;
   readonly signal: AbortSignal;
   readonly deadlineMs: number;
+  readonly isUrgent: boolean;
   /** A tracker may have accepted the command. */
   uncertain: boolean;
   /** Why the last attempt failed. */

@@ -45,6 +45,8 @@ export interface CallSettings {
   readonly signal?: AbortSignal;
   /** Overrides the current session, because the outbox also sends for sessions that have ended. */
   readonly session?: string;
+  /** False: it waits while the redials of a large cluster are spread. */
+  readonly isUrgent?: boolean;
 }
 export interface CommandSettings extends CallSettings {
   /** The outbox brings its own id, which outlives this process. */
@@ -296,10 +298,10 @@ export class TrackerClient {
     return session;
   }
 
-  #begin(method: string, { timeoutMs = COMMAND_MS_DEFAULT, signal }: CallSettings): Attempts {
+  #begin(method: string, { timeoutMs = COMMAND_MS_DEFAULT, signal, isUrgent = true }: CallSettings): Attempts {
     const signals = [this.#closing.signal, ...(signal ? [signal] : [])];
     const deadlineMs = performance.now() + timeoutMs;
-    return { method, signal: AbortSignal.any(signals), deadlineMs, uncertain: false, lastError: null };
+    return { method, signal: AbortSignal.any(signals), deadlineMs, isUrgent, uncertain: false, lastError: null };
   }
 
   async #takeId(attempts: Attempts): Promise<{ ids: RequestIds; seq: number }> {
@@ -368,7 +370,7 @@ export class TrackerClient {
     const leftMs = Math.max(0, attempts.deadlineMs - performance.now());
     const signal = AbortSignal.any([attempts.signal, AbortSignal.timeout(Math.ceil(leftMs))]);
     try {
-      return await this.#connector.connection(signal);
+      return await this.#connector.connection(signal, attempts.isUrgent);
     } catch (error) {
       if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw verdictOf(attempts, this.connectionError);
       if (attempts.uncertain) throw outcomeUnknown(attempts.method);

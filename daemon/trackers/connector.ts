@@ -21,8 +21,8 @@ const SHORT_MS = 1_000;
 /** The maximum backoff while a command waits, and while none does. */
 const BACKOFF_WANTED_MS_MAX = 400;
 const BACKOFF_IDLE_MS_MAX = 5_000;
-/** Redials are spread over this time for each step of the pace above 1, which leaves a tracker some 5 ms for each handshake. */
-const SPREAD_MS_PER_STEP = 1_500;
+/** Redials are spread over this time for each step of the pace above 1, which leaves each of two trackers 13 ms for a daemon. It needs 5. */
+const SPREAD_MS_PER_STEP = 2_500;
 /** In a large cluster a tracker gets this many times as long to answer, since leaving a busy one adds to the load of all. */
 const PATIENCE_MAX = 2;
 
@@ -103,7 +103,7 @@ export class TrackerConnector {
 
   /**
    * The connection, as soon as there is one.
-   * @param isUrgent false for a stream, which can wait while redials are spread.
+   * @param isUrgent false for a stream or a heartbeat, which can wait while redials are spread.
    * @throws MtError UNTRUSTED_CLUSTER or PROTOCOL_VERSION at once, CANCELLED when `signal` aborts first.
    */
   connection(signal: AbortSignal, isUrgent = true): Promise<TrackerConnection> {
@@ -197,8 +197,10 @@ export class TrackerConnector {
     const errors: MtError[] = [];
     const won = Promise.withResolvers<TrackerConnection>();
     const attempts: Promise<void>[] = [];
+    // A second handshake doubles the load on trackers that are only busy, so a daemon that nobody waits for is slow to begin one.
+    const hedgeMs = (this.#isUrgent ? this.patience : this.#pace) * HEDGE_MS;
     for (const address of this.#order()) {
-      const attempt = dialTracker(address, { identity, trust, signal }).then(
+      const attempt = dialTracker(address, { identity, trust, signal, patience: this.patience }).then(
         (connection) => {
           if (signal.aborted) return connection.rpc.close();
           losers.abort();
@@ -207,7 +209,7 @@ export class TrackerConnector {
         (error: unknown) => void errors.push(toMtError(error)),
       );
       attempts.push(attempt);
-      await Promise.race([attempt, sleep(this.patience * HEDGE_MS, null, { ref: false })]);
+      await Promise.race([attempt, sleep(hedgeMs, null, { ref: false })]);
       if (signal.aborted) break;
     }
     const connection = await Promise.race([won.promise, Promise.all(attempts).then(() => null)]);
@@ -260,9 +262,13 @@ export class TrackerConnector {
     this.#wake = null;
   }
 
+  get #isUrgent(): boolean {
+    return [...this.#waiters].some(({ isUrgent }) => isUrgent);
+  }
+
   /** All daemons of a tracker lose it at the same moment. */
   async #spread(): Promise<void> {
-    if (this.#pace === 1 || [...this.#waiters].some(({ isUrgent }) => isUrgent)) return;
+    if (this.#pace === 1 || this.#isUrgent) return;
     this.#hurry = new AbortController();
     const signal = AbortSignal.any([this.#hurry.signal, this.#closing.signal]);
     await sleep(Math.random() * (this.#pace - 1) * SPREAD_MS_PER_STEP, null, { signal }).catch(() => {});

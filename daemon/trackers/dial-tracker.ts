@@ -2,7 +2,7 @@
 // caller owns the connection.
 import { randomInt } from 'node:crypto';
 import { isIP } from 'node:net';
-import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { connect as connectTls, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress, plainHost } from '../../codec/ids.ts';
@@ -16,6 +16,9 @@ import type { ClusterTrust } from './trust.ts';
 const KEEP_ALIVE = { probeMs: 1_000, lostMs: 3_500 };
 /** TLS and hello; a later candidate is dialled long before. */
 const DIAL_MS_MAX = 5_000;
+
+/** Making one costs a quarter of a dial. */
+const contexts = new WeakMap<TlsIdentity, SecureContext>();
 
 export type TrackerRpc = RpcConnection<typeof trackerApi, Record<never, never>, typeof trackerHelloSchema>;
 
@@ -33,6 +36,8 @@ export interface DialOptions {
   readonly identity: TlsIdentity;
   readonly trust: ClusterTrust;
   readonly signal: AbortSignal;
+  /** Multiplies the time for TLS and hello. */
+  readonly patience?: number;
 }
 
 /**
@@ -40,15 +45,13 @@ export interface DialOptions {
  * @throws MtError TRACKER_UNREACHABLE, UNTRUSTED_CLUSTER, PROTOCOL_VERSION, or what else the tracker answered.
  */
 export async function dialTracker(address: Address, options: DialOptions): Promise<TrackerConnection> {
-  const { identity, trust } = options;
-  const signal = AbortSignal.any([options.signal, AbortSignal.timeout(DIAL_MS_MAX)]);
+  const { identity, trust, patience = 1 } = options;
+  const signal = AbortSignal.any([options.signal, AbortSignal.timeout(patience * DIAL_MS_MAX)]);
   const socket = connectTls({
     host: address.host,
     port: address.port,
     ...sharedPort(address.host),
-    key: identity.keyPem,
-    cert: identity.certPem,
-    minVersion: 'TLSv1.3',
+    secureContext: contextOf(identity),
     // The chain is verified by key below. Host names and web certificate authorities do not apply.
     rejectUnauthorized: false,
   });
@@ -82,6 +85,12 @@ export async function dialTracker(address: Address, options: DialOptions): Promi
   } finally {
     signal.removeEventListener('abort', abort);
   }
+}
+
+function contextOf(identity: TlsIdentity): SecureContext {
+  const { keyPem: key, certPem: cert } = identity;
+  if (!contexts.has(identity)) contexts.set(identity, createSecureContext({ key, cert, minVersion: 'TLSv1.3' }));
+  return contexts.get(identity)!;
 }
 
 /**

@@ -399,7 +399,7 @@ test('members that trackers told are remembered and tried', async () => {
   await second.client.command('create_group', { group_id: 'g' });
 });
 
-test('in a large cluster a stream waits for its turn to redial, and a call does not', async () => {
+test('in a large cluster streams and heartbeats wait for their turn to redial, and other calls do not', async () => {
   const only = await tracker(1, { watch_session: () => new Promise(() => {}) });
   const { client: made } = client([only.address]);
   const { client: unpaced } = client([only.address]);
@@ -419,6 +419,7 @@ test('in a large cluster a stream waits for its turn to redial, and a call does 
     await until('the link is lost', () => !unpaced.tracker, { everyMs: 1 });
     await until('it has redialled', () => unpaced.tracker);
   }
+  await failsWith('TRACKER_UNREACHABLE', made.read('tracker_status', {}, { isUrgent: false, timeoutMs: 200 }));
   assert.is(made.tracker, null);
   assert.equal((await made.read('tracker_status', {})).trackers, []);
 });
