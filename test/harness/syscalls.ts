@@ -26,9 +26,23 @@ export async function tamper(pid: number, rule: string, path?: string): Promise<
   });
   await until(`strace is attached: ${said}`, () => /attached/.test(said));
   return async () => {
+    // A call fails with ENOSYS if strace detaches while it replaces the call's result, so the program is stopped between two calls first.
+    const isStopped = rule.includes(':error=') && signal(pid, 'SIGSTOP');
+    const stopped = new RegExp(`^(\\[pid +${pid}\\] )?--- stopped by SIGSTOP`, 'm');
+    if (isStopped) await until('the program has stopped', () => stopped.test(said) || strace.exitCode !== null);
     strace.kill('SIGTERM');
     await closed;
+    if (isStopped) signal(pid, 'SIGCONT');
   };
+}
+
+/** @returns false if the process has ended. */
+function signal(pid: number, name: NodeJS.Signals): boolean {
+  try {
+    return process.kill(pid, name);
+  } catch {
+    return false;
+  }
 }
 
 /** The words before a command that let its writes to one file find a full disk, from the `count`th on. */
