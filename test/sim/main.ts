@@ -86,7 +86,9 @@ async function runMany({ start, count, stopAtFirst, secondsMax, threads }: Many)
     }
   };
   const takeSeed = () => (more() ? next++ : null);
-  await Promise.all(Array.from({ length: threads }, () => runThread(takeSeed, onResult)));
+  // A mutant's first seed usually fails, and every thread would load the sources again.
+  if (stopAtFirst) onResult(runSeed(next++));
+  if (more()) await Promise.all(Array.from({ length: threads }, () => runThread(takeSeed, onResult)));
   summarise(results, failures, elapsed());
   return failures.length === 0 && results.length > 0;
 }
