@@ -4,8 +4,10 @@
 //                            [--twins 20000] [--files 200000] [--idle-seconds 10] [--profile DIR]
 //
 // It needs a file descriptor for each daemon (`ulimit -Hn`).
+import { syncBuiltinESMExports } from 'node:module';
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import tls from 'node:tls';
 import { parseArgs } from 'node:util';
 import { COMMIT_STEPS_USUAL } from '../../codec/tracker/tree-rpc.ts';
 import { Crowd } from '../cluster/crowd.ts';
@@ -173,7 +175,9 @@ async function manyDaemons(run: Run): Promise<void> {
     const resets = moved.map(({ counts }) => counts.resets);
     await leader.kill();
     const beats = crowd.daemons.map(({ counts }) => counts.heartbeats);
-    await until('the daemons are back', () => moved.every(({ counts }, at) => counts.resets > resets[at]!), WAIT);
+    const missing = () => moved.filter(({ counts }, at) => counts.resets === resets[at]).length;
+    const progress = setInterval(() => say(`${missing()} are missing, ${crowd.sum('links')} links`), PROGRESS_MS);
+    await until('the daemons are back', () => missing() === 0, WAIT).finally(() => clearInterval(progress));
     await crowd.untilAtRest();
     const seconds = ((performance.now() - fromMs) / 1000).toFixed(1);
     const hasRenewed = () => crowd.daemons.every(({ counts }, at) => counts.heartbeats > beats[at]!);
@@ -226,6 +230,23 @@ async function manyFiles(run: Run): Promise<void> {
   });
 }
 
+/** One thread does the work of all daemons, and must not be what the figures measure. */
+function lightenDials(): void {
+  // The post-quantum key share costs the dialling side 1.5 ms, and a tracker 0.1 ms.
+  tls.DEFAULT_ECDH_CURVE = 'X25519';
+  Error.stackTraceLimit = 0;
+  // From 7,000 sockets on one address, Linux tries thousands of ports for each `bind`.
+  const { connect } = tls;
+  let dials = 0;
+  const fromOwnAddress = (options: tls.ConnectionOptions) => {
+    const localAddress = `127.1.${(++dials >> 7) & 255}.${1 + (dials & 127)}`;
+    return connect('localAddress' in options ? ({ ...options, localAddress } as typeof options) : options);
+  };
+  tls.connect = fromOwnAddress as typeof connect;
+  syncBuiltinESMExports();
+}
+
+lightenDials();
 probeTrackers(flags.profile);
 for (const daemons of wants('idle', 'outside', 'failover') ? flags.daemons.split(',').map(Number) : []) {
   await withCluster(new Array(Math.ceil(daemons / GROUP_SIZE)).fill(GROUP_SIZE), manyDaemons);

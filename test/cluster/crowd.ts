@@ -46,6 +46,19 @@ interface Account {
   createdAt: number;
 }
 
+/** Checks a tracker's certificate once for all daemons of a cluster. Real ones have a processor each for that. */
+class CrowdTrust extends ClusterTrust {
+  static readonly #checked = new Map<string, ReturnType<ClusterTrust['check']>>();
+
+  override check(...args: Parameters<ClusterTrust['check']>): ReturnType<ClusterTrust['check']> {
+    const name = args[0][0]!.fingerprint256;
+    if (!CrowdTrust.#checked.has(name)) CrowdTrust.#checked.set(name, super.check(...args));
+    return CrowdTrust.#checked.get(name)!;
+  }
+
+  override accept(): void {}
+}
+
 export class LightDaemon {
   readonly account: Account;
   readonly client: TrackerClient;
@@ -74,7 +87,7 @@ export class LightDaemon {
     } as SettingsStore;
     this.client = new TrackerClient({
       identity: account.identity,
-      trust: new ClusterTrust(settings, [], true),
+      trust: new CrowdTrust(settings, [], true),
       settings,
       addresses: ports.map((port) => ({ host: HOST, port })),
       onConnection: (link) => {
