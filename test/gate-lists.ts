@@ -72,7 +72,7 @@ export function isLong(file: string): boolean {
 /** What they promise are times of real programs, some within a tenth: a neighbour on the same cores would be measured with them. */
 export const ALONE = files(
   'cluster/planned-stop',
-  'e2e/gateway/gateway-promises',
+  'e2e/gateway/gateway-removal',
   'e2e/security/limits',
   'e2e/cluster/no-quorum',
   'e2e/security/thrown-out',

@@ -25,8 +25,8 @@ const { values } = parseArgs({
     'upload-mib': { type: 'string', default: '5120' },
   },
 });
-const SIZE = Number(values.mib) * MIB;
 const only = values.only.split(',');
+const SIZE = only.includes('link') || only.includes('crowd') ? Number(values.mib) * MIB : MIB;
 const VISITORS = 100;
 const SLOW_BYTES_PER_S = 10_000;
 const FILES = Number(values.files);
@@ -169,8 +169,10 @@ async function slowArchives(): Promise<void> {
   });
 }
 
+/** In a group of its own, since the member's listings would otherwise grow with it. */
 async function form(): Promise<void> {
-  const link = await linkTo(lab, '/', '--upload');
+  await kim.ok('create_group', 'forms', '--team');
+  const link = await linkTo({ member: kim, group: 'forms' }, '/', '--upload');
   const sent = formOf(Array.from({ length: 25_000 }, (_, at) => [`${at}.txt`, `text ${at}`] as const));
   await whileListing('a form with 25,000 files, to a link that takes 1,000', async () => {
     const { status, text } = await gateway.visitor().send(link.page, sent);

@@ -222,3 +222,7 @@ export class Visitor {
 export function uploadPath(group_id: string, path: string, expect = 0): string {
   return `/api/upload?${new URLSearchParams({ group_id, path, expect: String(expect), mtime_ms: '1700000000000' })}`;
 }
+
+export function downloadPath(group_id: string, path: string): string {
+  return `/api/download?${new URLSearchParams({ group_id, path })}`;
+}
