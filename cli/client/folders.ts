@@ -2,6 +2,7 @@
 import { sep } from 'node:path';
 import type { ControlApi, ShareRow } from '../../codec/control/control-api.ts';
 import type { FolderRoot, FolderRow } from '../../codec/control/folder-api.ts';
+import type { IgnoredUpload } from '../../codec/control/link-control.ts';
 import { isMtError } from '../../codec/errors.ts';
 import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
@@ -53,6 +54,11 @@ export function withoutSyncedFiles(shares: readonly ShareRow[], folders: readonl
 export async function copiesOf(ask: Ask, { group_id, status }: FolderRow): Promise<CopyCounts | null> {
   if (status === 'offline') return null;
   return await ask('count_copies', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered);
+}
+
+/** @returns none if no tracker answers in time, or one of the programs is too old to tell. */
+export async function ignoredUploadsOf(ask: Ask, group_id: string): Promise<IgnoredUpload[]> {
+  return (await ask('list_ignored_uploads', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered))?.uploads ?? [];
 }
 
 /** @param path a directory that is about to be synced; null for the group's folders. @returns null if there is nothing to say. */

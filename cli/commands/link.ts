@@ -22,6 +22,7 @@ import {
   linkIdSchema,
   linkMakersSchema,
 } from '../../codec/tracker/link-api.ts';
+import { ignoredUploadsOf } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, optionalPathArg } from '../input/arguments.ts';
@@ -29,6 +30,7 @@ import { readPassword } from '../input/passwords.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import {
   audienceOf,
+  describeIgnoredUploads,
   describeLink,
   describeLinkProblem,
   describeSize,
@@ -45,9 +47,9 @@ import { formatSize, formatTime, plural } from '../render/units.ts';
 const COLUMNS = [
   { left: 'LINK', whole: true },
   'PATH',
-  'BY',
-  { left: 'UNTIL', whole: true },
-  { left: 'KIND', spare: 1 },
+  { left: 'BY', spare: 2 },
+  { left: 'UNTIL', whole: true, spare: 1 },
+  { left: 'KIND', spare: 3 },
   { left: 'STATE', whole: true },
 ];
 /** A smaller `--max-size` without a unit is a forgotten unit. */
@@ -181,7 +183,9 @@ The link shows a file or a directory as it is now, to anybody who has its addres
 
   async #list(group_id: string): Promise<void> {
     const mayCheck = (await this.client()).protocolVersion >= LIVE_LINKS_PROTOCOL;
-    const { allow, ...listed } = await this.ask('list_links', { group_id, ...(mayCheck && { check: true }) });
+    const request = { group_id, timeout_ms: this.timeoutMs, ...(mayCheck && { check: 'thorough' as const }) };
+    const { allow, ...listed } = await this.ask('list_links', request, { unbounded: true });
+    const ignored_uploads = mayCheck ? await ignoredUploadsOf(this.ask.bind(this), group_id) : [];
     const links = listed.links.map(withKindAndState);
     if (links.length === 0) this.note(`${group_id} has no links.`);
     if (allow !== 'members') this.note(`${MAKERS[allow]} may make links.`);
@@ -191,9 +195,16 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       link.user_id,
       formatTime(link.expires_at),
       describeLink(link),
-      describeLinkProblem(link) ?? 'active',
+      link.state === 'active' && describeLinkProblem(link) ? 'incomplete' : link.state!,
     ];
-    this.answer({ links }, () => table(COLUMNS, links.map(rowOf)));
+    this.answer({ links, ...(ignored_uploads.length > 0 && { ignored_uploads }) }, () =>
+      table(COLUMNS, links.map(rowOf)),
+    );
+    for (const link of links) {
+      const problem = describeLinkProblem(link) ?? (link.partly_checked && 'not all of its files were checked');
+      if (problem) this.note(`${link.link_id}  ${problem}`);
+    }
+    if (ignored_uploads.length > 0) this.warning(escapeForTerminal(describeIgnoredUploads(group_id, ignored_uploads)));
     if (links.some(({ state }) => state === 'suspended'))
       this.note(`To resume one: mt link ${group_id} --resume <link_id>`);
   }

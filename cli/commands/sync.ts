@@ -6,7 +6,7 @@ import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
-import { copiesOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
+import { copiesOf, ignoredUploadsOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
 import { unanswered } from '../client/unanswered.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -19,6 +19,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { firstFetchText, firstSyncWarnings, gitignoreOffer, offerText } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { guardReport } from '../render/guard.ts';
+import { describeIgnoredUploads } from '../render/links.ts';
 import { formatSize } from '../render/numbers.ts';
 import { quoted } from '../render/quoted.ts';
 
@@ -218,7 +219,12 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const folder = await this.ask('show_folder', { group_id });
     const copies = await copiesOf(this.ask.bind(this), folder);
     const { single_copy = null, single_holders = [] } = copies ?? {};
-    this.answer({ ...folder, single_copy, single_holders }, () => folderDetails(folder, copies));
+    const ignored_uploads = copies ? await ignoredUploadsOf(this.ask.bind(this), group_id) : [];
+    this.answer(
+      { ...folder, single_copy, single_holders, ...(ignored_uploads.length > 0 && { ignored_uploads }) },
+      () => folderDetails(folder, copies),
+    );
+    if (ignored_uploads.length > 0) this.warning(escapeForTerminal(describeIgnoredUploads(group_id, ignored_uploads)));
     await this.#warnOfOuterGitignore(group_id, null);
   }
 

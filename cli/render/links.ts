@@ -1,5 +1,5 @@
 // Words about links, for `mt link` and the page. It is pure.
-import type { Disclosure, MadeLink } from '../../codec/control/link-control.ts';
+import type { Disclosure, IgnoredUpload, MadeLink } from '../../codec/control/link-control.ts';
 import type { LinkMakers, LinkRow, Suspension } from '../../codec/tracker/link-api.ts';
 import { formatSize } from './numbers.ts';
 
@@ -34,10 +34,24 @@ export function describeLink({ received, newest, has_password, kind }: LinkRow):
 }
 
 /** @returns null for a link that works. */
-export function describeLinkProblem({ state, suspension, gone_files = 0 }: LinkRow): string | null {
+export function describeLinkProblem({
+  state,
+  suspension,
+  gone_files = 0,
+  partly_checked,
+  incomplete,
+}: LinkRow): string | null {
   if (state === 'suspended') return suspension ? `suspended: ${SUSPENSIONS[suspension]}` : 'suspended';
   if (state === 'gone') return 'gone: no computer has its content';
-  return gone_files > 0 ? `${filesText(gone_files)} gone` : null;
+  if (gone_files === 0) return incomplete ? 'changed files are gone' : null;
+  return `${partly_checked || incomplete ? 'at least ' : ''}${filesText(gone_files)} gone`;
+}
+
+/** The paths and rules are members' text. */
+export function describeIgnoredUploads(groupId: string, uploads: readonly IgnoredUpload[]): string {
+  const names = uploads.slice(0, NAMED_MAX).map(({ path, rule }) => `${path} (rule ${rule})`);
+  const list = names.join(', ') + (uploads.length > NAMED_MAX ? ' and more' : '');
+  return `only the gateway has these uploads, which are ignored here: ${list}. Rename them on the gateway's page, or get one with: mt cat ${groupId} <path>`;
 }
 
 export function describeSize({ files, size }: Pick<Disclosure, 'files' | 'size'>): string {
@@ -46,10 +60,13 @@ export function describeSize({ files, size }: Pick<Disclosure, 'files' | 'size'>
 
 /** What the maker of a link should know about its files. The paths are members' text. */
 export function disclosureWarnings(
-  shown: Pick<MadeLink, 'hidden' | 'hidden_count' | 'unkept' | 'unkept_count'>,
+  shown: Pick<MadeLink, 'hidden' | 'hidden_count' | 'unkept' | 'unkept_count' | 'unpublished'>,
 ): string[] {
-  const { hidden = [], hidden_count = 0, unkept = [], unkept_count = 0 } = shown;
+  const { hidden = [], hidden_count = 0, unkept = [], unkept_count = 0, unpublished } = shown;
   return [
+    ...(unpublished
+      ? [`Visitors do not see this computer's unpublished changes, such as those of: ${unpublished.join(', ')}.`]
+      : []),
     ...(hidden_count > 0 ? [`Visitors can also read hidden or ignored files: ${named(hidden, hidden_count)}.`] : []),
     ...(unkept_count > 0
       ? [

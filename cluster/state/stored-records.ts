@@ -280,11 +280,11 @@ export const RECORD_LOADERS: readonly Loader[] = [
       ...(['text', 'text', 'text', 'text', 'text', 'text', 'flag', 'text', 'count'] as const),
       ...(['count', 'count', 'count', 'count', 'count', 'count'] as const),
       ...(['count', 'count', 'count', 'text', 'text'] as const),
-      ...(['text', 'flag', 'text', 'text'] as const),
+      ...(['text', 'flag', 'text', 'text', 'flag', 'count'] as const),
     ],
     (found, [, id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, ...more]) => {
       const [endsAt, expiresAt, filesMax, bytesMax, files, bytes, n = 0, r, p, salt, hash, ...later] = more;
-      const [computer = '', isLive = false, loss, doubt] = later;
+      const [computer = '', isLive = false, loss, doubt, isPartial = false, purged = 0] = later;
       const link = new Link({
         ...{ id, group: found.group(group), maker: found.user(maker), secretHash, fingerprint, path, isDirectory },
         ...{ revision, endsAt, expiresAt, filesMax, bytesMax, computer, isLive },
@@ -293,6 +293,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
       });
       if (loss) link.loss = known(LINK_LOSSES.find((one) => one === loss));
       if (doubt) link.doubt = known(LINK_DOUBTS.find((one) => one === doubt));
+      link.losses = { isPartial, purged };
       return added(Object.assign(link, { files, bytes }), (one) => found.state.gateway.addLink(one));
     },
     15,

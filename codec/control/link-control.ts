@@ -26,6 +26,8 @@ const madeLinkSchema = v.strictObject({
   expires_at: countSchema,
   /** `private`: only a local network or a VPN reaches the address. */
   reach: v.optional(v.picklist(['public', 'private'])),
+  /** The first paths whose changes on this computer the link does not show. Absent if there are none. */
+  unpublished: v.optional(v.array(pathTextSchema)),
   // The following need a daemon and trackers of protocol 6, and are also absent if the trackers failed after the link was made.
   /** The address of the present version; null for an upload link. */
   file_url: v.optional(v.nullable(v.string())),
@@ -33,11 +35,20 @@ const madeLinkSchema = v.strictObject({
 });
 export type MadeLink = v.InferOutput<typeof madeLinkSchema>;
 
+const ignoredUploadSchema = v.strictObject({ path: pathTextSchema, rule: v.string() });
+export type IgnoredUpload = v.InferOutput<typeof ignoredUploadSchema>;
+export const IGNORED_UPLOADS_MAX = 50;
+
 export const linkControl = {
-  /** The daemon draws the secret, which appears in this answer only. It may copy files first, so the call has no deadline. */
+  /** The daemon draws the secret, which appears in this answer only. It may publish and copy files first, so the call has no deadline. */
   create_link: change({ ...newLinkEntries, password: linkPasswordSchema }, madeLinkSchema),
-  /** `check`: also look for the files of fixed links that no computer has. */
-  list_links: read({ group_id: idSchema, check: v.optional(v.literal(true)) }, v.strictObject(linkListEntries)),
+  /** `check`: also look for the files of fixed links that no computer has. `thorough`: beyond a link's first entries, which takes longer. */
+  list_links: read(
+    { group_id: idSchema, check: v.optional(v.picklist(['quick', 'thorough'])) },
+    v.strictObject(linkListEntries),
+  ),
+  /** The first of the files that only a gateway has, and that this computer's folder or the group's rules ignore. */
+  list_ignored_uploads: read({ group_id: idSchema }, v.strictObject({ uploads: v.array(ignoredUploadSchema) })),
   /** What a suspended link would show. `entry`: for `resume_link`; null if nothing is at its path. */
   preview_link: read(
     { group_id: idSchema, link_id: linkIdSchema },

@@ -49,6 +49,8 @@ export interface UploadCheck {
   readonly ignored: string | null;
   /** What has the name. An upload that names this `revision` replaces it. */
   readonly existing: {
+    /** It may differ in case, and then cannot be replaced. */
+    readonly path: string;
     readonly is_file: boolean;
     readonly revision: number;
     readonly editor: string | null;

@@ -43,6 +43,8 @@ export interface ZipSource {
   readonly directory: TreeNode;
   /** The name of the archive's one top directory. */
   readonly name: string;
+  /** The tree lacks files that it cannot name. */
+  readonly isPartial?: boolean | undefined;
   /** Fetches small files at once. @returns their verified bytes. Those that it leaves out are read from the tree. */
   readonly prefetch?: (files: readonly FileNode[], signal: AbortSignal) => Promise<ReadonlyMap<FileNode, Uint8Array>>;
 }
@@ -54,6 +56,8 @@ export interface Missing {
   readonly paths: readonly string[];
   /** No computer has any of them. */
   readonly isGone: boolean;
+  /** Further files are missing, whose names are unknown. */
+  readonly hasUnknown: boolean;
 }
 
 export interface Archive extends Servable {
@@ -65,7 +69,7 @@ type Filter = (node: TreeNode, visit: number) => boolean;
 
 /** A range that begins late still reads the files before it, for their CRCs. @throws MtError TOO_LARGE, or as the tree does. */
 export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Archive> {
-  const missing = { count: 0, paths: [] as string[], isGone: true };
+  const missing = { count: 0, paths: [] as string[], isGone: true, hasUnknown: source.isPartial ?? false };
   // Holders come and go, and every walk must leave out the same nodes.
   const leftOut = new Uint8Array(ZIP_ENTRIES_MAX / 8);
   const wasAvailable: Filter = (_node, visit) => (leftOut[visit >> 3]! & (1 << (visit & 7))) === 0;
@@ -121,7 +125,7 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
     tag: tag.digest('hex'),
     changedAtMs: total.changedAtMs,
     read,
-    missing: missing.count > 0 ? missing : null,
+    missing: missing.count > 0 || missing.hasUnknown ? missing : null,
   };
 }
 

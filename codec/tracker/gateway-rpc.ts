@@ -68,9 +68,9 @@ const linkViewSchema = v.strictObject({
   mode: linkModeSchema,
   /** Of a fixed link. */
   revision: v.nullable(countSchema),
-  /** The link is older than the group's history, so files that have changed since are missing. */
+  /** The history has forgotten files of this fixed link, so listings lack them. Under log rules 4: it may have. */
   is_partial: v.boolean(),
-  /** Protocol 6: the revision of the group's latest purge, which also took files out of the revisions before it. */
+  /** Protocol 6: the revision of the latest purge that took files out of the link, also out of the revisions before it. */
   purged: v.optional(countSchema),
   expires_at: countSchema,
   /** Of an upload link: what it still takes, and what decides whether a name is ignored. */
@@ -187,6 +187,11 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         files: v.array(linkedFileSchema),
         next: v.nullable(pathTextSchema),
       }),
+    },
+    /** Since protocol 6, for members: the files that only gateways' spools have. Pass `next` as `from` until it is null. */
+    list_spooled: {
+      params: v.strictObject({ session: tokenSchema, group_id: idSchema, from: v.nullable(fileNameSchema) }),
+      result: v.strictObject({ paths: v.array(pathTextSchema), next: v.nullable(fileNameSchema) }),
     },
     /** The link, or null if it has a password and the pass has no valid proof. NO_SUCH_LINK for a wrong, expired or revoked one. */
     open_link: {

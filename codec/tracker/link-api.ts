@@ -64,6 +64,10 @@ export const linkRowSchema = v.strictObject({
   suspension: v.optional(suspensionSchema),
   /** Of a fixed link, with `check`: at least this many of its files are on no computer. */
   gone_files: v.optional(countSchema),
+  /** With `check`: it has more files than were checked. */
+  partly_checked: v.optional(v.literal(true)),
+  /** Of a fixed link, with `check`: it also lacks files that the history has forgotten, and that nobody can count. */
+  incomplete: v.optional(v.literal(true)),
 });
 export type LinkRow = v.InferOutput<typeof linkRowSchema>;
 

@@ -66,10 +66,13 @@ export const pathReads = {
       next: v.nullable(pathTextSchema),
     }),
   },
-  /** Where a file that was meant for `path` at `revision` belongs now, after the moves of the directories above it. */
+  /**
+   * Where a file that was meant for `path` at `revision` belongs now, after the moves of the directories above it. `similar`: an entry
+   * whose name differs only in case from the file's, or from that of a directory that it would create.
+   */
   follow_path: {
     params: v.strictObject(ofPath),
-    result: v.strictObject({ revision: countSchema, path: pathTextSchema }),
+    result: v.strictObject({ revision: countSchema, path: pathTextSchema, similar: v.optional(pathTextSchema) }),
   },
   /** The users with a complete copy of a content, online or not. */
   list_holders: {

@@ -1,19 +1,22 @@
-// Reads what a link shows, for the answer that its maker gets, and has this computer's folder keep the files of a fixed link.
+// Reads what links show and what has arrived, for the answers of `mt link`, and has this computer's folder keep the files of a fixed link.
 
 import type { FileTree, ListCursor } from '../../codec/content/file-tree.ts';
-import type { Disclosure } from '../../codec/control/link-control.ts';
+import { type Disclosure, IGNORED_UPLOADS_MAX, type IgnoredUpload } from '../../codec/control/link-control.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
 import type { Version } from '../../codec/http/version-address.ts';
 import { LINK_KEPT_BYTES_MAX } from '../../codec/limits.ts';
-import type { LinkedFile } from '../../codec/tracker/link-api.ts';
-import { IgnoreRules } from '../folder/rules/ignore.ts';
+import type { LinkedFile, LinkRow } from '../../codec/tracker/link-api.ts';
+import { IgnoreRules, type Rules } from '../folder/rules/ignore.ts';
 import { hexOf } from '../system/hex.ts';
 import { type CallSettings, COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import type { ControlContext } from './context.ts';
 
 /** A list of paths in the answer ends after this many characters, so that the answer fits a frame. */
 const NAMED_LENGTH_MAX = 50_000;
+
+/** Of the trackers' answers, for one listing: about 100,000 files. */
+const PAGES_MAX = 100;
 
 /** A gateway has only the client. */
 export type LinkParts = Pick<ControlContext, 'client'> & Partial<Pick<ControlContext, 'folders' | 'reads'>>;
@@ -58,6 +61,65 @@ export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSet
   return { entry: first.entry, disclosure, version };
 }
 
+/** Finishes the checks that the trackers have cut short, as far as PAGES_MAX allows. */
+export async function checkWhole(
+  client: LinkParts['client'],
+  group_id: string,
+  links: readonly LinkRow[],
+  wait: CallSettings,
+): Promise<LinkRow[]> {
+  let pageCount = 0;
+  const finish = async (link: LinkRow): Promise<LinkRow> => {
+    const { partly_checked: _partly, ...row } = link;
+    let [goneCount, fileCount, from] = [0, 0, null as string | null];
+    while (pageCount++ < PAGES_MAX) {
+      const { files, next } = await client.read('list_linked_files', { group_id, link_id: link.link_id, from }, wait);
+      goneCount += files.filter(({ held }) => held === 'gone').length;
+      fileCount += files.length;
+      const isGone = goneCount === fileCount && (goneCount > 0 || link.incomplete);
+      if (next === null) return { ...row, state: isGone ? 'gone' : 'active', gone_files: goneCount };
+      from = next;
+    }
+    return { ...link, gone_files: Math.max(goneCount, link.gone_files ?? 0) };
+  };
+  const checked: LinkRow[] = [];
+  for (const link of links) {
+    try {
+      checked.push(link.partly_checked ? await finish(link) : link);
+    } catch (error) {
+      if (!isMtError(error, 'NO_SUCH_LINK')) throw error;
+    }
+  }
+  return checked;
+}
+
+/** No folder fetches a file that it ignores, so such an upload stays in the gateway's spool. */
+export async function ignoredUploadsOf(
+  parts: LinkParts,
+  group_id: string,
+  wait: CallSettings,
+): Promise<IgnoredUpload[]> {
+  const read = (from: string | null) => parts.client.read('list_spooled', { group_id, from }, wait);
+  let page = await read(null);
+  if (page.paths.length === 0) return [];
+  const rules = parts.folders?.receiver(group_id)?.view.rules() ?? (await groupRulesOf(parts, group_id, wait));
+  const uploads: IgnoredUpload[] = [];
+  for (let pageCount = 1; ; pageCount++, page = await read(page.next)) {
+    for (const path of page.paths) {
+      const rule = rules.ignoredBy(path, false);
+      if (rule !== null && uploads.push({ path, rule }) === IGNORED_UPLOADS_MAX) return uploads;
+    }
+    if (page.next === null || pageCount === PAGES_MAX) return uploads;
+  }
+}
+
+/** Those of a member's folder without rules of its own. */
+async function groupRulesOf({ client }: LinkParts, group_id: string, wait: CallSettings): Promise<Rules> {
+  const { settings } = await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait);
+  const { team: isTeam, rules: group } = settings!;
+  return new IgnoreRules({ mode: 'two-way', isTeam, group, local: [], nested: [], isDeep: true });
+}
+
 class NamedPaths {
   readonly paths: string[] = [];
   count = 0;
@@ -71,19 +133,10 @@ class NamedPaths {
 }
 
 /** Whether a file manager or a folder would not show the path. The names above the link's own do not count, since visitors see none. */
-async function hiddenTest({ client, folders }: LinkParts, link: Surveyed, wait: CallSettings) {
-  const { group_id } = link;
-  const { settings } = await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait);
-  const sources = {
-    mode: 'two-way',
-    isTeam: true,
-    group: settings!.rules,
-    local: [],
-    nested: [],
-    isDeep: true,
-  } as const;
-  const folder = folders?.receiver(group_id);
-  const rules = folder?.record.mode === 'two-way' ? folder.view.rules() : new IgnoreRules(sources);
+async function hiddenTest(parts: LinkParts, link: Surveyed, wait: CallSettings) {
+  const folder = parts.folders?.receiver(link.group_id);
+  const rules =
+    folder?.record.mode === 'two-way' ? folder.view.rules() : await groupRulesOf(parts, link.group_id, wait);
   const start = parentOf(link.path).length;
   return (path: string): boolean => /(^|\/)\./.test(path.slice(start)) || rules.ignoredBy(path, false) !== null;
 }

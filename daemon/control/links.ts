@@ -12,18 +12,23 @@ import type { Handlers } from '../../codec/wire/rpc.ts';
 import { lastName } from '../folder/core/paths.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 import { waitOf } from './context.ts';
-import { type LinkParts, surveyLink } from './link-survey.ts';
+import { publishChangesAt } from './link-changes.ts';
+import { checkWhole, ignoredUploadsOf, type LinkParts, surveyLink } from './link-survey.ts';
 
 export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
   const { client, folders } = parts;
   return {
     create_link: async ({ timeout_ms, ...terms }, { signal }) => {
+      const { group_id, path, mode } = terms;
+      const engines = folders?.of(group_id).map(({ engine }) => engine) ?? [];
+      const unpublished = await publishChangesAt(engines, path, signal);
+      if (signal.aborted) throw new MtError('CANCELLED', 'No link was made');
       const secret = generateLinkSecret();
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint: fingerprintOf(linkKeyOf(secret)) };
       const request = { ...terms, ...derived };
       const { link_id, expires_at, gateway_url } = await client.command('create_link', request, waitOf({ timeout_ms }));
       const made: MadeLink = { link_id, ...linkUrlsOf(gateway_url, secret), expires_at, reach: reachOf(gateway_url) };
-      const { group_id, path, mode } = terms;
+      if (unpublished.length > 0 && mode !== 'upload') made.unpublished = unpublished;
       try {
         const link = { group_id, link_id, path, isFixed: mode === 'fixed' };
         const { disclosure, version } = await surveyLink(parts, link, waitOf({ timeout_ms }, signal));
@@ -36,8 +41,16 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
         throw error;
       }
     },
-    list_links: ({ group_id, check, ...rest }, { signal }) =>
-      listLinks(client, { group_id, check }, waitOf(rest, signal)),
+    list_links: async ({ group_id, check, ...rest }, { signal }) => {
+      const wait = waitOf(rest, signal);
+      const listed = await listLinks(client, { group_id, check: check && true }, wait);
+      return check === 'thorough'
+        ? { ...listed, links: await checkWhole(client, group_id, listed.links, wait) }
+        : listed;
+    },
+    list_ignored_uploads: async ({ group_id, ...rest }, { signal }) => ({
+      uploads: await ignoredUploadsOf(parts, group_id, waitOf(rest, signal)),
+    }),
     preview_link: async ({ group_id, link_id, ...rest }, { signal }) => {
       const wait = waitOf(rest, signal);
       const row = (await listLinks(client, { group_id }, wait)).links.find((link) => link.link_id === link_id);

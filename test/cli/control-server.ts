@@ -16,8 +16,8 @@ export interface RecordedCall {
 }
 
 const NO_PARAMS = {};
-/** Not recorded: commands ask where the folders are, whether their first word is a group, and which links are suspended. */
-const BESIDES: ReadonlySet<string> = new Set(['list_folder_roots', 'list_locks', 'list_links']);
+/** Not recorded: commands ask where the folders are, whether their first word is a group, which links are suspended, and which uploads wait. */
+const BESIDES: ReadonlySet<string> = new Set(['list_folder_roots', 'list_locks', 'list_links', 'list_ignored_uploads']);
 
 const NO_FILES = { files: 0, size: 0 };
 const NO_COPIES_AT_RISK = { ...NO_FILES, copies: null, no_copy: NO_FILES, single_copy: NO_FILES, single_holders: [] };
@@ -41,6 +41,7 @@ export class ControlServer {
       list_folder_roots: () => ({ folders: [] }),
       list_locks: () => ({ locks: [] }),
       list_links: () => ({ links: [], allow: 'members', may_link: true, gateway_url: null }),
+      list_ignored_uploads: () => ({ uploads: [] }),
       count_copies: () => NO_COPIES_AT_RISK,
       ...handlers,
     };

@@ -146,6 +146,18 @@ play('an empty directory that replaces an empty one ends its upload link', async
   assert.is(standing(sim, id), 'ended');
 });
 
+play(
+  "a file's live link is suspended, and shows nothing else, after a rename onto a deleted name",
+  async ({ sim, ann }) => {
+    const id = makeLink(sim, 'out/a', 'newest', true);
+    sh(ann, 'rm secret');
+    await sim.rest();
+    sh(ann, 'mv out/a secret');
+    await sim.rest();
+    assert.is(standing(sim, id), 'suspended');
+  },
+);
+
 const HARMLESS: Record<string, (script: Script) => unknown> = {
   'a save through a new file': ({ ann }) => sh(ann, 'put out/a.new; mv out/a.new out/a'),
   'a save that keeps the old file': ({ ann }) => sh(ann, 'mv out/a out/a.bak; put out/a'),

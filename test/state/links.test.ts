@@ -243,6 +243,89 @@ test('a fixed link whose version the history has forgotten is gone, not unknown'
   );
 });
 
+const LONG = { mode: 'fixed', life_ms: 90 * 24 * 3_600_000 } as const;
+
+// Whether a fixed link to `top/pub` lacks something once the history has forgotten the change.
+const FORGOTTEN: [string, Change, boolean][] = [
+  ['changes elsewhere', (ann) => ann.commit([ann.put('hr/pay', 'v2'), ann.put('top/public')]), false],
+  [
+    'changes of a later file',
+    (ann) => [ann.commit([ann.put('top/pub/c')]), ann.commit([ann.put('top/pub/c', 'v2')])],
+    false,
+  ],
+  [
+    'changes in a directory that came later',
+    (ann) => [ann.commit([ann.move('hr', 'top/pub/hr')]), ann.commit([ann.remove('top/pub/hr/pay')])],
+    false,
+  ],
+  ['an edit', (ann) => ann.commit([ann.put('top/pub/a', 'v2')]), true],
+  ['a deletion', (ann) => ann.commit([ann.remove('top/pub/a')]), true],
+  ['a move out of it', (ann) => ann.commit([ann.move('top/pub/a', 'a')]), true],
+  [
+    'an edit under a later name of a parent',
+    (ann) => [ann.commit([ann.move('top', 'new')]), ann.commit([ann.put('new/pub/a', 'v2')])],
+    true,
+  ],
+];
+
+for (const [name, change, isPartial] of FORGOTTEN) {
+  test(`an old fixed link is ${isPartial ? 'partial' : 'whole'} after ${name}`, () => {
+    const { world, ann } = team();
+    ok(makeLink(world, 'bob', 's', LONG));
+    change(ann, world);
+    assert.not.ok(viewOf(world.state, open(world, 's')).is_partial);
+    world.passHours(33 * 24);
+    standing(world, 's');
+    const link = open(world, 's');
+    assert.ok(link.terms.group.tree!.start > link.terms.revision);
+    const { files } = listLinkedFiles(world.state, world.actor('bob'), { ...G, link_id: idOf('s'), from: null });
+    assert.equal([link.losses.isPartial, files.length < 2], [isPartial, isPartial]);
+  });
+}
+
+test('a link is partial if thinning hides its file behind a deletion, or if rules 4 may have forgotten one', () => {
+  const { world, ann } = team();
+  ann.commit([ann.remove('top/pub/a')]);
+  world.passHours(1);
+  ann.commit([ann.put('top/pub/a', 'linked')]);
+  ok(makeLink(world, 'bob', 's', LONG));
+  for (let count = 0; count < 210; count++) {
+    ann.commit([ann.put('top/pub/a', `v${count}`)]);
+    world.at += 60_000;
+  }
+  assert.ok(viewOf(world.state, open(world, 's')).is_partial);
+
+  const old = new World();
+  ok(old.runCluster('upgrade', { version: 4 }));
+  const earlier = team(old).ann;
+  ok(makeLink(old, 'bob', 's', LONG));
+  earlier.commit([earlier.remove('top/pub/a')]);
+  old.passHours(33 * 24);
+  assert.ok(viewOf(old.state, open(old, 's')).is_partial);
+  ok(old.runCluster('upgrade', { version: 5 }));
+  standing(old, 's');
+  assert.ok(viewOf(old.state, open(old, 's')).is_partial);
+});
+
+test('a purge ends a fixed link under a later name, and marks only the links that lose a file', () => {
+  const { world, ann } = team();
+  const paths = { file: 'top/pub/a', directory: 'top/pub', above: 'top', beside: 'hr' };
+  for (const [secret, path] of Object.entries(paths)) ok(makeLink(world, 'bob', secret, { mode: 'fixed', path }));
+  for (const path of ['', 'hr']) ok(makeLink(world, 'bob', `newest ${path}`, { path }));
+  const purge = (path: string) => ok(world.run('ann', 'purge', { ...G, path, from: null }));
+  const purged = (secret: string) => viewOf(world.state, open(world, secret)).purged;
+  ann.commit([ann.move('top/pub/a', 'c')]);
+  ann.commit([ann.remove('c')]);
+  purge('c');
+  const { index } = world;
+  assert.equal([standing(world, 'file'), standing(world, 'directory')], ['ended', 'top/pub']);
+  assert.equal(['directory', 'newest ', 'beside', 'newest hr'].map(purged), [index, index, undefined, undefined]);
+  ann.commit([ann.move('top/pub', 'old')]);
+  ann.commit([ann.remove('old/b'), ann.remove('old')]);
+  purge('old');
+  assert.equal([standing(world, 'directory'), purged('above')], ['ended', world.index]);
+});
+
 test('a recovery suspends every link that shows later content, and a suspended --newest link still ends with its entry', () => {
   const { world, ann } = team();
   ok(makeLink(world, 'bob', 'newest'));

@@ -9,7 +9,7 @@ import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { fromHex, toHex } from '../../state/base/bytes.ts';
 import { loginWaitMs, tooManyAttempts } from '../../state/lookups.ts';
 import type { Link } from '../../state/model/gateway-records.ts';
-import { listLinkedFiles, listLinks } from '../../state/queries/link-listing.ts';
+import { listLinkedFiles, listLinks, listSpooled } from '../../state/queries/link-listing.ts';
 import {
   findLinkEntry,
   linkContent,
@@ -144,19 +144,25 @@ function isUnlocked({ terms: { password } }: Link, { secret, proof }: LinkPass):
   return password === null || (proof !== null && timingSafeEqual(proof, passwordProofOf(secret, password.hash)));
 }
 
-const list: Handler<'list_links'> = reading(({ state }, actor, params) => listLinks(state(), actor, params));
-const listFiles: Handler<'list_linked_files'> = reading(({ state }, actor, params) =>
-  listLinkedFiles(state(), actor, params),
+const list: Handler<'list_links'> = reading(({ state, leases }, actor, params) =>
+  listLinks(state(), actor, params, leases.shortfallOf),
 );
-const find: Handler<'link_find_entry'> = visiting(({ state }, link, params) => findLinkEntry(state(), link, params));
-const listDirectory: Handler<'link_list_directory'> = visiting(({ state }, link, params) =>
-  listLinkDirectory(state(), link, params),
+const listFiles: Handler<'list_linked_files'> = reading(({ state, leases }, actor, params) =>
+  listLinkedFiles(state(), actor, params, leases.shortfallOf),
+);
+const spooled: Handler<'list_spooled'> = reading(({ state }, actor, params) => listSpooled(state(), actor, params));
+const find: Handler<'link_find_entry'> = visiting(({ state, leases }, link, params) =>
+  findLinkEntry(state(), link, params, leases.shortfallOf),
+);
+const listDirectory: Handler<'link_list_directory'> = visiting(({ state, leases }, link, params) =>
+  listLinkDirectory(state(), link, params, leases.shortfallOf),
 );
 
 export const linkHandlers = {
   create_link: createLink,
   list_links: list,
   list_linked_files: listFiles,
+  list_spooled: spooled,
   open_link: openLink,
   unlock_link: unlockLink,
   link_find_entry: find,

@@ -5,8 +5,10 @@ import type { HandlerTable } from './context.ts';
 import { reading } from './tree.ts';
 
 export const pathHandlers: HandlerTable<keyof typeof pathReads> = {
-  find_entry: reading(({ state }, actor, params) => findEntry(state(), actor, params)),
-  list_directory: reading(({ state }, actor, params) => listDirectory(state(), actor, params)),
+  find_entry: reading(({ state, leases }, actor, params) => findEntry(state(), actor, params, leases.shortfallOf)),
+  list_directory: reading(({ state, leases }, actor, params) =>
+    listDirectory(state(), actor, params, leases.shortfallOf),
+  ),
   follow_path: reading(({ state }, actor, params) => followPath(state(), actor, params)),
   list_holders: reading(({ state }, actor, params) => listHolders(state(), actor, params)),
 };

@@ -44,12 +44,21 @@ export interface LinkTerms {
   readonly computer: string;
 }
 
+/** What has left the past that a link shows (tree/link-losses.ts). */
+export interface LinkLosses {
+  /** The history has forgotten something that this fixed link showed. */
+  readonly isPartial: boolean;
+  /** The revision of the latest purge of something that it showed; 0 if there was none. */
+  readonly purged: number;
+}
+
 export class Link extends StateRecord {
   /** Only `GatewayRecords` changes them. */
   terms: LinkTerms;
   /** Either one suspends the link. While `loss` is null, a link that is not fixed has its entry at its path. */
   loss: (typeof LINK_LOSSES)[number] | null = null;
   doubt: (typeof LINK_DOUBTS)[number] | null = null;
+  losses: LinkLosses = { isPartial: false, purged: 0 };
   /** What has arrived through an upload link. */
   files = 0;
   bytes = 0;
@@ -67,8 +76,9 @@ export class Link extends StateRecord {
     const { id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, password } = this.terms;
     const { endsAt, expiresAt, filesMax, bytesMax, isLive, computer } = this.terms;
     // A link that rules 4 can describe keeps the row, and so the hash, that it had under them.
-    const more =
-      computer === '' && !isLive && this.doubt === null ? [] : [computer, isLive, this.loss ?? '', this.doubt ?? ''];
+    const { isPartial, purged } = this.losses;
+    const later = [computer, isLive, this.loss ?? '', this.doubt ?? '', isPartial, purged];
+    const more = later.some(Boolean) ? later : [];
     const noPassword = more.length === 0 ? [] : [0, 0, 0, '', ''];
     return [
       ...[TABLE.link, id, group.id, maker.id, secretHash, fingerprint, path, isDirectory, mode, revision],
@@ -219,6 +229,13 @@ export class GatewayRecords {
   setSuspension(link: Link, change: Partial<Pick<Link, 'loss' | 'doubt'>>): void {
     this.#records.update(link);
     Object.assign(link, change);
+  }
+
+  setLosses(link: Link, change: Partial<LinkLosses>): void {
+    const losses = { ...link.losses, ...change };
+    if (losses.isPartial === link.losses.isPartial && losses.purged === link.losses.purged) return;
+    this.#records.update(link);
+    link.losses = losses;
   }
 
   linkCountOf(user: User): number {

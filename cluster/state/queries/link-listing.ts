@@ -1,4 +1,5 @@
-// What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, and the files that one shows.
+// What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, the files that one shows, and the uploads that
+// wait at a gateway.
 import { LIVE_LINKS_SINCE, type LinkedFile, type LinkRow } from '../../../codec/tracker/link-api.ts';
 import { mayLink, requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
@@ -6,10 +7,14 @@ import type { Actor } from '../log/types.ts';
 import type { Link } from '../model/gateway-records.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { lossesOf } from '../tree/link-losses.ts';
 import { narrow, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
+import { aloneIn } from './copy-queries.ts';
 import { requireLinkIn } from './link-queries.ts';
-import { membersGroup, type OfGroup } from './queries.ts';
+import { membersGroup, noShortfall, type OfGroup } from './queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
+import { fileTallies } from './totals.ts';
 
 /** With the longest paths, a page fits a frame. */
 const PAGE_LINKS_MAX = 100;
@@ -20,6 +25,7 @@ export function listLinks(
   state: State,
   actor: Actor,
   params: OfGroup & { readonly from: string | null; readonly check?: true | undefined },
+  shortfallOf = noShortfall,
 ) {
   const group = membersGroup(state, actor, params.group_id);
   const all = state.gateway.linksIn(group.id, params.from ?? undefined);
@@ -27,7 +33,8 @@ export function listLinks(
   let readCount = 0;
   for (const link of all) {
     if (links.length === PAGE_LINKS_MAX || readCount >= PATHS_READ_MAX) break;
-    const checked = params.check && link.terms.mode === 'fixed' ? checkFiles(state, link) : null;
+    const checked =
+      params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(shortfallOf)) : null;
     links.push({ ...rowOf(link), ...checked?.fields });
     readCount += checked?.readCount ?? 0;
   }
@@ -45,7 +52,9 @@ export function listLinkedFiles(
   state: State,
   actor: Actor,
   params: OfGroup & { readonly link_id: string; readonly from: string | null },
+  shortfallOf = noShortfall,
 ) {
+  const availabilityOf = makeAvailabilityOf(shortfallOf);
   const group = membersGroup(state, actor, params.group_id);
   const link = requireLinkIn(state, group, params.link_id);
   const revision = revisionOf(link);
@@ -53,26 +62,47 @@ export function listLinkedFiles(
   let [bytes, readCount] = [0, 0];
   for (const records of link.terms.mode === 'upload' ? [] : pathsShown(state, link, params.from ?? '')) {
     if (bytes > PAGE_BYTES_MAX || readCount++ === PATHS_READ_MAX) return { ...answer, next: records.path };
-    const file = fileOf(state, group, records, revision);
+    const file = fileOf(state, group, records, revision, availabilityOf);
     if (file) answer.files.push(file);
     if (file) bytes += ROW_BYTES_MAX + 3 * file.path.length;
   }
   return answer;
 }
 
-function checkFiles(state: State, link: Link): { fields: Pick<LinkRow, 'state' | 'gone_files'>; readCount: number } {
+export function listSpooled(state: State, actor: Actor, params: OfGroup & { readonly from: string | null }) {
+  const group = membersGroup(state, actor, params.group_id);
+  const sets = fileTallies(state, { id: group.number }).map(({ sharers }) => state.sharerSets.get(sharers));
+  const holders = new Set(sets.flatMap((set) => set.values().map(({ daemon }) => daemon)));
+  const own = [...holders].filter(({ session }) => session?.gateway?.kind === 'spool');
+  const spooled = aloneIn(state, group, { own, absent: [] }, noShortfall, () => []);
+  const paths: string[] = [];
+  let bytes = 0;
+  for (const { path, name } of spooled.files(params.from ?? '')) {
+    if (bytes > PAGE_BYTES_MAX) return { paths, next: name };
+    paths.push(path);
+    bytes += ROW_BYTES_MAX + 3 * path.length;
+  }
+  return { paths, next: null };
+}
+
+function checkFiles(
+  state: State,
+  link: Link,
+  availabilityOf: AvailabilityOf,
+): { fields: Partial<LinkRow>; readCount: number } {
   const { group, revision, path } = link.terms;
   let [goneCount, heldCount, readCount] = [0, 0, 0];
   for (const records of pathsShown(state, link, '')) {
     if (++readCount > PATHS_READ_MAX) break;
-    const held = fileOf(state, group, records, revision)?.held;
+    const held = fileOf(state, group, records, revision, availabilityOf)?.held;
     if (held === 'gone') goneCount++;
     else if (held) heldCount++;
   }
-  // The history no longer has the versions that were replaced before its start.
-  const isForgotten = revision < (group.tree?.start ?? 0) || (path !== '' && entryOf(state, link) === null);
-  const isGone = heldCount === 0 && readCount <= PATHS_READ_MAX && (goneCount > 0 || isForgotten);
-  return { fields: { state: isGone ? 'gone' : 'active', gone_files: goneCount }, readCount };
+  const isCut = readCount > PATHS_READ_MAX;
+  const isForgotten = lossesOf(state, link).isPartial || (path !== '' && entryOf(state, link) === null);
+  const isGone = heldCount === 0 && !isCut && (goneCount > 0 || isForgotten);
+  const limits = { ...(isCut && { partly_checked: true as const }), ...(isForgotten && { incomplete: true as const }) };
+  return { fields: { state: isGone ? 'gone' : 'active', gone_files: goneCount, ...limits }, readCount };
 }
 
 function revisionOf({ terms }: Link): number {
@@ -103,7 +133,13 @@ function pathsShown(state: State, link: Link, from: string): Iterable<PathRecord
   return pathsOf(state, narrow(state, wholeTree(state, group), path, window), window, from);
 }
 
-function fileOf(state: State, group: Group, records: PathRecords, revision: number): LinkedFile | null {
+function fileOf(
+  state: State,
+  group: Group,
+  records: PathRecords,
+  revision: number,
+  availabilityOf: AvailabilityOf,
+): LinkedFile | null {
   const held = stateAt(records, revision);
   if (held?.kind !== 'file') return null;
   const isThinned = (spanAt(records, revision)?.exactUntil ?? Infinity) <= revision;
@@ -112,7 +148,7 @@ function fileOf(state: State, group: Group, records: PathRecords, revision: numb
   return {
     ...{ path: held.path, size: held.size, hash: fromHex(held.content) },
     is_bundle: isBundle(state, group, held, source),
-    held: isKept ? 'kept' : source ? 'held' : 'gone',
+    held: availabilityOf(source) === 'gone' ? 'gone' : isKept ? 'kept' : 'held',
   };
 }
 

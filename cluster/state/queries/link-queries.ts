@@ -9,9 +9,11 @@ import { toHex } from '../base/bytes.ts';
 import type { Link } from '../model/gateway-records.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { lossesOf } from '../tree/link-losses.ts';
 import { recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
 import type { OfContent } from './locating.ts';
-import { directoryIn, entryIn } from './path-queries.ts';
+import { detailsOf, directoryIn, entryIn } from './path-queries.ts';
+import { noShortfall } from './queries.ts';
 import { sourceOf } from './timeline-queries.ts';
 
 /** @throws MtError NO_SUCH_LINK */
@@ -37,13 +39,14 @@ export function viewOf(state: State, link: Link): LinkView {
   const { id, maker, group, path, mode, revision, expiresAt, filesMax, bytesMax } = link.terms;
   requireTarget(state, link, revisionFor(link, null));
   const { tree } = group;
+  const { isPartial, purged } = lossesOf(state, link);
   const rules = tree?.rules.map(({ pattern }) => pattern) ?? [];
   const room = { files: filesMax - link.files, bytes: bytesMax - link.bytes, team: tree?.team ?? false, rules };
   return {
     ...{ link_id: id, user_id: maker.id, group_id: group.id, path, mode, expires_at: expiresAt },
     revision: mode === 'fixed' ? revision : null,
-    is_partial: mode === 'fixed' && revision < (tree?.start ?? 0),
-    ...(tree?.purged && { purged: tree.purged }),
+    is_partial: isPartial,
+    ...(purged > 0 && { purged }),
     room: mode === 'upload' ? room : null,
   };
 }
@@ -54,15 +57,30 @@ interface OfPath {
   readonly detailed?: boolean | undefined;
 }
 
-export function findLinkEntry(state: State, link: Link, { path, revision: wanted, detailed }: OfPath) {
+export function findLinkEntry(
+  state: State,
+  link: Link,
+  { path, revision: wanted, detailed }: OfPath,
+  shortfallOf = noShortfall,
+) {
   const revision = requireShown(state, link, path, wanted);
-  const entry = entryIn(state, link.terms.group, path, revision, detailed);
+  const entry = entryIn(state, link.terms.group, path, revision, detailsOf({ detailed }, shortfallOf));
   return { revision, entry: entry && forVisitors(entry) };
 }
 
-export function listLinkDirectory(state: State, link: Link, params: OfPath & { readonly from: string | null }) {
+export function listLinkDirectory(
+  state: State,
+  link: Link,
+  params: OfPath & { readonly from: string | null },
+  shortfallOf = noShortfall,
+) {
   const revision = requireShown(state, link, params.path, params.revision);
-  const { entries, next } = directoryIn(state, link.terms.group, { ...params, revision });
+  const { entries, next } = directoryIn(
+    state,
+    link.terms.group,
+    { ...params, revision },
+    detailsOf(params, shortfallOf),
+  );
   return { revision, entries: entries.map(forVisitors), next };
 }
 

@@ -1,20 +1,21 @@
 // Reads of one path or directory at a revision, in the shapes of codec/tracker/path-rpc.ts. Each checks who asks and changes nothing.
 
 import { fileNameOfPath, parentOf } from '../../../codec/group-path.ts';
-import { type Availability, HOLDERS_TOLD_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
+import { HOLDERS_TOLD_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
 import { leafOf } from '../model/entries.ts';
 import type { Group } from '../model/records.ts';
-import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { followMoves } from '../tree/follow-moves.ts';
 import type { PathRecords } from '../tree/path-history.ts';
 import { childrenOf, narrow, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import { obstacleTo } from '../tree/similar-names.ts';
 import { directoryAt } from '../tree/tree.ts';
+import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
 import { fileMeant, type OfContent } from './locating.ts';
-import type { OfGroup } from './queries.ts';
+import { noShortfall, type OfGroup, type ShortfallOf } from './queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnown, sourceOf } from './timeline-queries.ts';
 import { totalsOf } from './totals.ts';
 import { syncedGroup } from './tree-queries.ts';
@@ -30,18 +31,22 @@ interface OfPath extends OfGroup {
   readonly detailed?: boolean | undefined;
 }
 
-/** Of one detailed read. Most files of a directory have the same sharers, of whom there may be thousands. */
-type Availabilities = Map<SharerSet, Availability>;
+/** @returns null unless the read is detailed. */
+export function detailsOf({ detailed }: Pick<OfPath, 'detailed'>, shortfallOf: ShortfallOf): AvailabilityOf | null {
+  return detailed ? makeAvailabilityOf(shortfallOf) : null;
+}
 
-export function findEntry(state: State, actor: Actor, params: OfPath) {
+export function findEntry(state: State, actor: Actor, params: OfPath, shortfallOf = noShortfall) {
   const { group, revision } = groupAt(state, actor, params);
-  return { revision, entry: entryIn(state, group, params.path, revision, params.detailed) };
+  return { revision, entry: entryIn(state, group, params.path, revision, detailsOf(params, shortfallOf)) };
 }
 
 export function followPath(state: State, actor: Actor, params: OfPath) {
   const group = syncedGroup(state, actor, params.group_id);
   const revision = group.tree?.revision ?? 0;
-  return { revision, path: followMoves(state, group, params.path, params.revision ?? revision) };
+  const path = followMoves(state, group, params.path, params.revision ?? revision);
+  const similar = obstacleTo(state, group, path)?.path;
+  return { revision, path, ...(similar !== undefined && similar !== path && { similar }) };
 }
 
 /** The entry at the path, or else the file, bundle or symlink among its ancestors. */
@@ -50,7 +55,7 @@ export function entryIn(
   group: Group,
   wanted: string,
   revision: number,
-  isDetailed = false,
+  details: AvailabilityOf | null = null,
 ): PathRow | null {
   for (let path = wanted; group.tree && path !== ''; path = parentOf(path)) {
     const entry = rowAt(
@@ -58,32 +63,37 @@ export function entryIn(
       group,
       recordsAt(state, wholeTree(state, group), path, { since: revision, until: revision }),
       revision,
-      isDetailed ? new Map() : null,
+      details,
     );
     if (entry) return path === wanted || entry.kind !== 'directory' ? entry : null;
   }
   return null;
 }
 
-export function listDirectory(state: State, actor: Actor, params: OfPath & { readonly from: string | null }) {
+export function listDirectory(
+  state: State,
+  actor: Actor,
+  params: OfPath & { readonly from: string | null },
+  shortfallOf = noShortfall,
+) {
   const { group, revision } = groupAt(state, actor, params);
-  return directoryIn(state, group, { ...params, revision });
+  return directoryIn(state, group, { ...params, revision }, detailsOf(params, shortfallOf));
 }
 
 export function directoryIn(
   state: State,
   group: Group,
-  params: { path: string; revision: number; from: string | null; detailed?: boolean | undefined },
+  params: { path: string; revision: number; from: string | null },
+  details: AvailabilityOf | null,
 ) {
   const { revision } = params;
-  const known: Availabilities | null = params.detailed ? new Map() : null;
   const entries: PathRow[] = [];
   let bytes = 0;
   const window = { since: revision, until: revision };
   const scope = narrow(state, wholeTree(state, group), params.path, window);
   for (const records of childrenOf(state, scope, window, leafOf(params.from ?? ''))) {
     if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
-    const row = rowAt(state, group, records, revision, known);
+    const row = rowAt(state, group, records, revision, details);
     if (row) entries.push(row);
     if (row?.availability) bytes += DETAIL_BYTES;
     bytes += row ? ROW_BYTES_MAX + 3 * (row.path.length + (row.source ?? row.target ?? '').length) : SKIPPED_BYTES;
@@ -112,7 +122,7 @@ function rowAt(
   group: Group,
   records: PathRecords,
   revision: number,
-  known: Availabilities | null,
+  details: AvailabilityOf | null,
 ): PathRow | null {
   const held = stateAt(records, revision);
   if (held === null) return null;
@@ -132,16 +142,7 @@ function rowAt(
     ...(source !== undefined && source !== fileNameOfPath(path) && { source }),
     ...(held.executable && { executable: true }),
     ...((spanAt(records, revision)?.exactUntil ?? revision + 1) <= revision && { thinned: true }),
-    ...(known && { availability: found ? availabilityOf(found.sharers, known) : 'gone' }),
-    ...(known && found && { sha1: fromHex(found.content.sha1) }),
+    ...(details && { availability: details(found) }),
+    ...(details && found && { sha1: fromHex(found.content.sha1) }),
   };
-}
-
-/** @param sharers of whom at least one is complete. */
-function availabilityOf(sharers: SharerSet, known: Availabilities): Availability {
-  if (!known.has(sharers)) {
-    const isOnline = sharers.values().some(({ complete, daemon }) => complete && daemon.session?.online);
-    known.set(sharers, isOnline ? 'online' : 'offline');
-  }
-  return known.get(sharers)!;
 }

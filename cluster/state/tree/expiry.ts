@@ -16,6 +16,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { Day } from '../model/tree-records.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
+import { noteForgotten } from './link-losses.ts';
 import { changeTree } from './tree.ts';
 import { forgetVersion } from './versions.ts';
 
@@ -153,7 +154,11 @@ function forgetHistory(state: State, group: Group, job: Job, isForced: boolean):
   const [retired, dir, name] = job.position<[number, number, string]>([0, 0, '']);
   return (
     each(
-      (limit) => state.spans.table.select('age', OLD_SPANS, number, until, limit),
+      (limit) => {
+        const spans = state.spans.table.select('age', OLD_SPANS, number, until, limit);
+        noteForgotten(state, group, spans);
+        return spans;
+      },
       (span) => {
         state.spans.delete(group, span);
         if (span.ended > tree!.start) changeTree(state, tree!, { start: span.ended, startAt: span.end_at });

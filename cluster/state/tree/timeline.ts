@@ -12,6 +12,7 @@ import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
 import { limitSpans } from '../old-rules/count-limits.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
+import { noteForgotten } from './link-losses.ts';
 
 /** What reading the 200 spans or versions of a place takes of a command's budget. */
 export const THINNING_ROWS = 25;
@@ -76,6 +77,8 @@ export function thinSpans(state: State, place: Place): boolean {
   const span = leastWorth(candidates, ({ at, end_at }) => ({ fromMs: at, untilMs: end_at }), state.now);
   if (span === undefined) return false;
   const before = predecessors.get(span.revision)!;
+  // A file that stands in for another is known as thinned. Anything else hides that there was one.
+  if (ENTRY_KINDS[before.kind] !== 'file') noteForgotten(state, group, [span]);
   state.spans.delete(group, span);
   state.spans.delete(group, before);
   addSpan(state, group, { ...before, ended: span.ended, end_author: span.end_author, end_at: span.end_at });

@@ -40,7 +40,17 @@ export function* readRows(databasePath: string): Generator<Row> {
 /** A status lists this many archived files that the trackers cannot restore. */
 const ORPHANS_MAX = 1_000;
 
-type TreeReads = 'get' | 'children' | 'below' | 'after' | 'inState' | 'has' | 'totals' | 'sharedCount' | 'sharedPaths';
+type TreeReads =
+  | 'get'
+  | 'children'
+  | 'below'
+  | 'after'
+  | 'inState'
+  | 'has'
+  | 'totals'
+  | 'sharedCount'
+  | 'sharedPaths'
+  | 'unpublished';
 
 export class FolderView {
   readonly rows: Pick<Trees, TreeReads> & { readonly changeCount: number };

@@ -6,6 +6,8 @@ import { PublicError } from './errors.ts';
 /** The query parameter that asks for an archive without its missing files. Its value names those bytes, so it can be resumed. */
 const REST_PARAMETER = 'rest';
 
+export const FORGOTTEN = 'This link is old, and may lack files that were changed or deleted after it was made';
+
 export class IncompleteArchive extends PublicError {
   readonly missing: Missing;
   /** The address of the archive without them. */
@@ -13,8 +15,9 @@ export class IncompleteArchive extends PublicError {
 
   constructor(missing: Missing, restUrl: string) {
     const [lacks, files] = missing.count === 1 ? ['one file', 'this file'] : [`${missing.count} files`, 'these files'];
-    const start = `The archive would lack ${lacks}.`;
-    if (missing.isGone) super('PATH_NOT_FOUND', `${start} No computer has ${files} any more`);
+    const start = `${missing.hasUnknown ? `${FORGOTTEN}. The archive would also` : 'The archive would'} lack ${lacks}.`;
+    if (missing.count === 0) super('PATH_NOT_FOUND', FORGOTTEN, 'Ask its sender for a new link.');
+    else if (missing.isGone) super('PATH_NOT_FOUND', `${start} No computer has ${files} any more`);
     else super('NO_SEEDERS', `${start} No computer that has ${files} is online`, 'Try again later.');
     this.missing = missing;
     this.restUrl = restUrl;

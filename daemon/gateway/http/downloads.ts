@@ -11,7 +11,7 @@ import {
 import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../../codec/http/file-types.ts';
 import { activePdfError, readInertPdf } from '../../../codec/http/pdf-scripts.ts';
 import { cutConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
-import { type Archive, zipOf } from '../../../codec/http/zip.ts';
+import { type Archive, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { Bundles } from '../../reader/bundles.ts';
 import { GroupTree, type GroupTreeOptions } from '../../reader/group-tree.ts';
@@ -41,6 +41,8 @@ export interface Download {
   readonly node: TreeNode;
   /** Without `.zip`. */
   readonly name: string;
+  /** The tree lacks files that it cannot name. */
+  readonly isPartial?: boolean;
   /** Throws unless a whole archive is the one that its address names. */
   readonly requireUnchanged?: (archive: Archive) => Promise<void>;
   /** Called with the position that the response has reached. */
@@ -130,7 +132,7 @@ export class Downloads {
 
   /** The reader checks the right to each file. Between files, and for the central directory, nothing would. */
   async #sendArchive(exchange: Exchange, download: Download): Promise<void> {
-    const { from, node, name, requireUnchanged, onProgress } = download;
+    const { from, node, name, isPartial, requireUnchanged, onProgress } = download;
     const { access, groupId } = from;
     const top = { groupId, path: from.root ?? '', revision: from.revision };
     const check = (signal: AbortSignal) => access.paths.findEntry(top, { signal, timeoutMs: TIMES.recheckMs });
@@ -140,7 +142,8 @@ export class Downloads {
     const small = new SmallFiles({ reader: this.#reader, access, groupId, isSpooled });
     const send = () =>
       whileAllowed(exchange, check, async (signal) => {
-        const archive = await zipOf({ tree, directory: node, name, prefetch: (...all) => small.fetch(...all) }, signal);
+        const source: ZipSource = { tree, directory: node, name, isPartial, prefetch: (...all) => small.fetch(...all) };
+        const archive = await zipOf(source, signal);
         requireAsAsked(archive, exchange.request.url!);
         if (!archive.missing) await requireUnchanged?.(archive);
         describe(exchange, 'application/zip', attachment(`${name}${archive.missing ? ' (incomplete)' : ''}.zip`));

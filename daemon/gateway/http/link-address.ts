@@ -31,6 +31,12 @@ export function linkAddressOf(path: string): LinkAddress {
   return { prefix: prefix as LinkAddress['prefix'], ...clean };
 }
 
+/** A name may really end in such a sign, so this is only for an address that leads nowhere. @returns null if it has none, or too many. */
+export function trimmedAddressOf(address: LinkAddress): LinkAddress | null {
+  const rest = withoutPunctuation(address.rest);
+  return rest === address.rest || PUNCTUATION.test(rest) ? null : { ...address, rest };
+}
+
 /** @throws MtError NO_SUCH_FILE */
 export function wantedAt({ prefix, rest }: LinkAddress): Wanted {
   if (prefix !== 'f') return { path: pathOfUrl({ url: rest }, ''), version: null };

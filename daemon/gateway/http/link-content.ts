@@ -9,7 +9,7 @@ import { versionReplaced } from './archives.ts';
 import type { Downloads, TreeChoice } from './downloads.ts';
 import { type Exchange, isResuming, queryOf } from './exchange.ts';
 import { TIMES } from './limits.ts';
-import { wantedAt } from './link-address.ts';
+import { trimmedAddressOf, wantedAt } from './link-address.ts';
 import { directoryPage, filePage, sendPage } from './link-pages.ts';
 import type { Visit } from './link-visit.ts';
 
@@ -21,14 +21,23 @@ export async function serveContent(downloads: Downloads, visit: Visit, access: R
   const revision =
     link.revision ?? (await access.paths.findEntry(root, { signal, timeoutMs: TIMES.trackersMs })).revision;
   const from = { access, groupId: link.group_id, revision, root: link.path };
-  const node = await downloads.treeOf(from).find(path, signal);
+  let node: TreeNode;
+  try {
+    node = await downloads.treeOf(from).find(path, signal);
+  } catch (error) {
+    if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
+    const trimmed = trimmedAddressOf(address);
+    if (trimmed) return await serveContent(downloads, { ...visit, address: trimmed }, access);
+    throw link.is_partial ? contentGone(path) : error;
+  }
+  const purged = link.purged ?? 0;
   const top = posix.basename(link.path) || link.group_id;
   const by = { kind: 'link', id: link.link_id } as const;
   const urlOf = (one: TreeNode) =>
     versionUrlOf(
       `/d/${address.word}`,
       one.path === '' ? top : `${top}/${one.path}`,
-      one.kind === 'file' ? one : { revision },
+      one.kind === 'file' ? one : { revision: Math.max(revision, purged) },
     );
 
   if (address.prefix === 's') {
@@ -40,7 +49,7 @@ export async function serveContent(downloads: Downloads, visit: Visit, access: R
     });
   }
   const name = (node.kind === 'directory' && version?.name) || posix.basename(path) || top;
-  const download = { by, from, node, name };
+  const download = { by, from, node, name, isPartial: link.is_partial };
   if (!version) {
     if (!exchange.request.url!.includes('?')) response.setHeader('content-location', urlOf(node));
     return await downloads.send(exchange, download);
@@ -51,9 +60,8 @@ export async function serveContent(downloads: Downloads, visit: Visit, access: R
   }
   const asked = Number(/^r(\d{1,15})$/.exec(version.word)?.[1] ?? Number.NaN);
   if (Number.isNaN(asked)) throw versionReplaced();
-  // A purge and the end of the history take files out of past revisions, so then only an entity tag can tell the bytes that a client has.
-  const mayHaveShrunk = link.is_partial || (link.purged ?? 0) > (link.revision ?? asked);
-  if (mayHaveShrunk && isResuming(exchange) && !exchange.request.headers['if-range']) throw versionReplaced();
+  // A purge takes files out of past revisions, so only an entity tag can tell the bytes that a client got from an earlier address.
+  if (purged > asked && isResuming(exchange) && !exchange.request.headers['if-range']) throw versionReplaced();
   if (link.revision !== null || asked === revision) return await downloads.send(exchange, download);
   // The earlier state is only compared, and never sent: a visitor must not find what was removed by trying revisions.
   const requireUnchanged = async ({ tag }: Archive): Promise<void> => {

@@ -5,7 +5,7 @@ import { sendBody } from '../../../codec/http/send-file.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
-import type { IncompleteArchive } from './archives.ts';
+import { FORGOTTEN, type IncompleteArchive } from './archives.ts';
 import type { Exchange } from './exchange.ts';
 
 /** Text that is markup. Every other value in a template is escaped. */
@@ -96,7 +96,7 @@ export function directoryPage(
   return page(
     names.at(-1) ?? top,
     html`${above.length > 0 && html`<nav class="breadcrumb" aria-label="Path">${above}</nav>`}<h1>${names.at(-1) ?? top}</h1>${about(link)}
-${link.is_partial && html`<p class="problem">This link is old. Files that have changed since it was made may be missing.</p>`}
+${link.is_partial && html`<p class="problem">${FORGOTTEN}.</p>`}
 <a class="button" href="${place.urlOf(directory)}">Download all as ZIP</a>
 ${rows.length > 0 ? html`<ul class="files">${rows}</ul>` : html`<p class="quiet">There are no files here.</p>`}
 ${next !== null && html`<a href="${hrefOf(place, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,

@@ -58,6 +58,7 @@ export class MemberUploads {
     } = await this.#check(exchange, browser, { ...meant, size: sizeBytes ?? 0 });
     exchange.welcome();
     if (rule !== null) throw ignored(path, rule);
+    if (existing && existing.path !== path) throw differsInCase(existing.path);
     if (existing && !existing.is_file) throw new MtError('FILE_EXISTS', `"${path}" exists already, and is not a file`);
     if ((existing?.revision ?? 0) !== expect) {
       throw new MtError('VERSION_CONFLICT', `"${path}" has changed in the group`, 'Add the file again.');
@@ -87,13 +88,18 @@ export class MemberUploads {
     const settings = await readSettings(client, group_id, wait);
     if (settings.reader) throw new MtError('FORBIDDEN', `You are a reader of ${group_id}, and cannot change it`);
     spool.requireRoom(size);
-    const { path, revision: as_of } =
-      (client.connection?.version ?? 0) < DETAILS_PROTOCOL
-        ? { path: meant.path, revision: null }
-        : await client.read('follow_path', { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
-    const entry = await findListed(client, group_id, path, wait);
+    const {
+      path,
+      revision: as_of,
+      similar = path,
+    } = (client.connection?.version ?? 0) < DETAILS_PROTOCOL
+      ? { path: meant.path, revision: null, similar: undefined }
+      : await client.read('follow_path', { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
+    if (parentOf(similar) !== parentOf(path)) throw differsInCase(similar);
+    const entry = await findListed(client, group_id, similar, wait);
     const existing = entry && {
-      is_file: entry.kind === 'file',
+      path: similar,
+      is_file: entry.kind === 'file' && similar === path,
       revision: entry.revision,
       editor: entry.editor,
       changed_at: entry.changed_at,
@@ -104,6 +110,11 @@ export class MemberUploads {
     const rule = rules.ignoredBy(path, false, (directory) => gitignores?.get(directory));
     return { path, as_of, ignored: rule, existing: existing ?? null };
   }
+}
+
+function differsInCase(path: string): MtError {
+  const message = `"${path}" exists already, and many disks cannot hold names that differ only in case`;
+  return new MtError('FILE_EXISTS', message, 'Choose another name.');
 }
 
 /** @returns the patterns by directory, of those files that can be read now. */

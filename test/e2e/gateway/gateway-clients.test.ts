@@ -4,6 +4,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import type { Ask } from '../../../cli/client/folders.ts';
+import { checkGateway } from '../../../cli/doctor/gateway.ts';
 import { makeServerCertificate } from '../../../codec/auth/identity.ts';
 import { contentOf, Folder, manyFiles, runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, formOf, Gateway, linkTo, MIB, replyTo, runTool, uploadPath, whyNo } from '../../harness/gateway.ts';
@@ -85,21 +87,27 @@ runSideBySide('clients of the gateway', [
         type: 'pkcs8',
         format: 'pem',
       });
-      writeFileSync(pemFile, rsa + good.slice(good.indexOf('-----BEGIN CERTIFICATE')));
+      const mismatched = rsa + good.slice(good.indexOf('-----BEGIN CERTIFICATE'));
+      writeFileSync(pemFile, mismatched);
       process.kill(program.pid, 'SIGHUP');
       await until('it says so', () => program.stderr.includes('the old one stays'));
       assert.is(await gateway.visitor().status('/healthz'), 200);
+      const expired = await makeServerCertificate('files.example', Date.UTC(2001, 0));
+      writeFileSync(pemFile, expired);
+      process.kill(program.pid, 'SIGHUP');
+      await until('it warns', () => /it is not for 127\./.test(program.stderr));
+      const answers = { groups: [{ standing: 'owner' }], gateway_url: gateway.url };
+      const [finding] = await checkGateway((async () => answers) as unknown as Ask);
+      assert.match(JSON.stringify(finding), /browsers will warn.*it is not for 127\..*it expired on 2003-/);
       await program.stop();
+      writeFileSync(pemFile, mismatched);
       const refusal = await gateway.start().catch(() => gateway.program.stderr);
       assert.match(String(refusal), 'are not a certificate and its key');
 
-      writeFileSync(pemFile, await makeServerCertificate('files.example', Date.UTC(2001, 0)));
+      writeFileSync(pemFile, expired);
       await gateway.start();
       assert.match(gateway.program.stdout, 'https://files.example:8443');
       assert.match(gateway.program.stderr, 'it expired on 2003-');
-      writeFileSync(pemFile, good);
-      process.kill(gateway.program.pid, 'SIGHUP');
-      await until('it warns', () => gateway.program.stderr.includes('it is not for files.example'));
     },
   },
   {
@@ -162,7 +170,7 @@ runSideBySide('clients of the gateway', [
     },
   },
   {
-    name: "a member's later files follow a renamed directory, and pass its .gitignore",
+    name: "a member's later files follow a renamed directory, and pass its .gitignore and the rule on case before their bodies",
     async run(scene) {
       const [gateway, [a]] = await Promise.all([Gateway.of(scene.world), scene.pair({ 'Trip/.gitignore': '*.key\n' })]);
       await a.ok('ignore', '--gitignore', 'on');
@@ -175,6 +183,12 @@ runSideBySide('clients of the gateway', [
       const put = (path: string) => browser.put(`${uploadPath(a.group, path)}&as_of=${as_of}`, path);
       assert.is((await put('Trip/day 1/b.jpg')).status, 200);
       assert.match((await put('Trip/id.key')).text, '*.key (Rome/.gitignore)');
+      for (const path of ['Rome/day 1/B.JPG', 'rome/c.jpg']) {
+        const headers = { 'content-length': 5, expect: '100-continue' };
+        const request = browser.begin(uploadPath(a.group, path), { method: 'PUT', headers });
+        request.on('continue', () => request.destroy(new Error('The body was asked for'))).flushHeaders();
+        assert.match((await replyTo(request)).text, 'differ only in case');
+      }
       assert.equal(await a.listed(), ['Rome/.gitignore', 'Rome/day 1/b.jpg']);
     },
   },

@@ -29,6 +29,7 @@ test(
       ['first', 'rst'],
     );
     assert.match((await visitor.send(`${all.page}).`)).text, `href="${version}"`);
+    assert.is((await visitor.send(`${version}).`)).text, 'first');
     assert.match((await visitor.send(`${all.bytes}/Trip`)).text, 'text 19');
     const listing = await visitor.send('/dav/lab/', {
       method: 'PROPFIND',

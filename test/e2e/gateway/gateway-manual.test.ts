@@ -83,10 +83,13 @@ class Shell {
 
 let plain: Promise<Gateway> | undefined;
 
-/** Carol's folder, which nobody else has. Without a cache, so that a holder that is offline is noticed. */
-async function setUp(scene: Scene, content: Record<string, string | null>) {
+/**
+ * Carol's folder, which nobody else has. Without a cache, so that a holder that is offline is noticed.
+ * @param daemon `own` for a case that stops it.
+ */
+async function setUp(scene: Scene, content: Record<string, string | null>, daemon: 'own' | 'shared' = 'shared') {
   plain ??= new Gateway(scene.world, ['--cache', '0'], 'http').start();
-  const [gateway, carol] = await Promise.all([plain, scene.member('carol')]);
+  const [gateway, carol] = await Promise.all([plain, daemon === 'own' ? scene.member('carol') : scene.ann]);
   await carol.ok('create_group', scene.group, '--team');
   const c = new Folder(carol, scene.group);
   c.write(content);
@@ -108,7 +111,7 @@ runSideBySide("the manual's commands", [
     name: 'a download resumes after its holder was offline, and fails after an edit or a revocation',
     skip: whyNo('curl', 'wget'),
     async run(scene) {
-      const { visitor, carol, c, versionUrlOf, goOffline } = await setUp(scene, {});
+      const { visitor, carol, c, versionUrlOf, goOffline } = await setUp(scene, {}, 'own');
       const first = c.file('report.pdf', MIB, 'first');
       await settle(c);
       const link = await linkTo(c, 'report.pdf', '--newest');
@@ -174,20 +177,29 @@ runSideBySide("the manual's commands", [
     },
   },
   {
-    name: 'an archive is not resumed across a purge',
+    name: 'an archive is not resumed across a purge of one of its files',
     async run(scene) {
-      const { visitor, c } = await setUp(scene, manyFiles('d', 3));
+      const { visitor, c } = await setUp(scene, { ...manyFiles('d', 3), beside: 'beside' });
       const links = [await linkTo(c, 'd'), await linkTo(c, 'd', '--newest')];
-      const urls = await Promise.all(
-        links.map(async ({ bytes }) => (await visitor.send(bytes)).headers['content-location']!),
-      );
+      const urlsNow = () =>
+        Promise.all(links.map(async ({ bytes }) => (await visitor.send(bytes)).headers['content-location']!));
+      const urls = await urlsNow();
       const resume = (url: string, more = {}) => visitor.status(url, { headers: { range: 'bytes=100-', ...more } });
-      const resumeAll = async () => [await resume(urls[0]!), await resume(urls[1]!)];
-      assert.equal(await resumeAll(), [206, 206]);
-      c.remove('d/0');
-      await settle(c);
-      await c.ok('purge', 'd/0', '--yes');
-      assert.equal(await resumeAll(), [410, 410]);
+      const resumeAll = async (all: string[]) => [await resume(all[0]!), await resume(all[1]!)];
+      const purge = async (path: string) => {
+        await c.ok('remove_file', path);
+        await c.ok('purge', path, '--yes');
+      };
+      await purge('beside');
+      assert.equal(await resumeAll(urls), [206, 206]);
+      await purge('d/0');
+      assert.equal(
+        [await resumeAll(urls), await resumeAll(await urlsNow())],
+        [
+          [410, 410],
+          [206, 206],
+        ],
+      );
       const { etag } = (await visitor.send(urls[0]!)).headers;
       assert.is(await resume(urls[0]!, { 'if-range': etag }), 206);
     },
@@ -258,7 +270,7 @@ runSideBySide("the manual's commands", [
     name: 'a file behind a password is saved only when it was sent',
     skip: whyNo('curl'),
     async run(scene) {
-      const { gateway, c, goOffline } = await setUp(scene, { 'pack/data/run1.csv': '1,2' });
+      const { gateway, c, goOffline } = await setUp(scene, { 'pack/data/run1.csv': '1,2' }, 'own');
       const link = await linkTo(c, 'pack', '--newest', 'password=sesame');
       const fetch = async (password: string, secret = link.secret) => {
         const [shell, [command]] = [new Shell(scene), commandsOf('password')];
@@ -307,7 +319,7 @@ runSideBySide("the manual's commands", [
     name: 'rclone notices an edit that keeps the size and the date, and fails when it cannot copy',
     skip: whyNo('rclone'),
     async run(scene) {
-      const { gateway, carol, c, goOffline } = await setUp(scene, { 'Results/a.txt': 'first' });
+      const { gateway, carol, c, goOffline } = await setUp(scene, { 'Results/a.txt': 'first' }, 'own');
       const shell = new Shell(scene);
       const configure = (password: string) =>
         shell.run(

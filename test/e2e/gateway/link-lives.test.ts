@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import type { MadeLink } from '../../../codec/control/link-control.ts';
 import type { LinkRow } from '../../../codec/tracker/link-api.ts';
 import { sha1Of } from '../../harness/files.ts';
-import { type Content, Folder, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
+import { type Content, Folder, manyFiles, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
 import { basic, Gateway, linkTo, MIB, type Visitor } from '../../harness/gateway.ts';
 import { BINS } from '../../harness/program.ts';
 import { until } from '../../harness/until.ts';
@@ -87,6 +87,30 @@ runSideBySide('the life of a link', [
     },
   },
   {
+    name: 'a link shows the changes that were made just before it, or names them',
+    async run(scene) {
+      const [visitor, a] = await Promise.all([
+        visitorOf(scene),
+        alone(scene, { 'd/a': 'first', 'd/secret': 's', 'out/x': 'x' }),
+      ]);
+      a.write({ 'd/a': 'second' });
+      for (const path of ['d/secret', 'out']) a.remove(path);
+      a.write({ 'out/y': 'y', new: 'new' });
+      const [d, out, fresh] = await Promise.all([linkTo(a, 'd'), linkTo(a, 'out', '--newest'), linkTo(a, 'new')]);
+      await a.ok('wait');
+      const replies = await Promise.all(
+        [`${d.bytes}/a`, `${out.bytes}/y`, fresh.bytes].map((path) => visitor.send(path)),
+      );
+      assert.equal(
+        [replies.map(({ text }) => text), await visitor.status(`${d.bytes}/secret`)],
+        [['second', 'y', 'new'], 404],
+      );
+      await a.ok('sync', '--pause');
+      a.write({ 'd/a': 'third' });
+      assert.equal((await a.ok<MadeLink>('link', 'd')).unpublished, ['d/a']);
+    },
+  },
+  {
     name: 'a file without a copy is named, and its link is listed as gone after an edit',
     async run(scene) {
       const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, { 'a.txt': 'first' })]);
@@ -97,6 +121,39 @@ runSideBySide('the life of a link', [
       await a.ok('wait');
       await until('it is gone', async () => (await a.ok<{ links: LinkRow[] }>('link')).links[0]!.state === 'gone');
       assert.is.not(await visitor.status(new URL(stdout).pathname.replace('/s/', '/d/')), 200);
+    },
+  },
+  {
+    name: 'the link to a single share is gone while its only copy is edited',
+    async run(scene) {
+      const [visitor, { ann: a }] = await Promise.all([visitorOf(scene), scene.lab(['ann'])]);
+      a.write({ 'one.txt': 'single' });
+      await a.upload(a.path('one.txt'));
+      const made = await a.ok<MadeLink>('link', 'one.txt');
+      assert.equal(made.unkept, ['one.txt']);
+      a.write({ 'one.txt': 'edited' });
+      const isGone = async () => (await visitor.status(new URL(made.download_url).pathname)) === 410;
+      await until('it is gone', isGone, { everyMs: 300 });
+      assert.equal(await listed(a, { id: made.link_id }), ['one.txt fixed gone']);
+    },
+  },
+  {
+    name: 'an upload that the folder ignores is named until it has been renamed',
+    async run(scene) {
+      const [gateway, a] = await Promise.all([Gateway.of(scene.world), alone(scene, { 'in/.gitignore': '*.log\n' })]);
+      await a.ok('ignore', '--gitignore', 'on');
+      const link = await linkTo(a, 'in', '--upload');
+      for (const name of ['run.log', 'run.txt']) await gateway.visitor().put(`${link.bytes}/${name}`, name);
+      await a.ok('wait');
+      const uploads = [{ path: 'in/run.log', rule: '*.log (in/.gitignore)' }];
+      assert.equal((await a.ok('sync')).ignored_uploads, uploads);
+      assert.match((await a.member.mt('link', a.group)).stderr, /only the gateway has .*in\/run\.log/s);
+      const browser = await gateway.browserOf(a.member);
+      assert.equal(await browser.ask('move_entry', { group_id: a.group, path: 'in/run.log', to: 'in/log.txt' }), {
+        result: {},
+      });
+      await a.untilHas('in/log.txt', 'run.log');
+      assert.is((await a.ok('link')).ignored_uploads, undefined);
     },
   },
   {
@@ -145,7 +202,7 @@ runSideBySide('the life of a link', [
     },
   },
   {
-    name: 'a restore suspends a link that had ended after the backup',
+    name: 'a restore and a recovery suspend a link, and a link that is older than the history says what it lacks',
     hasOwnCluster: true,
     async run(scene) {
       const { world } = scene;
@@ -154,7 +211,7 @@ runSideBySide('the life of a link', [
         assert.is((await program.exit()).code, 0, program.stderr);
         return program.stdout;
       };
-      const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, { 'out/a': 'a' })]);
+      const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, { 'out/a': 'a', 'same/b': 'b' })]);
       const [newest, fixed] = [await linkTo(a, 'out', '--newest'), await linkTo(a, 'out/a')];
       const backup = join(world.dir, 'lab.backup');
       await trackerd('backup', backup, '--with-key');
@@ -167,6 +224,29 @@ runSideBySide('the life of a link', [
       await settle(a);
       await until('the plain link works', async () => (await visitor.send(fixed.bytes)).text === 'a', { everyMs: 300 });
       assert.equal([await listed(a, newest), await visitor.status(newest.page)], [['out newest suspended'], 404]);
+
+      await a.ok('link', '--resume', newest.id);
+      await world.trackers.get(1)!.kill();
+      assert.match(await trackerd('recover', world.trackerInfo, '1', '--yes'), 'are suspended (1)');
+      await world.startTracker(1);
+      await settle(a);
+      assert.equal(await listed(a, newest, fixed), ['out newest suspended', 'out/a fixed active']);
+
+      const [edited, same] = [await linkTo(a, 'out'), await linkTo(a, 'same')];
+      a.write({ 'out/a': 'edited' });
+      await a.ok('wait');
+      await trackerd('limits', '--history-per-group', '64K', '--tracker-info', world.trackerInfo);
+      for (let count = 0; (await visitor.status(edited.bytes)) !== 410; count++) {
+        assert.ok(count < 5, 'the history has ended');
+        a.write(manyFiles(`filler ${count}`, 300));
+        await a.ok('wait');
+      }
+      const refusal = (await visitor.send(edited.bytes)).text;
+      const rest = await visitor.send(/https:\S+/.exec(refusal)![0]);
+      assert.match(`${refusal} ${rest.headers['content-disposition']} ${rest.text}`, /may lack.*incomplete.*later/s);
+      assert.equal([await visitor.status(`${edited.bytes}/a`), await visitor.status(same.bytes)], [410, 200]);
+      assert.match((await visitor.send(edited.page)).text, 'may lack files');
+      assert.match((await a.member.mt('link', a.group)).stderr, `${edited.id}  changed files are gone`);
     },
   },
   {

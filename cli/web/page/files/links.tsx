@@ -153,7 +153,7 @@ function LinkDialog({
 }
 
 export function LinksView({ groupId: group_id }: { groupId: string }) {
-  const { answer, problem, refresh } = useAnswer('list_links', { group_id, check: true }, CHECK_MS);
+  const { answer, problem, refresh } = useAnswer('list_links', { group_id, check: 'quick' }, CHECK_MS);
   if (answer === null) return <Loading problem={problem} />;
   const revoke = (link_id: string) =>
     attempt(() => ask('revoke_link', { group_id, link_id }), 'The link has ended.').then(refresh);

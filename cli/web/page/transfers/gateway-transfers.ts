@@ -81,7 +81,7 @@ async function chooseTarget(destination: Destination, wanted: string, size: numb
   }
   if (existing === null) return { path: wanted, expect: 0 };
   const { is_file, editor, changed_at, revision } = existing;
-  const text = `${wanted} exists already${editor && changed_at ? `, from ${editor}, ${formatWhen(changed_at)}` : ''}.`;
+  const text = `${existing.path} exists already${editor && changed_at ? `, from ${editor}, ${formatWhen(changed_at)}` : ''}.`;
   const choice = await choose(lastNameOf(wanted), text, ['Go back', ...(is_file ? ['Replace it'] : []), 'Keep both']);
   if (choice === 'Replace it') return { path: wanted, expect: revision };
   if (choice !== 'Keep both') return 'stop';

@@ -1,5 +1,6 @@
 // Commands of the cluster itself: the limits for users, periodic expiry, and the version of these rules.
 
+import { LIVE_LINKS_SINCE } from '../../../../codec/tracker/link-api.ts';
 import { RULES_VERSION } from '../../../../codec/tracker/logged-commands.ts';
 import type { Rules } from '../../access/transaction.ts';
 import { BOUNDED_SINCE } from '../../base/limits.ts';
@@ -9,6 +10,7 @@ import { Day } from '../../model/tree-records.ts';
 import { beginRules2 } from '../../old-rules/rules-2.ts';
 import { beginRules3 } from '../../old-rules/rules-3.ts';
 import { addDay } from '../../tree/expiry.ts';
+import { adoptEarlierLosses } from '../../tree/link-losses.ts';
 import { expireLocks } from '../files/locks.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
 
@@ -48,6 +50,7 @@ export const clusterRules = {
       if (before < 2) beginRules2(tx.state);
       if (before < 3 && version >= 3) beginRules3(tx.state, before);
       if (before < BOUNDED_SINCE && version >= BOUNDED_SINCE) addDay(tx.state, new Day(tx.index, tx.elapsed));
+      if (before < LIVE_LINKS_SINCE && version >= LIVE_LINKS_SINCE) adoptEarlierLosses(tx.state);
       tx.emit({ type: 'upgraded', version });
     }
     return {};

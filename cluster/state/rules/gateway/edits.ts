@@ -3,21 +3,20 @@
 import { type ErrorCode, MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { isValidFileName } from '../../../../codec/ids.ts';
-import { UPLOAD_NAMES_SINCE } from '../../../../codec/tracker/gateway-rpc.ts';
 import type { Refusal } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import type { LoggedStep } from '../../log/commit-payload.ts';
 import type { Payloads } from '../../log/types.ts';
-import type { Entry, File } from '../../model/entry.ts';
+import type { File } from '../../model/entry.ts';
 import { Daemon, type Group, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { requireLink, requireTarget } from '../../queries/link-queries.ts';
-import { storedName } from '../../storage/database.ts';
 import { isInFolder } from '../../tree/folders.ts';
 import { followMoves } from '../../tree/follow-moves.ts';
 import { inheritFrom, inheritHolders, shareLimitOf, shareWhole } from '../../tree/holding.ts';
 import { stateOfPath } from '../../tree/path-history.ts';
+import { entryLike, obstacleTo } from '../../tree/similar-names.ts';
 import { treeOf } from '../../tree/tree.ts';
 import { applyStep, putVersion } from '../files/commit.ts';
 import { refusalsOf } from '../files/commit-plan.ts';
@@ -29,9 +28,6 @@ type Put = Extract<LoggedStep, { op: 'put' }>;
 
 /** Beyond this many files of one name, a visitor's file is numbered by the log index. */
 const NUMBERED_MAX = 20;
-
-/** Latin, Greek and Cyrillic letters whose other case is the same in every version of Unicode, so that all trackers agree. */
-const CASED = /[A-Za-z\u00c0-\u017e\u0386-\u03ce\u0400-\u04ff\u1e00-\u1eff]/;
 
 const CODE_OF: Readonly<Record<Refusal['reason'], ErrorCode>> = {
   stale: 'VERSION_CONFLICT',
@@ -63,7 +59,7 @@ export const editRules = {
   upload(tx, { group_id, holder, as_of, ...sent }) {
     const { group, daemon } = memberOf(tx, group_id);
     const put = as_of === undefined ? sent : { ...sent, ...afterMoves(tx.state, group, sent, as_of) };
-    const taken = put.expect === 0 && entryLike(tx.state, group, firstNewOf(tx.state, group, put.path));
+    const taken = put.expect === 0 && obstacleTo(tx.state, group, put.path);
     if (taken) throw exists(taken.path);
     requireRoomForSpool(tx.state, daemon.user, holder.fingerprint, 'member');
     publishSpooled(tx, group, daemon.user, holder, { op: 'put', executable: false, ...put });
@@ -129,30 +125,6 @@ function afterMoves(
     expect <= revision &&
     stateOfPath(state, group, meant, revision)?.id === entry.id;
   return { path, expect: isSeen ? entry.pathRevision : expect };
-}
-
-/** The outermost directory that a file at this path would create, or else the path itself. */
-function firstNewOf(state: State, group: Group, path: string): string {
-  const parent = parentOf(path);
-  return parent === '' || state.entries.at(group, parent) ? path : firstNewOf(state, group, parent);
-}
-
-/** The entry at the path, or else one beside it whose name differs only in case: most disks cannot hold both. */
-function entryLike(state: State, group: Group, path: string): Entry | undefined {
-  const { entries } = state;
-  const [entry, place] = [entries.at(group, path), entries.place(group, path)];
-  if (entry || !place || state.version < UPLOAD_NAMES_SINCE) return entry;
-  const classOf = (sign: string): string => {
-    const cases = CASED.test(sign) ? [sign.toLowerCase(), sign.toUpperCase()].filter(({ length }) => length === 1) : [];
-    return cases.length > 0 || '*?['.includes(sign) ? `[${sign}${cases.join('')}]` : sign;
-  };
-  const pattern = [...storedName(place.leaf)].map(classOf).join('');
-  return entries.select(
-    'place',
-    'dir = ? AND stage = 0 AND name GLOB +? ORDER BY name LIMIT 1',
-    place.dir.id,
-    pattern,
-  )[0];
 }
 
 /** As a folder does when a move is refused: most often a deleted file of the new name can still be restored. */

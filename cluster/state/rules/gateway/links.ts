@@ -27,9 +27,12 @@ import { compareText } from '../../base/ordered.ts';
 import type { LinkEnd } from '../../log/types.ts';
 import { GatewayUrl, LastPurge, Link, LinkPolicy } from '../../model/gateway-records.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
+import type { Span } from '../../model/spans.ts';
 import type { State } from '../../model/state.ts';
 import { requireLinkIn } from '../../queries/link-queries.ts';
 import { findEntry } from '../../queries/path-queries.ts';
+import { linksShowing } from '../../tree/link-losses.ts';
+import { narrow, wholeTree } from '../../tree/path-history.ts';
 import { storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { memberOf } from '../files/files.ts';
@@ -152,13 +155,33 @@ export function suspendLinksOf(
   return links.length === 0 ? {} : { suspended_links };
 }
 
-/** A link must not show whatever takes the purged path's name later. */
-export function endPurgedLinks(tx: Transaction, group: Group, purged: string): void {
-  const { gateway } = tx.state;
+/**
+ * A link must not show whatever takes the purged path's name later. A fixed link also ends if its file or directory was purged under a
+ * later name. @param spans those that the purge has deleted.
+ */
+export function endPurgedLinks(tx: Transaction, group: Group, purged: string, spans: readonly Span[]): void {
+  const { state } = tx;
+  const { gateway } = state;
   gateway.setLastPurge(new LastPurge(tx.index));
-  for (const link of gateway.linksIn(group.id)) {
-    if (link.terms.path === purged || isBelow(link.terms.path, purged)) endLink(tx, link, 'purged');
+  const isPurged = (path: string): boolean => path === purged || isBelow(path, purged);
+  const ended = new Set<Link>();
+  const touched = new Set<Link>();
+  for (const { link, path } of linksShowing(state, group, spans)) {
+    touched.add(link);
+    if (link.terms.mode === 'fixed' && path === link.terms.path) ended.add(link);
   }
+  for (const link of gateway.linksIn(group.id)) {
+    const paths = [link.terms.path, ...(touched.has(link) ? presentPathsOf(state, link) : [])];
+    if (ended.has(link) || paths.some(isPurged)) endLink(tx, link, 'purged');
+    else if (touched.has(link)) gateway.setLosses(link, { purged: tx.index });
+  }
+}
+
+/** Where the directory that a fixed link shows is now. */
+function presentPathsOf(state: State, { terms: { group, mode, path, revision } }: Link): string[] {
+  if (mode !== 'fixed') return [];
+  const { stays } = narrow(state, wholeTree(state, group), path, { since: revision, until: revision });
+  return stays.map(({ dir }) => dir.prefix.slice(0, -1));
 }
 
 const CHANGES_OF_RIGHTS: ReadonlySet<string> = new Set([

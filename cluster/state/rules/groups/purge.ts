@@ -34,7 +34,12 @@ export const purgeRules = {
     const about = { ...placeOf({ group, name, hidden: isHiddenName(name) }), user_id: daemon.user.id };
     if (payload.from === null) tx.emit({ type: 'path_purged', ...about });
     tx.emit({ type: 'contents_purged', group_id: group.id });
-    endPurgedLinks(tx, group, payload.path);
+    endPurgedLinks(
+      tx,
+      group,
+      payload.path,
+      places.flatMap(({ spans }) => spans),
+    );
     return { files, versions, next };
   },
 } satisfies Partial<Rules>;

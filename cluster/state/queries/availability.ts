@@ -1,0 +1,22 @@
+// Whether a version can be fetched now, later or never.
+import type { Availability } from '../../../codec/tracker/path-rpc.ts';
+import type { File } from '../model/entry.ts';
+import type { Sharer, SharerSet } from '../model/sharers.ts';
+import { leftOf, type ShortfallOf } from './queries.ts';
+
+export type AvailabilityOf = (file: File | undefined) => Availability;
+
+/** For one read. The log still lists the holder of a single share whose file was edited, and only its heartbeat says that it has nothing. */
+export function makeAvailabilityOf(shortfallOf: ShortfallOf): AvailabilityOf {
+  // Most files of a directory have the same sharers, of whom there may be thousands.
+  const onlineOf = new Map<SharerSet, readonly Sharer[]>();
+  return (file) => {
+    if (file === undefined) return 'gone';
+    const { sharers } = file;
+    const online =
+      onlineOf.get(sharers) ?? sharers.values().filter(({ complete, daemon }) => complete && daemon.session?.online);
+    onlineOf.set(sharers, online);
+    if (online.some((sharer) => leftOf(file, sharer, shortfallOf) !== 0)) return 'online';
+    return online.length < sharers.completeCount ? 'offline' : 'gone';
+  };
+}

@@ -1,0 +1,84 @@
+// A link pins nothing, so the history may lose a state that the link shows. No later read could notice that: the path seems not to have
+// existed. So each link records such a loss when it happens (log rules 5).
+import { parentOf } from '../../../codec/group-path.ts';
+import { LIVE_LINKS_SINCE } from '../../../codec/tracker/link-api.ts';
+import type { Directory } from '../model/directories.ts';
+import { ENTRY_KINDS } from '../model/entry.ts';
+import type { Link, LinkLosses } from '../model/gateway-records.ts';
+import type { Group } from '../model/records.ts';
+import type { Span } from '../model/spans.ts';
+import type { State } from '../model/state.ts';
+
+/** The revisions from `from` to before `until`. */
+interface Period {
+  readonly from: number;
+  readonly until: number;
+}
+
+/** Under earlier rules, any loss in the group may be the link's. */
+export function lossesOf(state: State, link: Link): LinkLosses {
+  return state.version >= LIVE_LINKS_SINCE ? link.losses : possibleLosses(link);
+}
+
+/** When rules 5 take effect. */
+export function adoptEarlierLosses({ gateway }: State): void {
+  for (const link of gateway.linksByEnd.values()) gateway.setLosses(link, possibleLosses(link));
+}
+
+function possibleLosses({ terms: { mode, revision, group } }: Link): LinkLosses {
+  const { start = 0, purged = 0 } = group.tree ?? {};
+  return { isPartial: mode === 'fixed' && revision < start, purged: purged > revision ? purged : 0 };
+}
+
+/** The history is about to forget these spans, by age, quota or thinning. */
+export function noteForgotten(state: State, group: Group, spans: readonly Span[]): void {
+  for (const { link } of linksShowing(state, group, spans)) {
+    if (link.terms.mode === 'fixed') state.gateway.setLosses(link, { isPartial: true });
+  }
+}
+
+/** Each link that shows, or has shown, one of the spans, with the path at which it does. A link may come several times. */
+export function* linksShowing(
+  state: State,
+  group: Group,
+  spans: readonly Span[],
+): Generator<{ link: Link; path: string }> {
+  if (state.version < LIVE_LINKS_SINCE || spans.length === 0 || !state.gateway.hasLinksIn(group.id)) return;
+  const byPath = new Map<string, Link[]>();
+  for (const link of state.gateway.linksIn(group.id)) {
+    const { mode, path } = link.terms;
+    if (mode !== 'upload' && !byPath.get(path)?.push(link)) byPath.set(path, [link]);
+  }
+  for (const { dir, name, kind, revision, ended } of spans) {
+    if (ENTRY_KINDS[kind] === 'removed') continue;
+    for (const { prefix, ...period } of prefixesOf(state, state.directories.get(dir), {
+      from: revision,
+      until: ended,
+    })) {
+      const path = prefix + name;
+      for (let root: string | null = path; root !== null; root = root === '' ? null : parentOf(root)) {
+        for (const link of byPath.get(root) ?? []) if (showsAnyOf(link, period)) yield { link, path };
+      }
+    }
+  }
+}
+
+function showsAnyOf({ terms: { mode, revision } }: Link, { from, until }: Period): boolean {
+  return revision < until && (mode !== 'fixed' || from <= revision);
+}
+
+/** Where a directory was during a period, as far as its moves are remembered. */
+function* prefixesOf(state: State, directory: Directory, period: Period): Generator<Period & { prefix: string }> {
+  if (directory.lastMove <= period.from) return yield { ...period, prefix: directory.prefix };
+  const { directories } = state;
+  const condition = 'dir = ? AND revision > ? AND since < ? ORDER BY revision';
+  const stays = directories.moves
+    .select('dir', condition, directory.id, period.from, period.until)
+    .map((move) => ({ parent: move.old_parent, name: move.old_name, from: move.since, until: move.revision }));
+  stays.push({ parent: directory.parent!.id, name: directory.name, from: directory.row!.moved, until: period.until });
+  for (const stay of stays) {
+    const [from, until] = [Math.max(period.from, stay.from), Math.min(period.until, stay.until)];
+    for (const outer of from < until ? prefixesOf(state, directories.get(stay.parent), { from, until }) : [])
+      yield { ...outer, prefix: `${outer.prefix}${stay.name}/` };
+  }
+}

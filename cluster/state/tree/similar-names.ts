@@ -1,0 +1,36 @@
+// Finds the entry that an upload would collide with on a disk that ignores case.
+import { parentOf } from '../../../codec/group-path.ts';
+import { UPLOAD_NAMES_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
+import type { Entry } from '../model/entry.ts';
+import type { Group } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { storedName } from '../storage/database.ts';
+
+/** Latin, Greek and Cyrillic letters whose other case is the same in every version of Unicode, so that all trackers agree. */
+const CASED = /[A-Za-z\u00c0-\u017e\u0386-\u03ce\u0400-\u04ff\u1e00-\u1eff]/;
+
+/** As `entryLike`, for the outermost directory that a new file at this path would create, or else for the file. */
+export function obstacleTo(state: State, group: Group, path: string): Entry | undefined {
+  const parent = parentOf(path);
+  return parent === '' || state.entries.at(group, parent)
+    ? entryLike(state, group, path)
+    : obstacleTo(state, group, parent);
+}
+
+/** The entry at the path, or else one beside it whose name differs only in case: most disks cannot hold both. */
+export function entryLike(state: State, group: Group, path: string): Entry | undefined {
+  const { entries } = state;
+  const [entry, place] = [entries.at(group, path), entries.place(group, path)];
+  if (entry || !place || state.version < UPLOAD_NAMES_SINCE) return entry;
+  const classOf = (sign: string): string => {
+    const cases = CASED.test(sign) ? [sign.toLowerCase(), sign.toUpperCase()].filter(({ length }) => length === 1) : [];
+    return cases.length > 0 || '*?['.includes(sign) ? `[${sign}${cases.join('')}]` : sign;
+  };
+  const pattern = [...storedName(place.leaf)].map(classOf).join('');
+  return entries.select(
+    'place',
+    'dir = ? AND stage = 0 AND name GLOB +? ORDER BY name LIMIT 1',
+    place.dir.id,
+    pattern,
+  )[0];
+}
