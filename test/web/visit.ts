@@ -48,7 +48,10 @@ export async function visit(
 
 /** axe-core finds nothing serious in what is shown now. */
 export async function isAccessible(page: Page): Promise<void> {
-  const { violations } = await new AxeBuilder({ page }).analyze();
+  // By default each check opens a second tab, and compiles axe in both. The only frame is the browser's own PDF viewer.
+  const loaded = (await page.evaluate('"axe" in window')) ? { axeSource: ';' } : {};
+  const axe = new AxeBuilder({ page, ...loaded }).options({ iframes: false, resultTypes: ['violations'] });
+  const { violations } = await axe.setLegacyMode().analyze();
   const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
   assert.equal(
     serious.map(({ id, nodes }) => `${id}: ${nodes.map(({ target }) => target.join(' ')).join(', ')}`),
