@@ -77,23 +77,26 @@ export function disclosureWarnings(
 }
 
 /** Who can open the link, as the subject of a sentence. */
-export function audienceOf({ reach }: Pick<MadeLink, 'reach'>, hasPassword: boolean): string {
-  const where = reach === 'private' ? " on the gateway's own network" : '';
+export function audienceOf({ url, reach }: Pick<MadeLink, 'url' | 'reach'>, hasPassword: boolean): string {
+  const where = reach === 'private' ? ` on the gateway's own ${isLoopback(url) ? 'computer' : 'network'}` : '';
   return `Anybody${where} with this address${hasPassword ? ' and the password' : ''}`;
 }
 
 /** The trackers do not know the gateway's certificate, but authorities rarely sign one for such a host. */
 export function reachNotes({ url, reach }: Pick<MadeLink, 'url' | 'reach'>): string[] {
   const { protocol, hostname } = new URL(url);
-  const isLoopback = /^(localhost$|127\.|\[::1\])/.test(hostname);
   const isNamed = reach !== 'private' && !/^[\d.]+$|^\[/.test(hostname);
-  const who = isLoopback ? "Only the gateway's own computer can" : 'The internet cannot';
+  const who = isLoopback(url) ? "Only the gateway's own computer can" : 'The internet cannot';
   return [
     ...(reach === 'private' ? [`${who} reach ${hostname}, which is a private address.`] : []),
     ...(protocol === 'https:' && !isNamed
       ? ['A gateway without a public name usually has a self-signed certificate, of which browsers warn.']
       : []),
   ];
+}
+
+function isLoopback(url: string): boolean {
+  return /^(localhost$|127\.|\[::1\])/.test(new URL(url).hostname);
 }
 
 function named(paths: readonly string[], count: number): string {
