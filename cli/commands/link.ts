@@ -33,6 +33,7 @@ import {
   describeIgnoredUploads,
   describeLink,
   describeLinkProblem,
+  describeReceived,
   describeSize,
   disclosureWarnings,
   MAKERS,
@@ -47,10 +48,11 @@ import { formatSize, formatTime, plural } from '../render/units.ts';
 const COLUMNS = [
   { left: 'LINK', whole: true },
   'PATH',
-  { left: 'BY', spare: 2 },
-  { left: 'UNTIL', whole: true, spare: 1 },
-  { left: 'KIND', spare: 3 },
+  { left: 'BY', spare: 3 },
+  { left: 'UNTIL', whole: true, spare: 2 },
+  { left: 'KIND', whole: true, spare: 1 },
   { left: 'STATE', whole: true },
+  { left: 'RECEIVED', whole: true, spare: 4 },
 ];
 /** A smaller `--max-size` without a unit is a forgotten unit. */
 const UPLOAD_BARE_BYTES_MIN = 1_000;
@@ -196,9 +198,10 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       formatTime(link.expires_at),
       describeLink(link),
       link.state === 'active' && describeLinkProblem(link) ? 'incomplete' : link.state!,
+      describeReceived(link),
     ];
     this.answer({ links, ...(ignored_uploads.length > 0 && { ignored_uploads }) }, () =>
-      table(COLUMNS, links.map(rowOf)),
+      table(links.some(({ upload }) => upload) ? COLUMNS : COLUMNS.slice(0, -1), links.map(rowOf)),
     );
     for (const link of links) {
       const problem = describeLinkProblem(link) ?? (link.partly_checked && 'not all of its files were checked');

@@ -23,14 +23,16 @@ export function withKindAndState(row: LinkRow): LinkRow {
   return { ...row, kind: row.kind ?? (row.newest || row.upload ? 'newest' : 'fixed'), state: row.state ?? 'active' };
 }
 
-export function describeLink({ received, newest, has_password, kind }: LinkRow): string {
-  const what = received
-    ? `upload: ${received.files} of ${received.files_max} files, ${formatSize(received.bytes)} of ${formatSize(received.bytes_max)}`
-    : newest
-      ? 'newest'
-      : 'as it was';
-  const shown = kind !== 'live' ? what : received ? `live ${what}` : 'live';
+export function describeLink({ upload, newest, has_password, kind }: LinkRow): string {
+  const what = upload ? 'upload' : newest ? 'newest' : 'as it was';
+  const shown = kind !== 'live' ? what : upload ? 'live upload' : 'live';
   return has_password ? `${shown}, password` : shown;
+}
+
+/** @returns '' unless the link takes uploads. */
+export function describeReceived({ received }: LinkRow): string {
+  if (!received) return '';
+  return `${received.files} of ${received.files_max} files, ${formatSize(received.bytes)} of ${formatSize(received.bytes_max)}`;
 }
 
 /** @returns null for a link that works. */

@@ -10,6 +10,7 @@ import {
   audienceOf,
   describeLink,
   describeLinkProblem,
+  describeReceived,
   describeSize,
   disclosureWarnings,
   MAKERS,
@@ -181,6 +182,7 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
               {link.path || 'All files'}
               <span class="quiet">
                 {link.user_id}, until {dayOf(link.expires_at)} · {describeLink(link)}
+                {link.received && ` · ${describeReceived(link)}`}
               </span>
               {describeLinkProblem(link) && <strong>{describeLinkProblem(link)}</strong>}
             </span>
