@@ -7,6 +7,7 @@ import { Prng } from '../sim/prng.ts';
 import { ok } from '../state/world.ts';
 import { hashOf } from './ledger.ts';
 import { makeLink, standing } from './links.ts';
+import { takeSnapshot } from './rewinds.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
 import type { Sim } from './sim.ts';
@@ -243,6 +244,20 @@ play(
     assert.equal(ann.archived(), ['ann out/a']);
   },
 );
+
+for (const why of ['a snapshot has it', 'its file has changed unnoticed']) {
+  play(`the copy of a link that has ended stays if ${why}`, async ({ sim, ann, daysPass }) => {
+    const { id } = await keepFor(sim, ann, ['ann out/a']);
+    if (why === 'a snapshot has it') takeSnapshot(sim);
+    else ann.write({ 'out/a': 'edited' });
+    ann.computer.running!.events.length = 0;
+    ok(sim.trackers.world.run('owner', 'revoke_link', { group_id: 'g', link_id: id }));
+    ann.computer.engine!.onLinkEnded();
+    await sim.drain();
+    await daysPass(0.1);
+    assert.equal(ann.archived(), ['ann out/a']);
+  });
+}
 
 play('a copy stays within its limits, and is never made of other bytes', async ({ sim, ann }) => {
   assert.equal((await keepFor(sim, ann, ['ann out/sub/b', 'ann out/a'], 'ann out/a'.length)).kept, ['ann out/a']);

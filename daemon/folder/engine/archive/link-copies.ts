@@ -137,13 +137,16 @@ export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCo
   for (let start = 0; start < ended.length; start += BATCH_ITEMS_MAX) {
     const files = ended.slice(start, start + BATCH_ITEMS_MAX).flatMap((name) => archived.get(name) ?? []);
     const { retired_at, pinned } = await trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
+    // `pinned` leaves out a snapshot's current versions. Others may have freed such a one because this archive has it.
+    const located = await space.ports.proof.locate(files.map(({ local }) => local.content));
     inUse.reset();
     for (const [index, file] of files.entries()) {
       // Another computer may rely on this copy for a path with the same content that this folder lacks.
       const isWanted = trees.pathsWanting(file.local.content).length > 0;
       const isLinkEnded = !isWanted && [...holdings.find(file.local.content)].some(isInFolder);
+      const isPinned = pinned[index]! || Boolean(located?.snapshots?.[index]);
       if (isLinkEnded && retired_at[index] === null)
-        destroyer.destroy(file, { retiredAtMs: null, isPinned: pinned[index]!, isLinkEnded });
+        destroyer.destroy(file, { retiredAtMs: null, isPinned, isLinkEnded });
       if (clock.isSliceOver()) await space.pause();
     }
   }
