@@ -3,7 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import { MESSAGES } from '../../daemon/folder/core/messages.ts';
+import { withFreedFile } from '../../daemon/folder/core/selection.ts';
 import { type Desk, type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
 
 const test = suite('folders after a restore');
 
@@ -107,6 +109,30 @@ play('a file that was deleted and made anew replaces the one of the backup', { f
   await restore(script);
   for (const desk of [ann, bob]) assert.equal(desk.content(), { f: 'new' });
 });
+
+for (const [commands, freed, atAnn] of [
+  ['mv d e', 'e/a', 'd/a e/a'],
+  ['mv d/a d/b', 'd/b', 'd/a d/b'],
+  ['put d/b', 'd/b', 'd/a d/b'],
+] as const) {
+  play(`a file stays freed when a restore takes back ${commands}`, { 'd/a': 'large' }, async (script) => {
+    const { sim, ann, bob } = script;
+    sim.trackers.takeBackup();
+    sh(ann, commands);
+    await sim.rest();
+    const text = bob.content()[freed];
+    await bob.configure({ selection: withFreedFile({ only: [], skip: [] }, freed) });
+    ann.computer.kill();
+    await restore(script);
+    await start(script, ann);
+    assert.equal([listing(ann), texts(bob).includes(text!)], [atAnn, false]);
+    for (const command of [`rm ${freed}`, `put ${freed}`]) {
+      sh(ann, command);
+      await sim.rest();
+    }
+    assert.is(bob.content()[freed], `ann ${freed}`, 'the mark still ends with its file');
+  });
+}
 
 /** Bob is a keeper. After a backup, Ann has added `d/new`, edited `d/old`, and freed both. */
 function playKeeper(name: string, body: (script: Script) => Promise<void>, beforeBackup?: (script: Script) => void) {

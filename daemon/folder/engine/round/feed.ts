@@ -8,7 +8,7 @@ import { isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../
 import { unconfirmed } from '../../core/reconcile.ts';
 import { GroupReplaced } from '../../rules/failures.ts';
 import { keepLostRules } from '../../rules/kept-rules.ts';
-import { anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
+import { anchorOverRestore, anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
 import { moveRemoteBelow } from '../apply/rebase.ts';
 import { setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -155,8 +155,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   space.purgeBacklog.reset();
   if (isOtherLog)
     Object.assign(db.progress, { hasStaleClaims: true, isCorrectingClaims: true, hasOlderLogSettings: true });
-  // Another log may have given the same ids to other entries.
-  if (isOtherLog) delete db.progress.anchors;
+  if (isOtherLog) anchorOverRestore(space);
   else anchorSelection(space);
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';

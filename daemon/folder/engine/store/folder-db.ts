@@ -56,6 +56,13 @@ export interface OfficeDocument {
   readonly isAbandoned?: boolean;
 }
 
+interface Anchor {
+  readonly from: string;
+  to: string;
+  /** Of a freed file whose id is from another log, which may have given that id to another entry. */
+  readonly content?: string;
+}
+
 export interface Progress {
   /** Set with `mt sync --archive-limit`. */
   archiveLimitBytes?: number | undefined;
@@ -124,7 +131,9 @@ export interface Progress {
   /** It overrides that of the folder's record, because it follows the group's moves. */
   selection?: OwnSelection;
   /** While the remote tree is being updated: by entry id, the old and the latest path of each entry that the selection depends on. */
-  anchors?: Record<number, { readonly from: string; to: string }>;
+  anchors?: Record<number, Anchor>;
+  /** The freed files that a restore may have taken from the group. Their absence is no deletion until the group has had them again. */
+  awaitedFreed?: readonly string[];
   /** The ids of the replaced entries that the trackers have not been told of (replacements.ts). */
   replaced?: number[];
   /** The inodes and birth times of the root and the private directories, at the start of the last full scan. */
