@@ -225,6 +225,79 @@ for (const change of ['replaced', 'removed']) {
   }
 }
 
+for (const name of ['s', 'new']) {
+  play(`the item ${name} is no conflict if the daemon dies right after it installs it`, async (script) => {
+    const { sim, ann, bob, group } = script;
+    const { computer } = bob;
+    const trace = sim.trace.bind(sim);
+    sim.trace = (line) => {
+      trace(line);
+      if (!new RegExp(`bob: rename .*staging\\S* ${name}$`).test(line)) return;
+      sim.trace = trace;
+      computer.diesIn = 1;
+    };
+    uploadBundle(sim, name, name === 's');
+    await sim.rest();
+    assert.is(computer.engine, undefined);
+    computer.start();
+    await sim.rest();
+    assert.equal([group(), bob.content()], [name === 's' ? 's' : 'new s', ann.content()]);
+  });
+}
+
+for (const commands of ['put s/b', 'mv s t; put t/b']) {
+  for (const isLate of [false, true]) {
+    play(
+      `a purge reaches the archived files of an item after ${commands}${isLate ? ', days later' : ''}`,
+      async (script) => {
+        const { sim, ann, bob } = script;
+        const used = ann.content()['s/c/a']!;
+        ann.write({ other: used });
+        await sim.rest();
+        bob.computer.kill();
+        sh(bob, commands);
+        removePath(sim, 's');
+        if (isLate) {
+          bob.computer.start();
+          await sim.rest();
+          await script.daysPass(2);
+          assert.is(bob.archived().length, 2);
+          removePath(sim, sim.trackers.entryAt('s') ? 's' : 't');
+        }
+        assert.ok(sim.purges.purge('s'));
+        bob.computer.start();
+        await sim.rest();
+        assert.equal(
+          bob.archived().filter((text) => !text.startsWith('bob')),
+          [used],
+        );
+      },
+    );
+  }
+}
+
+const AFTER_PURGE = {
+  'another item has taken its name': ({ sim }: Script) => uploadBundle(sim, 's'),
+  'the trackers were restored': ({ sim }: Script) => {
+    sim.trackers.takeBackup();
+    return sim.trackers.recover(true);
+  },
+};
+for (const [name, happen] of Object.entries(AFTER_PURGE)) {
+  play(`the files of a purged item that was edited meanwhile wait for confirmation if ${name}`, async (script) => {
+    const { sim, ann, bob } = script;
+    const secret = bob.content()['s/a']!;
+    bob.computer.kill();
+    sh(bob, 'put s/b');
+    assert.ok(removePath(sim, 's') && sim.purges.purge('s') && happen(script));
+    bob.computer.start();
+    await sim.rest();
+    const texts = Object.values(ann.content());
+    assert.equal([texts.includes('bob s/b'), texts.includes(secret)], [true, false]);
+    assert.match(troubleOf(bob), /\/a: .*purged/);
+  });
+}
+
 play('of a purged item that was renamed and edited meanwhile, only the edit is published', async (script) => {
   const { sim, bob, group } = script;
   bob.computer.kill();

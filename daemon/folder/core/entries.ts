@@ -91,6 +91,8 @@ export interface Marks {
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */
   readonly incoming?: readonly Remote[] | undefined;
+  /** The bundle that was staged for this path. A run that crashed may have installed it, and only this stamp tells it from a user's directory. */
+  readonly staged?: Local | undefined;
   /** A conflict copy that stays on this computer. */
   readonly unshared?: true | undefined;
   /** The trackers or the disk refused a move to this path, so it is done as a creation and a removal. */

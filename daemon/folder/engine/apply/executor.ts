@@ -22,7 +22,7 @@ import { deleteLitter } from '../scan/litter.ts';
 import { spellTarget } from '../scan/names.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import { type Extra, extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
-import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import { bundleEntry } from '../workspace/bundle-stamp.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { ExactNames } from './exact-names.ts';
 import type { Fetcher, Staged } from './fetcher.ts';
@@ -218,16 +218,7 @@ export class Executor {
     if (!stat) throw new StaleScan(path);
     if (remote!.kind === 'directory') return directoryEntry(stat, '');
     if (remote!.kind === 'link') return symlinkEntry(stat, remote!.content);
-    const { content, size } = remote!;
-    return {
-      ...NO_LOCAL,
-      kind: 'bundle',
-      content,
-      size,
-      inode: stat.inode,
-      birth: stat.birth,
-      mtime: bundleStamp(disk, diskPath),
-    };
+    return bundleEntry(disk, diskPath, remote!);
   }
 
   /** Our own rename changes a file's ctime. If the user has written meanwhile, the old stamp stays, so that the next scan hashes the file. */

@@ -10,11 +10,12 @@ import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import { PART_SUFFIX } from '../../../fetch/staged/staging-files.ts';
 import { fileError, isDiskFull, isErrno } from '../../../system/disk-error.ts';
 import type { FetchedContent, StagedContent, StagingRequest, WantedContent } from '../../../transfer/folder-ports.ts';
-import { hasContent, isSame, type Problem, type Remote, type Row } from '../../core/entries.ts';
+import { hasContent, isSame, type Local, type Problem, type Remote, type Row } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
 import { UNDER_WAY } from '../../core/states.ts';
 import type { Attributes } from '../../ports/disk.ts';
 import { fixedRuleOf } from '../../rules/ignore.ts';
+import { bundleEntry } from '../workspace/bundle-stamp.ts';
 import type { Holdings } from '../workspace/holdings.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -31,6 +32,8 @@ export interface Staged extends StagedContent {
   readonly diskPath: string;
   /** The entry whose attributes it has. The group may have changed them since. */
   readonly remote: Remote;
+  /** Of a bundle: the local entry that it becomes. */
+  readonly bundle?: Local;
 }
 
 interface Fetch {
@@ -132,10 +135,18 @@ export class Fetcher {
         const row = trees.update(path, { state: 'problem', problem });
         if (code === 'NO_SEEDERS' && hasContent(row.remote)) sourceless.push(row);
       } else {
+        if (outcome!.bundle) this.#onBundleStaged(path, outcome!);
         trees.setState(path, 'dirty');
       }
     }
     return sourceless;
+  }
+
+  #onBundleStaged(path: string, { remote, manifest, tree, bundle }: Staged): void {
+    const { trees, contents } = this.#space;
+    contents.put(remote.content, manifest, tree);
+    trees.update(path, { marks: { ...trees.get(path).marks, staged: bundle } });
+    trees.isRemoteChanged = true;
   }
 
   /** Starts as many fetches as the limits allow. */
@@ -319,7 +330,8 @@ export class Fetcher {
     disk.rename(resumable, diskPath);
     if (!content.tree) disk.setAttributes(diskPath, attributesOf(fetch.remote, content));
     await disk.flush(content.tree ? [] : [diskPath], []);
-    fetch.outcome = { ...content, diskPath, remote: fetch.remote };
+    const bundle = content.tree && { bundle: bundleEntry(disk, diskPath, fetch.remote) };
+    fetch.outcome = { ...content, ...bundle, diskPath, remote: fetch.remote };
   }
 
   /** The hashes of the path's earlier versions that may have a partial transfer. After a restart only the row knows them. */
@@ -359,6 +371,7 @@ export class Fetcher {
     const { disk, stagingDirectory } = this.#space;
     if (!outcome || outcome instanceof MtError) return;
     const { diskPath, remote, tree } = outcome;
+    if (tree) this.#space.contents.abandon(remote.content);
     try {
       if (!abort || tree || this.#large.has(remote.content)) return disk.removeTree(diskPath);
       disk.rename(diskPath, join(stagingDirectory, remote.content + PART_SUFFIX));

@@ -24,6 +24,7 @@ import { attempt } from '../apply/attempt.ts';
 import { adoptMove } from '../apply/rebase.ts';
 import { isUnpacking, prepareUnpacking, wakeIgnoredMembers } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
+import { inPurgedBundles } from '../workspace/bundle-origins.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Parts } from './parts.ts';
 
@@ -182,7 +183,12 @@ class Batch {
     disk.release();
     const items = this.#suspects.map(({ path, local }) => ({ path, hash: hashBytesOf(local!.content) }));
     const verdicts = await trackers.checkPurged(items);
-    for (const [index, row] of this.#suspects.entries()) confirmations.onChecked(row, verdicts[index]!);
+    const bundled = await inPurgedBundles(
+      this.#parts.space,
+      this.#suspects.map(({ local }) => local!.content),
+    );
+    for (const [index, row] of this.#suspects.entries())
+      confirmations.onChecked(row, { ...verdicts[index]!, ...(bundled.has(row.local!.content) && { purged: true }) });
   }
 
   /** A new entry is published only once the .gitignore files above it are fetched and read. @throws StaleScan */

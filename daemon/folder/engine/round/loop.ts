@@ -371,9 +371,9 @@ export class Loop {
     const { space } = this;
     const { trees, contents } = space;
     const { fetcher } = this.parts;
-    // The remote tree is durable before a step installs any of it, so that a crashed run's files can be recognised.
-    if (trees.isRemoteChanged) await space.checkpoint();
     const sourceless = fetcher.collect();
+    // The remote tree and the stamps of staged bundles are durable before a step installs any, so that a crashed run's files can be recognised.
+    if (trees.isRemoteChanged) await space.checkpoint();
     if (await resolveLost(space, sourceless)) this.parts.guard.invalidate();
     if (!trees.has('dirty') && this.#wokenAt !== trees.changeCount) {
       this.#wokenAt = trees.changeCount;

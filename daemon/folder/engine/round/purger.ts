@@ -6,6 +6,7 @@ import { join } from '../../core/paths.ts';
 import { isPurged } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Archived } from '../store/archive-store.ts';
+import { inPurgedBundles } from '../workspace/bundle-origins.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Parts } from './parts.ts';
 
@@ -32,7 +33,11 @@ async function purgeArchived({ space, archive, destroyer }: Parts, files: readon
     hash: hashBytesOf(local.content),
   }));
   const verdicts = await trackers.checkPurged(items);
-  const purged = files.filter((file, index) => isPurged(file, verdicts[index]!));
+  const bundled = await inPurgedBundles(
+    space,
+    files.map(({ local }) => local.content),
+  );
+  const purged = files.filter((file, index) => isPurged(file, verdicts[index]!) || bundled.has(file.local.content));
   inUse.reset();
   for (const file of purged) {
     if (file.isVerified || archive.verifyOne(file)) destroyer.destroy(file, { retiredAtMs: 0, isPurged: true });

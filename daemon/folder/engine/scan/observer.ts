@@ -11,6 +11,7 @@ import { lastName } from '../../core/paths.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, type Stat, symlinkEntry } from '../../ports/disk.ts';
 import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
+import { noteBundleOrigins } from '../workspace/bundle-origins.ts';
 import type { Debounce } from '../workspace/debounce.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Hasher } from './hasher.ts';
@@ -134,10 +135,12 @@ function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string,
     return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.dataRule };
   if (row.local?.inode !== stat.inode) space.exclusions.onDirectoryFound(row, directoryEntry(stat, ''));
   const moved = row.base || row.local ? [] : trees.withInode(stat.inode);
-  const bundle = [row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
+  const installed = row.marks.staged?.inode === stat.inode ? row.marks.staged : null;
+  const bundle = [installed, row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
     (local) => local?.kind === 'bundle',
   );
   if (bundle && isStillBundle(space, row, diskPath, bundle)) return bundle;
+  if (bundle) noteBundleOrigins(space, bundle.content);
   const volume = disk.volumeOf(diskPath);
   const base = row.base?.local;
   // Files that the base has below it are on another volume than the one that is visible now.

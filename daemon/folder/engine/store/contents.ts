@@ -24,6 +24,7 @@ export class Contents {
   readonly #claim: Statement<unknown[]>;
   readonly #claims: Statement<unknown[]>;
   readonly #unclaim: Statement<unknown[]>;
+  readonly #originOf: Statement<unknown[]>;
   /** Read once, since it takes a scan of the table. */
   #bundles: Set<string> | null = null;
 
@@ -40,6 +41,7 @@ export class Contents {
     this.#isClaimed = sql.prepare('SELECT claimed FROM manifests WHERE hash = ?').pluck();
     this.#claim = sql.prepare('INSERT OR IGNORE INTO claims VALUES (?)');
     this.#claims = sql.prepare('SELECT hash FROM claims LIMIT ? + 0').pluck();
+    this.#originOf = sql.prepare(`SELECT value ->> '$' FROM path_records WHERE kind = 'origin' AND path = ?`).pluck();
     this.#unclaim = sql.prepare('DELETE FROM claims WHERE hash = ?');
   }
 
@@ -79,6 +81,17 @@ export class Contents {
       .pluck()
       .get(Buffer.from(hash, 'hex'));
     return typeof text === 'string' ? (JSON.parse(text) as Member[]) : [];
+  }
+
+  /** Records the bundle that had these contents. Like a purge, which may come at any time, that never expires. */
+  setOrigin(hashes: readonly string[], bundle: string): void {
+    this.#db.begin();
+    const insert = this.#db.sql.prepare(`INSERT OR REPLACE INTO path_records VALUES ('origin', ?, ?)`);
+    for (const hash of hashes) insert.run(hash, JSON.stringify(bundle));
+  }
+
+  originOf(hash: string): string | null {
+    return (this.#originOf.get(hash) as string | undefined) ?? null;
   }
 
   lacksMembers(hash: string): boolean {

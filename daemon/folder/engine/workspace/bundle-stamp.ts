@@ -2,6 +2,7 @@
 // files become entries of their own.
 import { createHash } from 'node:crypto';
 import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
+import { type Local, NO_LOCAL, type Remote } from '../../core/entries.ts';
 import type { Disk } from '../../ports/disk.ts';
 
 export interface StampOptions {
@@ -9,6 +10,12 @@ export interface StampOptions {
   readonly onDirectory?: ((path: string) => void) | undefined;
   /** Whether an entry below the root is no part of the bundle. */
   readonly isLeftOut?: (path: string, isDirectory: boolean) => boolean;
+}
+
+/** The local entry of a directory that is known to have this content. */
+export function bundleEntry(disk: Disk, root: string, { content, size }: Remote): Local {
+  const { inode = '', birth = '' } = disk.stat(root) ?? {};
+  return { ...NO_LOCAL, kind: 'bundle', content, size, inode, birth, mtime: bundleStamp(disk, root) };
 }
 
 /** A digest of the names and stamps below a directory. Renaming the directory does not change it. */
