@@ -49,6 +49,12 @@ const CASES: readonly (readonly [string, Partial<ArchivedFacts>, string | null])
   ['current again after a restore, and proven', { ...CURRENT, isProven: true }, null],
   ['a duplicate', { ...CURRENT, hasDuplicate: true }, 'duplicate'],
   ['a duplicate that is being read', { hasDuplicate: true, handle: 'read' }, null],
+  ['purged', { isPurged: true }, 'purged'],
+  ['purged, and open for writing', { isPurged: true, handle: 'write' }, null],
+  ['purged, but not verified', { isPurged: true, isVerified: false }, null],
+  ['copied for a link that has ended', { ...CURRENT, isLinkEnded: true }, 'link ended'],
+  ['copied for a link that has ended, and in a snapshot', { ...CURRENT, isLinkEnded: true, isPinned: true }, null],
+  ['copied for a link that has ended, and replaced', { isLinkEnded: true }, null],
   ['old, and open for writing', { ...OLD, handle: 'write' }, null],
   ['old and a duplicate, but not verified', { ...OLD, hasDuplicate: true, isVerified: false }, null],
 ];

@@ -130,4 +130,17 @@ test(
   }),
 );
 
+test(
+  'it stays if the proof has aged while the log was asked',
+  withSpool(async ({ spool, stored, accept }) => {
+    await accept('plan');
+    mock.timers.enable({ apis: ['Date'], now: Date.now() });
+    await drainOnce(spool, true, async () => {
+      mock.timers.tick(3_600_000);
+      return { kept: [] };
+    });
+    assert.equal(stored(), ['plan']);
+  }),
+);
+
 test.run();
