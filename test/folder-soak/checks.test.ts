@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeTree } from '../harness/trees.ts';
-import { differences, markOf, marksBelow } from './checks.ts';
+import { differences, leaks, markOf, marksBelow } from './checks.ts';
 
 const test = suite('folder soak checks');
 const dir = mkdtempSync(join(tmpdir(), 'mt-soak-'));
@@ -24,6 +24,11 @@ test('a mark counts only under a visible name, and an edit keeps the original co
   const marks = marksBelow(left);
   assert.equal([marks.has(markOf('1')), marks.has(markOf('2'))], [true, false]);
   assert.ok([...marksBelow(right).keys()].every((mark) => marks.has(mark)));
+});
+
+test('a secret has leaked also if only an archive has it', () => {
+  const secrets = new Map([[markOf('2'), 'key']]);
+  assert.equal([leaks(secrets, [left, right]).length, leaks(secrets, [right])], [1, []]);
 });
 
 test.run();

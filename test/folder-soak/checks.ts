@@ -1,7 +1,7 @@
 // The checks at the end of the folder soak. Every write appends a unique mark to a file, so a lost write is a mark that no file has.
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ARCHIVE } from '../harness/folders.ts';
 
@@ -22,6 +22,16 @@ export function marksBelow(root: string, found = new Map<string, string>()): Map
     found.set(hash('sha1', text.replaceAll(MARK, '')), path);
   }
   return found;
+}
+
+/** The places in `roots`, archives included, that have one of these marks. */
+export function leaks(secrets: ReadonlyMap<string, string>, roots: readonly string[]): string[] {
+  const all = roots.flatMap((root) => [root, join(root, ARCHIVE)]).filter(existsSync);
+  return all.flatMap((root) =>
+    [...marksBelow(root)].flatMap(([mark, path]) =>
+      secrets.has(mark) ? `leaked: ${secrets.get(mark)} is ${path}` : [],
+    ),
+  );
 }
 
 /** The lines of `diff -r` that are not about an ignored path. */

@@ -1,10 +1,15 @@
 // Three members of a team group edit, rename and delete in one folder, write to open files, and change selections and ignore rules, while
-// their daemons are killed at random. Half-way, one of them loses the folder.
+// a keeper follows and a visitor uploads through a link. The daemons and the gateway are killed at random. Half-way, one member loses the
+// folder, and in the second half the tracker is restored from backups.
 //
-//   npm run soak:folders -- [--minutes 1] [--tree DIR] [--seed N]
+//   npm run soak:folders -- [--minutes 1] [--restores 2] [--tree DIR] [--seed N]
 //
-// With --tree, the folder starts as a copy of DIR. At the end `diff -r` may show only ignored paths, every text that was written must exist
-// unless a member deleted it or only the lost folder had it, and a directory that only one member works in must be exactly as that member left it.
+// With --tree, the folder starts as a copy of DIR. At the end:
+//   - `diff -r` shows only ignored paths, also for the keeper;
+//   - every text that was written exists, unless a member deleted it or only the lost folder had it;
+//   - so does every acknowledged upload. If a restore has stranded it, `mt gateway --stranded` gives it back;
+//   - no ignored secret is on another computer, also if a restore has lost its rule.
+// Until the first restore, a directory that only one member works in must be exactly as that member left it.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -12,11 +17,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { MESSAGES } from '../../daemon/folder/core/messages.ts';
 import { ARCHIVE, Folder, Scene } from '../harness/folders.ts';
+import { Gateway } from '../harness/gateway.ts';
 import { describe, parseError } from '../harness/mt.ts';
-import { World } from '../harness/world.ts';
+import { until } from '../harness/until.ts';
+import { type Daemon, World } from '../harness/world.ts';
 import { Prng } from '../sim/prng.ts';
-import { differences, marksBelow } from './checks.ts';
-import { Settings } from './settings.ts';
+import { differences, leaks, marksBelow } from './checks.ts';
+import { Restores } from './restores.ts';
+import { Secrets } from './secrets.ts';
+import { removeRules, Settings } from './settings.ts';
+import { INBOX, Uploads } from './uploads.ts';
 import { Worker } from './worker.ts';
 
 const ACTION_MS_MEAN = 150;
@@ -24,21 +34,26 @@ const ACTION_MS_MEAN = 150;
 const BREAK_MS = 3_000;
 const BREAK_CHANCE = 0.03;
 const SETTING_MS_MEAN = 8_000;
+const SECRET_MS_MEAN = 2_000;
+const UPLOAD_MS_MEAN = 500;
 const LIFE_MS_MEAN = 10_000;
 const DOWN_MS_MEAN = 1_500;
 /** One `mt wait` stays below the harness's limit for a command. A large tree needs several. */
 const WAIT_SECONDS = 100;
+const SECRETS_WAIT_SECONDS = 10;
 const WAITS_MAX = 6;
 const PROBLEMS_SHOWN_MAX = 40;
 
 const { values: flags } = parseArgs({
   options: {
     minutes: { type: 'string', default: '1' },
+    restores: { type: 'string', default: '2' },
     tree: { type: 'string' },
     seed: { type: 'string', default: String(Math.floor(Math.random() * 1e9)) },
   },
 });
 console.log(`seed ${flags.seed} (draws the actions and kills; timing is the machine's)`);
+const RESTORE_COUNT = Number(flags.restores);
 const random = new Prng(Number(flags.seed));
 const world = new World({ trackerCount: 1 });
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -46,69 +61,116 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 }
 const problems = await soak().catch((error: Error) => [error.stack ?? error.message]);
 if (problems.length > 0) console.error(`${world.logs()}\n\n${problems.slice(0, PROBLEMS_SHOWN_MAX).join('\n')}`);
-console.log(problems.length === 0 ? 'The folders are equal, and nothing is lost.' : `Problems: ${problems.length}`);
+console.log(
+  problems.length === 0 ? 'The folders are equal, and nothing is lost or leaked.' : `Problems: ${problems.length}`,
+);
 await world.close();
 process.exit(problems.length === 0 ? 0 : 1);
 
 async function soak(): Promise<string[]> {
-  const folders = await setUp();
-  const initial = marksBelow(join(folders[0]!.root, 'shared'));
-  await converge(folders, 'the first sync');
+  const { folders, keeper, gateway } = await setUp();
+  const [owner, everyone] = [folders[0]!, [...folders, keeper]];
+  const initial = marksBelow(owner.path('shared'));
+  await converge(everyone, 'the first sync');
+  const uploads = await Uploads.open(gateway, owner);
   const trash = join(world.dir, 'trash');
-  mkdirSync(trash);
-  const workers = folders.map((folder) => new Worker(folder, trash, random.fork()));
+  const trashOf = ({ member }: Folder) => join(trash, member.name);
+  for (const folder of folders) mkdirSync(trashOf(folder), { recursive: true });
+  const workers = folders.map((folder) => new Worker(folder, trashOf(folder), random.fork()));
   const names = folders.map(({ member }) => member.name);
   const settings = folders.map((folder, index) => new Settings(folder, names.toSpliced(index, 1), random.fork()));
+  const secrets = folders.map((folder) => new Secrets(folder, random.fork()));
+  const restores = new Restores(world, owner, uploads.linkId);
   let kills = 0;
-  const runHalf = async () => {
-    const over = AbortSignal.timeout(Math.round(Number(flags.minutes) * 30_000));
+  const runHalf = async (restoreCount: number) => {
+    const ending = new AbortController();
+    const over = ending.signal;
+    const halfMs = Number(flags.minutes) * 30_000;
     await Promise.all([
-      ...folders.map((folder) => killAtRandom(folder, random.fork(), over, () => kills++)),
+      (restoreCount > 0 ? restores.run(restoreCount, halfMs) : sleep(halfMs)).finally(() => ending.abort()),
+      ...[...everyone.map(({ member }) => member), gateway].map((one) =>
+        killAtRandom(one, random.fork(), over, () => kills++),
+      ),
       ...workers.map((worker) => work(worker, random.fork(), over)),
-      ...settings.map((one) => changeAtRandom(one, random.fork(), over)),
+      ...settings.map((one) => repeat(() => one.change(), SETTING_MS_MEAN, random.fork(), over)),
+      ...secrets.map((one) => repeat(() => one.write(restores.ending), SECRET_MS_MEAN, random.fork(), over)),
+      repeat(() => uploads.send(), UPLOAD_MS_MEAN, random.fork(), over),
     ]);
     for (const worker of workers) worker.closeFiles();
   };
-  await runHalf();
+  await runHalf(0);
+  const problems = workers.flatMap((worker) => worker.checkOwnDirectory());
   const victim = random.int(0, folders.length - 1);
-  workers[victim]!.giveUpOwnDirectory();
-  const lost = await loseFolder(folders[victim]!, folders.toSpliced(victim, 1));
-  await runHalf();
-  const changes = settings.reduce((sum, one) => sum + one.changes, 0);
+  for (const worker of RESTORE_COUNT > 0 ? workers : [workers[victim]!]) worker.giveUpOwnDirectory();
+  const lost = await loseFolder(folders[victim]!, folders.toSpliced(victim, 1), keeper);
+  await runHalf(RESTORE_COUNT);
+  const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
   console.log(
-    `${workers.map(({ actions }) => actions).join(' + ')} actions, ${changes} changes of settings, ${kills} kills`,
+    `${workers.map(({ actions }) => actions).join(' + ')} actions, ${sum(settings.map(({ changes }) => changes))} changes of settings, ` +
+      `${sum(secrets.map(({ written }) => written.size))} secrets, ${uploads.written.size} uploads, ${kills} kills, ${RESTORE_COUNT} restores`,
   );
-  for (const [index, one] of settings.entries()) await one.reset(index === 0);
-  await converge(folders, 'the last sync');
+  // Every folder has acted on the last restore before its secrets leave. It may need attention, since a secret can be in a file's way.
+  for (const folder of folders) await folder.sync('--all');
+  await Promise.all(
+    everyone.map(({ member, group }) => member.mt('wait', group, '--timeout', String(SECRETS_WAIT_SECONDS))),
+  );
+  for (const [index, one] of secrets.entries()) one.withdraw(trashOf(folders[index]!));
+  for (const folder of everyone) await removeRules(folder, folder === owner);
+  await converge(everyone, 'the last sync');
 
-  const statuses = await Promise.all(folders.map((folder) => folder.status()));
+  const statuses = await Promise.all(everyone.map((folder) => folder.status()));
   const ignored = statuses.flatMap(({ ignored_paths }) => ignored_paths.map(({ path }) => path));
   console.log(`${statuses[0]!.conflicts} conflict copies, ${new Set(ignored).size} ignored paths`);
   const surviving = new Map([trash, ...folders.map(({ root }) => root)].flatMap((root) => [...marksBelow(root)]));
   // A version that only the lost folder had may have replaced an earlier one, which the others then have in their archives.
-  const archived = new Map(folders.flatMap((folder) => [...marksBelow(folder.path(ARCHIVE))]));
+  const archived = new Map(everyone.flatMap((folder) => [...marksBelow(folder.path(ARCHIVE))]));
   const isKept = (mark: string) =>
     surviving.has(mark) || lost.alone.has(mark) || (lost.all.has(mark) && archived.has(mark));
-  const written = [...initial, ...workers.flatMap((worker) => [...worker.written])];
+  const rescued = await rescueStranded(
+    uploads,
+    [...uploads.written.keys()].filter((mark) => !isKept(mark)),
+  );
+  const written = [...initial, ...[...workers, ...secrets, uploads].flatMap((writer) => [...writer.written])];
+  const placesOf = (folder: Folder) => [folder.root, `${folder.root}-lost`, trashOf(folder)];
   return [
-    ...folders.slice(1).flatMap(({ root }) => differences(folders[0]!.root, root, ignored)),
-    ...written.filter(([mark]) => !isKept(mark)).map(([mark, path]) => `lost: ${mark}, written to ${path}`),
+    ...problems,
+    ...everyone.slice(1).flatMap(({ root }) => differences(owner.root, root, ignored)),
+    ...written
+      .filter(([mark]) => !isKept(mark) && !rescued.has(mark))
+      .map(([mark, path]) => `lost: ${mark}, written to ${path}`),
+    ...secrets.flatMap((one, index) => leaks(one.written, everyone.toSpliced(index, 1).flatMap(placesOf))),
     ...workers.flatMap((worker) => worker.checkOwnDirectory()),
   ];
 }
 
-async function setUp(): Promise<Folder[]> {
+async function setUp(): Promise<{ folders: Folder[]; keeper: Folder; gateway: Gateway }> {
   await world.startTrackers();
-  const people = await world.people('ann', 'bob', 'cat');
+  const [people, gateway] = await Promise.all([world.people('ann', 'bob', 'cat', 'kim'), new Gateway(world).start()]);
   const scene = new Scene(world, 'lab', people);
   const folders = [...(await scene.join()), new Folder(people.cat, 'lab')];
-  await scene.admit(people.ann, people.cat);
-  folders[0]!.write({ shared: null });
+  const keeper = new Folder(people.kim, 'lab');
+  for (const member of [people.cat, people.kim]) await scene.admit(people.ann, member);
+  folders[0]!.write({ shared: null, [INBOX]: null });
   if (flags.tree !== undefined) {
     execFileSync('cp', ['-RP', '--preserve=mode,timestamps', `${resolve(flags.tree)}/.`, folders[0]!.path('shared')]);
   }
   for (const folder of folders) await folder.sync('--guard', 'off');
-  return folders;
+  await keeper.ok('keep', keeper.root);
+  return { folders, keeper, gateway };
+}
+
+/** @param missing the acknowledged uploads that no folder has. The gateway lists them after its next check. @returns the marks that it gave. */
+async function rescueStranded(uploads: Uploads, missing: readonly string[]): Promise<Map<string, string>> {
+  const directory = join(world.dir, 'rescued');
+  mkdirSync(directory);
+  const hasAll = async () => {
+    await uploads.rescue(directory);
+    const marks = marksBelow(directory);
+    return missing.every((mark) => marks.has(mark));
+  };
+  if (missing.length > 0) await until('they are rescued', hasAll, { everyMs: 1_000 }).catch(console.error);
+  console.log(`${missing.length} uploads were in no folder`);
+  return marksBelow(directory);
 }
 
 async function work(worker: Worker, random: Prng, over: AbortSignal): Promise<void> {
@@ -118,10 +180,10 @@ async function work(worker: Worker, random: Prng, over: AbortSignal): Promise<vo
   }
 }
 
-async function changeAtRandom(settings: Settings, random: Prng, over: AbortSignal): Promise<void> {
+async function repeat(act: () => Promise<void>, pauseMsMean: number, random: Prng, over: AbortSignal): Promise<void> {
   while (!over.aborted) {
-    await settings.change();
-    await sleep(random.exponential(SETTING_MS_MEAN), null, { signal: over }).catch(() => {});
+    await act();
+    await sleep(random.exponential(pauseMsMean), null, { signal: over }).catch(() => {});
   }
 }
 
@@ -130,7 +192,12 @@ async function changeAtRandom(settings: Settings, random: Prng, over: AbortSigna
  * disks are read, so that none acts on a proof from before.
  * @returns the marks that it had, and those of them that no other folder had.
  */
-async function loseFolder(folder: Folder, others: readonly Folder[]): Promise<Record<'all' | 'alone', Set<string>>> {
+async function loseFolder(
+  folder: Folder,
+  syncing: readonly Folder[],
+  keeper: Folder,
+): Promise<Record<'all' | 'alone', Set<string>>> {
+  const others = [...syncing, keeper];
   await Promise.all(others.map(({ member }) => member.program.kill()));
   renameSync(folder.root, `${folder.root}-lost`);
   const all = new Set(
@@ -140,22 +207,27 @@ async function loseFolder(folder: Folder, others: readonly Folder[]): Promise<Re
   console.log(`${folder.member.name} lost the folder, with ${alone.size} of ${all.size} texts that no other one had`);
   await Promise.all(others.map(({ member }) => member.start()));
   // Both others now deselect what the lost folder is still listed for.
-  for (const other of others) await other.ok('sync', '--skip', 'shared');
+  for (const other of syncing) await other.ok('sync', '--skip', 'shared');
   await sleep(BREAK_MS);
   await folder.sync();
   return { all, alone };
 }
 
-/** The daemon runs again when this returns. */
-async function killAtRandom({ member }: Folder, random: Prng, over: AbortSignal, onKill: () => void): Promise<void> {
+/** The program runs again when this returns. */
+async function killAtRandom(
+  host: Daemon | Gateway,
+  random: Prng,
+  over: AbortSignal,
+  onKill: () => void,
+): Promise<void> {
   for (;;) {
     await sleep(random.exponential(LIFE_MS_MEAN), null, { signal: over }).catch(() => {});
-    if (!member.program.isRunning) throw new Error(`The daemon of ${member.name} ended by itself`);
+    if (!host.program.isRunning) throw new Error(`${host.program.name} ended by itself`);
     if (over.aborted) return;
-    await member.program.kill();
+    await host.program.kill();
     onKill();
     await sleep(random.exponential(DOWN_MS_MEAN));
-    await member.start();
+    await host.start();
   }
 }
 

@@ -3,11 +3,20 @@ import { existsSync, readdirSync } from 'node:fs';
 import { pathProblem } from '../../codec/group-path.ts';
 import type { Folder } from '../harness/folders.ts';
 import type { Prng } from '../sim/prng.ts';
+import { INBOX } from './uploads.ts';
 
 /** None matches in a member's own directory, whose result must be known exactly. */
 const RULES = ['/shared/**/*.md', '/shared/**/c.txt', '/shared/**/a', '/shared/**/lib/', '/shared/b'];
 const SKIPPED_SHARE = 0.3;
 const SKIPPED_MAX = 50;
+
+/** Removes the rules that this member may remove. */
+export async function removeRules(folder: Folder, isOwner: boolean): Promise<void> {
+  const { rules } = await folder.ok<{ rules: { pattern: string; source: string }[] }>('ignore');
+  const from = (wanted: string) => rules.flatMap(({ pattern, source }) => (source === wanted ? pattern : []));
+  if (from('local').length > 0) await folder.ok('ignore', '--local', '--remove', ...from('local'));
+  if (from('group').length > 0 && isOwner) await folder.ok('ignore', '--remove', ...from('group'));
+}
 
 export class Settings {
   changes = 0;
@@ -35,21 +44,10 @@ export class Settings {
     if (code === 0) this.changes++;
   }
 
-  /** Selects everything, and removes the rules that this member may remove. */
-  async reset(isOwner: boolean): Promise<void> {
-    const folder = this.#folder;
-    await folder.sync('--all');
-    const { rules } = await folder.ok<{ rules: { pattern: string; source: string }[] }>('ignore');
-    for (const { pattern, source } of rules) {
-      if (source === 'local') await folder.ok('ignore', '--local', '--remove', pattern);
-      if (source === 'group' && isOwner) await folder.ok('ignore', '--remove', pattern);
-    }
-  }
-
   #someSkipped(): string[] {
     const shared = this.#folder.path('shared');
     const names = existsSync(shared) ? readdirSync(shared).sort() : [];
-    const paths = [...this.#others.map((name) => `only-${name}`), ...names.map((name) => `shared/${name}`)];
+    const paths = [INBOX, ...this.#others.map((name) => `only-${name}`), ...names.map((name) => `shared/${name}`)];
     // Members often choose the same paths, and then compete to give them up.
     return paths.filter((path) => !pathProblem(path) && this.#random.chance(SKIPPED_SHARE)).slice(0, SKIPPED_MAX);
   }

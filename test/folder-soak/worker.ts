@@ -17,6 +17,9 @@ import { contentOf, type Folder } from '../harness/folders.ts';
 import type { Prng } from '../sim/prng.ts';
 import { markOf } from './checks.ts';
 
+/** Of the files that secrets.ts writes. A worker leaves them alone, since another name would publish them. */
+export const SECRET_PREFIX = 'secret-';
+
 /** Frequent ones are listed more than once. */
 const ACTIONS = [
   'create',
@@ -93,7 +96,7 @@ export class Worker {
     while (this.#open.length > 0) this.#closeOldest();
   }
 
-  /** The folder is about to be lost, and with it whatever was not published. */
+  /** Before the folder is lost with whatever was not published, or a restore brings deleted files back. */
   giveUpOwnDirectory(): void {
     this.#hasOwn = false;
   }
@@ -118,33 +121,23 @@ export class Worker {
     const id = `${this.#name}-${this.actions}`;
     const mark = markOf(id);
     const kind = this.#random.pick(ACTIONS);
-    const directory = this.#someDirectory(root);
+    const directory = someDirectory(root, this.#random);
     const takesDirectory = kind === 'rename' || kind === 'delete';
     const entries = entriesOf(join(root, directory)).filter(
-      (entry) => entry.isFile() || (takesDirectory && entry.isDirectory()),
+      (entry) => (entry.isFile() && !entry.name.startsWith(SECRET_PREFIX)) || (takesDirectory && entry.isDirectory()),
     );
     if (kind === 'create' || kind === 'mkdir' || entries.length === 0) {
       const name = this.#random.chance(0.5) ? this.#random.pick(COMMON_NAMES) : id;
       return { kind: kind === 'mkdir' ? kind : 'create', path: join(directory, name), to: '', mark };
     }
     const path = join(directory, this.#random.pick(entries).name);
-    const parent = this.#random.chance(0.5) ? dirname(path) : this.#someDirectory(root);
+    const parent = this.#random.chance(0.5) ? dirname(path) : someDirectory(root, this.#random);
     return { kind, path, to: join(parent, id), mark };
-  }
-
-  #someDirectory(root: string): string {
-    let directory = '';
-    while (this.#random.chance(0.6)) {
-      const children = entriesOf(join(root, directory)).filter((entry) => entry.isDirectory());
-      if (children.length === 0) break;
-      directory = join(directory, this.#random.pick(children).name);
-    }
-    return directory;
   }
 
   #apply(root: string, { kind, path: relative, to, mark }: Action): void {
     const path = join(root, relative);
-    try {
+    unlessRaced(() => {
       if (kind === 'delete' || kind === 'replace')
         renameSync(path, join(this.#trash, `${this.#name}-${this.#trashed++}`));
       if (kind === 'mkdir') mkdirSync(path);
@@ -154,17 +147,30 @@ export class Worker {
       if (kind === 'edit') appendFileSync(path, mark);
       if (kind === 'create' || kind === 'replace') writeFileSync(path, mark, { flag: 'wx' });
       if (kind === 'edit' || kind === 'create' || kind === 'replace') this.written.set(mark, path);
-    } catch (error) {
-      if (!RACES.has((error as NodeJS.ErrnoException).code ?? '')) throw error;
-    }
+    });
+  }
+}
+
+/** Relative to `root`. */
+export function someDirectory(root: string, random: Prng): string {
+  let directory = '';
+  while (random.chance(0.6)) {
+    const children = entriesOf(join(root, directory)).filter((entry) => entry.isDirectory());
+    if (children.length === 0) break;
+    directory = join(directory, random.pick(children).name);
+  }
+  return directory;
+}
+
+export function unlessRaced<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (RACES.has((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+    throw error;
   }
 }
 
 function entriesOf(directory: string): Dirent[] {
-  try {
-    return readdirSync(directory, { withFileTypes: true });
-  } catch (error) {
-    if (RACES.has((error as NodeJS.ErrnoException).code ?? '')) return [];
-    throw error;
-  }
+  return unlessRaced(() => readdirSync(directory, { withFileTypes: true })) ?? [];
 }
