@@ -4,65 +4,78 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { decodeManifest, pieceSha256 } from '../../codec/content/manifest.ts';
+import { LRUCache } from 'lru-cache';
+import { encodeManifest, type Manifest, pieceSha256 } from '../../codec/content/manifest.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
+import type { FileRef } from '../../codec/ids.ts';
+import { TREE_ENTRIES_MAX } from '../../codec/limits.ts';
+import { getOrInsert } from '../../codec/maps.ts';
 import { type IndexedFile, readTreeIndex } from '../disk/tree/tree-index.ts';
-import type { LocalCopy, Place } from './holder.ts';
+import { sameBytes } from '../system/same-bytes.ts';
+import type { Holder, LocalCopy, Place } from './holder.ts';
 import { readRange } from './read-range.ts';
 
 /** Files that are read for one content. Those whose path fits its name come first. */
 const CANDIDATES_MAX = 64;
+/** Every download searches, so the indexes stay in memory while downloads follow each other. */
+const INDEXES = { maxSize: 4 * TREE_ENTRIES_MAX, ttl: 30_000, ttlAutopurge: true, updateAgeOnGet: true };
 
-interface Member {
-  readonly root: string;
+interface Member extends Place {
+  /** In the bundle's index. */
   readonly file: IndexedFile;
 }
 
 export class BundleSearch {
-  readonly #bundles: Iterable<Place>;
-  #bySize: Promise<Map<number, Member[]>> | null = null;
+  readonly #holders: readonly Holder[];
+  /** By the bundle's path. */
+  readonly #indexes = new LRUCache<string, { tree: Uint8Array; bySize: Map<number, IndexedFile[]> }>(INDEXES);
+  /** The SHA-256 of the pieces that were read, by position and size, so that files of one size are read once for all contents. */
+  readonly #hashes = new WeakMap<IndexedFile, Map<string, Buffer>>();
 
-  constructor(bundles: Iterable<Place>) {
-    this.#bundles = bundles;
+  constructor(holders: readonly Holder[]) {
+    this.#holders = holders;
   }
 
   /** The files that may have the content of a group's file, the likeliest first. */
-  async candidates(fileName: string, sizeBytes: number): Promise<Place[]> {
-    this.#bySize ??= this.#index();
-    const members = (await this.#bySize).get(sizeBytes) ?? [];
+  async candidates({ groupId, fileName }: FileRef, sizeBytes: number): Promise<Member[]> {
     const wanted = `/${pathOfFileName(fileName)}`;
-    const named = members.filter(({ file }) => wanted.endsWith(`/${file.path}`));
-    return [...new Set([...named, ...members.slice(0, CANDIDATES_MAX)])]
-      .slice(0, CANDIDATES_MAX)
-      .map(({ root, file }) => ({ ...file, path: join(root, file.path) }));
-  }
-
-  /** The first candidate whose first and last piece match. A whole large file would take too long for a read of one range. */
-  async find(fileName: string, encoded: Uint8Array): Promise<LocalCopy | null> {
-    const manifest = decodeManifest(encoded);
-    const { size, pieceSize, pieceCount, treeSize } = manifest;
-    if (treeSize !== undefined || size === 0) return null;
-    const hasPiece = async ({ path }: Place, piece: number): Promise<boolean> => {
-      const bytes = await readRange(path, piece * pieceSize, Math.min(pieceSize, size - piece * pieceSize));
-      return bytes !== null && hash('sha256', bytes, 'buffer').equals(pieceSha256(manifest, piece));
-    };
-    for (const place of await this.candidates(fileName, size)) {
-      if ((await hasPiece(place, 0)) && (await hasPiece(place, pieceCount - 1)))
-        return { ...place, within: null, manifest: () => encoded, report: () => {} };
-    }
-    return null;
-  }
-
-  async #index(): Promise<Map<number, Member[]>> {
-    const bySize = new Map<number, Member[]>();
-    for (const { path: root, tree } of this.#bundles) {
-      for (const file of tree ? readTreeIndex(tree).files : []) {
-        const members = bySize.get(file.sizeBytes) ?? [];
-        members.push({ root, file });
-        bySize.set(file.sizeBytes, members);
+    const [named, others]: [Member[], Member[]] = [[], []];
+    for (const holder of this.#holders) {
+      for (const { path: root, tree } of holder.bundles?.(groupId) ?? []) {
+        for (const file of (tree && (await this.#index(root, tree)).get(sizeBytes)) ?? []) {
+          const members = wanted.endsWith(`/${file.path}`) ? named : others;
+          if (members.length < CANDIDATES_MAX) members.push({ ...file, path: join(root, file.path), file });
+        }
       }
-      await nextTurn();
     }
+    return [...named, ...others].slice(0, CANDIDATES_MAX);
+  }
+
+  /** The candidates whose first and last piece match. A whole large file would take too long for a read of one range. */
+  async *find(wanted: FileRef, manifest: Manifest): AsyncGenerator<LocalCopy> {
+    const { size, pieceSize, pieceCount, treeSize } = manifest;
+    if (treeSize !== undefined || size === 0) return;
+    const hasPiece = async ({ path, file }: Member, piece: number): Promise<boolean> => {
+      const hashes = getOrInsert(this.#hashes, file, () => new Map());
+      const [position, length] = [piece * pieceSize, Math.min(pieceSize, size - piece * pieceSize)];
+      const key = `${position} ${length}`;
+      const bytes = hashes.has(key) ? null : await readRange(path, position, length);
+      if (bytes) hashes.set(key, hash('sha256', bytes, 'buffer'));
+      return hashes.get(key)?.equals(pieceSha256(manifest, piece)) ?? false;
+    };
+    for (const member of await this.candidates(wanted, size)) {
+      if ((await hasPiece(member, 0)) && (await hasPiece(member, pieceCount - 1)))
+        yield { ...member, within: null, manifest: () => encodeManifest(manifest), report: () => {} };
+    }
+  }
+
+  async #index(root: string, tree: Uint8Array): Promise<Map<number, IndexedFile[]>> {
+    const known = this.#indexes.get(root);
+    if (known && sameBytes(known.tree, tree)) return known.bySize;
+    const { files } = readTreeIndex(tree);
+    const bySize = Map.groupBy(files, ({ sizeBytes }) => sizeBytes);
+    this.#indexes.set(root, { tree, bySize }, { size: files.length + 1 });
+    await nextTurn();
     return bySize;
   }
 }

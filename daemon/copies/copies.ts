@@ -10,11 +10,17 @@ import { sameFile } from '../system/file-identity.ts';
 import { BundleSearch } from './bundle-search.ts';
 import type { Claim, ContentKey, Holder, LocalCopy, Place, Purpose } from './holder.ts';
 
+/** Copies that one read or download tries. Each holds a descriptor, and a content may have thousands. */
+const TRIED_MAX = 8;
+
 export class Copies {
+  /** For this user only. */
+  readonly inBundles: BundleSearch;
   readonly #holders: readonly Holder[];
 
   constructor(holders: readonly Holder[]) {
     this.#holders = holders;
+    this.inBundles = new BundleSearch(holders);
   }
 
   /** Every copy, without touching the disk. Those with corrupt pieces come last. */
@@ -39,26 +45,40 @@ export class Copies {
     return null;
   }
 
-  /** For this user: the first copy that is unchanged on the disk. Failing that, a changed one, since most of its pieces may still match. */
-  async best(content: ContentKey): Promise<LocalCopy | null> {
-    let changed: LocalCopy | null = null;
+  /**
+   * For this user, who takes each piece from the first copy that has it right: those that are unchanged on the disk, then files inside bundles,
+   * then changed ones, since most of their pieces may still match.
+   * @param content bundles are searched only with its name and its encoded manifest.
+   */
+  async *sources(content: ContentKey & { readonly manifest?: Uint8Array }): AsyncGenerator<LocalCopy, undefined> {
+    const { groupId, fileName, manifest } = content;
+    const changed: LocalCopy[] = [];
+    let count = 0;
     for (const copy of this.find(content, 'own')) {
       const state = await compareShare(copy);
-      if (state === 'intact') return copy;
-      if (state === 'changed') changed ??= copy;
+      if (state === 'changed') changed.push(copy);
+      if (state !== 'intact') continue;
+      yield copy;
+      if (++count === TRIED_MAX) break;
     }
-    return changed;
+    if (fileName && manifest) yield* this.inBundles.find({ groupId, fileName }, decodeManifest(manifest));
+    yield* changed.slice(0, TRIED_MAX);
   }
 
   /**
-   * Opens the first copy that is unchanged, and reports the others.
+   * Opens the copies that are unchanged, one at a time, and reports the others. The caller closes each file that it takes.
    * @throws MtError OVERLOADED if the disk or the system refuses at the moment.
    */
-  async open(content: ContentKey, purpose: Purpose): Promise<{ copy: LocalCopy; file: PieceFile } | null> {
+  async *open(content: ContentKey, purpose: Purpose): AsyncGenerator<{ copy: LocalCopy; file: PieceFile }, undefined> {
+    let count = 0;
     for (const found of this.find(content, purpose)) {
       for (let copy: LocalCopy | null = found; copy; ) {
         const file = await openCopy(content, copy);
-        if (file instanceof PieceFile) return { copy, file };
+        if (file instanceof PieceFile) {
+          yield { copy, file };
+          if (++count === TRIED_MAX) return;
+          break;
+        }
         // A folder may have renamed it meanwhile.
         const now = this.current(content, purpose, copy);
         const hasMoved: boolean = now !== null && now.path !== copy.path;
@@ -66,22 +86,12 @@ export class Copies {
         copy = hasMoved && copy === found ? now : null;
       }
     }
-    return null;
-  }
-
-  /** For this user, when no copy and no peer has a file. One search serves many files. */
-  searchBundles(groupId: string): BundleSearch {
-    return new BundleSearch(this.#bundles(groupId));
   }
 
   /** Fresh proof for another daemon. */
   confirm(groupId: string, claims: readonly Claim[]): boolean[] {
     const answers = this.#holders.map((holder) => holder.confirm?.(groupId, claims));
     return claims.map((_, index) => answers.some((answer) => answer?.[index] === true));
-  }
-
-  *#bundles(groupId: string): Generator<Place> {
-    for (const holder of this.#holders) yield* holder.bundles?.(groupId) ?? [];
   }
 }
 

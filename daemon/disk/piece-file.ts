@@ -214,25 +214,19 @@ export class PieceFile {
     if (this.#users === 0) this.#onUnused?.();
   }
 
-  /** Reads `size` bytes at `position` into `into` at `at`. */
-  read(
-    { into, at, size, position }: { into: Buffer; at: number; size: number; position: number },
-    done: (error: Error | null) => void,
-  ): void {
-    if (this.#closed) return done(new MtError('CLOSED', 'The file is closed'));
+  /** Fills `into` from `position` on. */
+  async read(into: Uint8Array, position: number): Promise<void> {
+    if (this.#closed) throw new MtError('CLOSED', 'The file is closed');
     this.hold();
-    const part = into.subarray(at, at + size);
     const reading =
-      this.#tree?.read(into, at, size, position) ??
-      (this.#referencedContent ? this.readAll(part, position) : this.#readOwn(part, position));
-    const end = (error: Error | null): void => {
-      this.release();
-      done(error);
-    };
-    reading.then(
-      () => end(null),
-      (cause: unknown) => end(toError(cause)),
-    );
+      this.#tree?.read(into, 0, into.length, position) ??
+      (this.#referencedContent ? this.readAll(into, position) : this.#readOwn(into, position));
+    await reading.finally(() => this.release());
+  }
+
+  /** As `read`. @returns whether it succeeded. */
+  async tryRead(into: Uint8Array, position: number): Promise<boolean> {
+    return (await this.read(into, position).catch(() => false)) !== false;
   }
 
   /**
@@ -240,11 +234,7 @@ export class PieceFile {
    * @returns null if the bytes are there already. Errors reject the promise.
    */
   readQuickly(into: Buffer, at: number, size: number, position: number): Promise<void> | null {
-    const readRest = (done: number) =>
-      new Promise<void>((resolve, reject) => {
-        const rest = { into, at: at + done, size: size - done, position: position + done };
-        this.read(rest, (error) => (error ? reject(error) : resolve()));
-      });
+    const readRest = (done: number) => this.read(into.subarray(at + done, at + size), position + done);
     if (this.#closed || this.#tree || this.#referencedContent) return readRest(0);
     try {
       const count = this.io.read(this.fd, into.subarray(at), size, position);
@@ -361,8 +351,4 @@ export function partIsGone(path: string): MtError {
     'PATH_NOT_FOUND',
     `The unfinished file is gone; is its disk mounted? The download goes on when "${path}" is back. To begin anew: mt resume_download`,
   );
-}
-
-function toError(cause: unknown): Error {
-  return cause instanceof Error ? cause : new Error(String(cause));
 }

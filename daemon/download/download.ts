@@ -234,7 +234,7 @@ export class Download {
       {
         signal: this.#opening.signal,
         located: this.#located,
-        basis: (await findSame(ports, this.record, this.#located)) ?? ports.shares.copyOf(this.record),
+        basis: (await findSame(ports, this.record)) ?? ports.shares.copyOf(this.record),
       },
     );
     this.#mustReopen = false;

@@ -102,9 +102,7 @@ async function copyPieces(file: PieceFile, to: FileHandle): Promise<void> {
     const { position: begin, size: pieceSize } = file.place(piece);
     for (let done = 0; done < pieceSize; done += COPY_SIZE) {
       const [position, size] = [begin + done, Math.min(COPY_SIZE, pieceSize - done)];
-      await new Promise<void>((resolve, reject) => {
-        file.read({ into, at: 0, size, position }, (error) => (error ? reject(error) : resolve()));
-      });
+      await file.read(into.subarray(0, size), position);
       await to.write(into, 0, size, position);
     }
   }

@@ -1,13 +1,11 @@
 // One session's access to one content: its manifest, its links to the seeders, and the periodic check that the session may still read it.
 // Consecutive range requests share it.
 
-import { encodeManifest, type Manifest } from '../../codec/content/manifest.ts';
+import type { Manifest } from '../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { TICKET_LIFE_MS } from '../../codec/limits.ts';
 import { openCopy } from '../copies/copies.ts';
-import type { LocalCopy } from '../copies/holder.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
-import { hasPeers } from '../fetch/locating.ts';
 import { isRetryable } from '../trackers/errors.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
 import type { Bans } from './bans.ts';
@@ -33,7 +31,6 @@ export class OpenContent {
   #locatedAtMs = performance.now();
   /** Dialled when the first slice is in no local copy and not cached. */
   #seeders: Seeders | null = null;
-  #inBundle: LocalCopy | null = null;
   #failure: { readonly error: Promise<MtError>; readonly untilMs: number } | null = null;
 
   constructor(parts: { access: ReadAccess; ref: ContentRef; manifest: Manifest; located: LocatedFile; bans: Bans }) {
@@ -58,17 +55,15 @@ export class OpenContent {
     this.#locatedAtMs = performance.now();
   }
 
-  /** A copy on this computer, which the caller closes. @throws MtError OVERLOADED */
-  async openLocal(): Promise<PieceFile | null> {
-    const { copies, identity } = this.access.fetching.ports;
+  /** The copies on this computer, one at a time. The caller closes each. @throws MtError OVERLOADED */
+  async *openLocal(): AsyncGenerator<PieceFile, undefined> {
+    const { copies } = this.access.fetching.ports;
     const content = versionRefOf(this.ref);
-    const opened = await copies.open(content, 'own');
-    if (opened || hasPeers(this.#located, identity)) return opened?.file ?? null;
-    this.#inBundle ??= await copies
-      .searchBundles(content.groupId)
-      .find(content.fileName, encodeManifest(this.manifest));
-    const file = this.#inBundle && (await openCopy(content, this.#inBundle));
-    return typeof file === 'string' ? null : file;
+    for await (const { file } of copies.open(content, 'own')) yield file;
+    for await (const copy of copies.inBundles.find(content, this.manifest)) {
+      const file = await openCopy(content, copy);
+      if (typeof file !== 'string') yield file;
+    }
   }
 
   /** Fetches unverified bytes. @throws MtError NO_SEEDERS, CANCELLED */

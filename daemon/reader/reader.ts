@@ -9,6 +9,7 @@ import { MtError } from '../../codec/errors.ts';
 import { locate } from '../fetch/locating.ts';
 import { hexOf } from '../system/hex.ts';
 import { Bans } from './bans.ts';
+import { LocalFiles } from './local-files.ts';
 import { OpenContent } from './open-content.ts';
 import { type ContentRef, type ReadAccess, versionRefOf, type Wait } from './ports.ts';
 import { ReadAhead } from './read-ahead.ts';
@@ -84,7 +85,7 @@ export class Reader {
   }
 
   async #stream({ content, loader }: Opened, { first, length }: ByteRange, sink: ByteSink, wait: Wait): Promise<void> {
-    const local = await content.openLocal();
+    const local = new LocalFiles(content.openLocal());
     const done = new AbortController();
     const signal = AbortSignal.any([wait.signal, content.signal, done.signal]);
     const sliceSize = sliceSizeOf(content.manifest);
@@ -104,7 +105,7 @@ export class Reader {
       });
     } finally {
       done.abort();
-      await local?.close();
+      await local.close();
     }
   }
 

@@ -18,7 +18,7 @@ const MIXED_FAILURES_MAX = 3;
 
 /** What differs between the reads of one content. */
 export interface ReadPlan {
-  readonly local: PieceFile | null;
+  readonly local: AsyncIterable<PieceFile>;
   readonly patienceMs: number;
   readonly signal: AbortSignal;
   /** Whether a slice is worth caching. */
@@ -66,7 +66,7 @@ export class SliceLoader {
     plan: ReadPlan,
   ): Promise<void> {
     const matches = () => inOwnTurn(() => proof.matches(slice, into));
-    for (const place of this.#placesOf(plan)) {
+    for await (const place of this.#placesOf(plan)) {
       if ((await place(slice, into, demand)) && (await matches())) return;
     }
     for (;;) {
@@ -77,12 +77,9 @@ export class SliceLoader {
     if (plan.isCached(slice.index)) await this.#store(slice, into);
   }
 
-  #placesOf({ local }: ReadPlan): Place[] {
-    const cached: Place = ({ index }, into) => this.#cache.get(this.#content.ref, index, into);
-    if (!local) return [cached];
-    const copy: Place = ({ position, size }, into) =>
-      new Promise((resolve) => local.read({ into, at: 0, size, position }, (error) => resolve(error === null)));
-    return [copy, cached];
+  async *#placesOf({ local }: ReadPlan): AsyncGenerator<Place> {
+    for await (const file of local) yield ({ position }, into) => file.tryRead(into, position);
+    yield ({ index }, into) => this.#cache.get(this.#content.ref, index, into);
   }
 
   /** A content that was dropped from the cache has been ended before, so no late slice brings it back. */
@@ -103,7 +100,7 @@ export class SliceLoader {
 
   /** Hashes a whole large piece. A fetched one is cached meanwhile if it fits; otherwise its slices are fetched a second time. */
   async #prove(piece: number, plan: ReadPlan): Promise<PieceProof> {
-    for (const place of this.#placesOf(plan)) {
+    for await (const place of this.#placesOf(plan)) {
       const proof = await this.#scan(piece, place, plan.signal);
       if (proof) return proof;
     }

@@ -1,6 +1,7 @@
 // The in-memory index of all users' shares. There may be 100,000, listed several times a second, so nothing is stored
 // twice and the list is cached until a change.
 import type { FileRef } from '../../codec/ids.ts';
+import { getOrInsert } from '../../codec/maps.ts';
 import type { ServableShare, ShareChange, ShareRecord } from '../store/share-store.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { VersionStanding } from '../transfer/ports.ts';
@@ -10,6 +11,8 @@ type Files = Map<string, ShareRecord>;
 export class ShareRecords {
   /** By user, then group, then file name. */
   readonly #users = new Map<string, Map<string, Files>>();
+  /** The directories among them, which every download searches. */
+  readonly bundles = new Set<ShareRecord>();
   readonly #lists = new Map<string, readonly ShareRecord[]>();
 
   constructor(records: Iterable<ShareRecord>) {
@@ -23,25 +26,23 @@ export class ShareRecords {
   /** Inserts the record, or replaces one with the same name. */
   set(record: ShareRecord): void {
     const { userId, groupId, fileName } = record;
-    const groups = this.#users.get(userId) ?? new Map<string, Files>();
-    const files = groups.get(groupId) ?? new Map<string, ShareRecord>();
-    this.#users.set(userId, groups.set(groupId, files.set(fileName, record)));
+    this.bundles.delete(this.get(userId, record)!);
+    if (record.tree) this.bundles.add(record);
+    const groups = getOrInsert(this.#users, userId, () => new Map());
+    getOrInsert(groups, groupId, () => new Map()).set(fileName, record);
     this.#lists.delete(userId);
   }
 
   delete({ userId, groupId, fileName }: ShareRecord): void {
+    this.bundles.delete(this.get(userId, { groupId, fileName })!);
     this.#users.get(userId)?.get(groupId)?.delete(fileName);
     this.#lists.delete(userId);
   }
 
   /** A snapshot: a later change creates a new list. */
   of(userId: string): readonly ShareRecord[] {
-    const known = this.#lists.get(userId);
-    if (known) return known;
-    const groups = [...(this.#users.get(userId)?.values() ?? [])];
-    const list = groups.flatMap((files) => [...files.values()]);
-    this.#lists.set(userId, list);
-    return list;
+    const groups = this.#users.get(userId)?.values() ?? [];
+    return getOrInsert(this.#lists, userId, () => [...groups].flatMap((files) => [...files.values()]));
   }
 
   all(): readonly ShareRecord[] {
@@ -53,11 +54,7 @@ const damagedIn = new WeakMap<readonly ShareRecord[], readonly ShareRecord[]>();
 
 /** The shares with corrupt pieces. Cached, since the same 100,000 records are queried every few seconds. */
 export function damagedAmong(records: readonly ShareRecord[]): readonly ShareRecord[] {
-  const known = damagedIn.get(records);
-  if (known) return known;
-  const damaged = records.filter(({ corrupt }) => corrupt);
-  damagedIn.set(records, damaged);
-  return damaged;
+  return getOrInsert(damagedIn, records, () => records.filter(({ corrupt }) => corrupt));
 }
 
 export function newRecord(

@@ -72,7 +72,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /** The group's directories among the shares and earlier copies. */
   bundles(groupId: string): LocalVersion[] {
-    return [...this.records(), ...this.versions.of(groupId)].filter((one) => one.tree && one.groupId === groupId);
+    const own = [...this.#records.bundles].filter(({ userId }) => userId === this.session?.userId);
+    return [...own, ...this.versions.of(groupId)].filter((one) => one.tree && one.groupId === groupId);
   }
 
   copiesAt(file: FileRef, path: string): ServableShare[] {

@@ -82,7 +82,7 @@ export function mayOthersWrite(directory: Access): boolean {
 
 /**
  * Whether a file may be a hard link that another user made to a file that they cannot read: it has a second name, and
- * those who can write to its directory have no access to its content. (Linux forbids such symlinks when
+ * those who can write to its directory have no access to its content. (Linux forbids such links when
  * fs.protected_hardlinks is 1.)
  */
 export function mayBePlanted(file: Access & Pick<BigIntStats, 'nlink'>, directory: Access): boolean {

@@ -76,11 +76,11 @@ export class BatchFetcher {
       if (!(await deliverFrom(copies.find({ ...item, groupId }, 'own'), item, request))) remote.push(item);
     }
     const errors = new Map<number, MtError>();
-    const bundles = copies.searchBundles(groupId);
     await forEachConcurrently(await this.#stream(request, remote), SINGLES_AT_ONCE, async ({ item, error, next }) => {
       const failure = next === 'older' ? await this.#fetchFromOlder(request, item) : error;
-      if (failure && !(await deliverFrom(await bundles.candidates(item.fileName, item.sizeBytes), item, request)))
-        errors.set(item.index, failure);
+      if (!failure) return;
+      const members = await copies.inBundles.candidates({ ...item, groupId }, item.sizeBytes);
+      if (!(await deliverFrom(members, item, request))) errors.set(item.index, failure);
     });
     return errors;
   }

@@ -7,7 +7,6 @@ import type { PieceFile } from '../../disk/piece-file.ts';
 import { fileError } from '../../system/disk-error.ts';
 import type { LocatedFile, PeerPorts } from '../../transfer/ports.ts';
 import type { OpenContext, SwarmRequest, Target } from '../context.ts';
-import { hasPeers } from '../locating.ts';
 import { fetchInto } from '../piece-fetch.ts';
 import { Basis, type BasisFile } from './basis.ts';
 import { BasisReferences } from './basis-references.ts';
@@ -18,6 +17,7 @@ import { reuseBasis } from './reuse.ts';
 
 /** After this long without a piece, the download continues as an ordinary one. */
 const STALL_MS_MAX = 5_000;
+const NOTHING: Reused = { bytesFetched: 0, references: null };
 
 interface ReuseCall {
   /** The local copy to search, if any. */
@@ -28,7 +28,11 @@ interface ReuseCall {
   readonly located: LocatedFile | null;
 }
 
+type Opened = { readonly file: PieceFile; readonly verified: readonly number[] };
+export type Reused = { readonly bytesFetched: number; readonly references: BasisReferences | null };
+
 /**
+ * Takes what the basis has. A copy may be corrupt without any sign, so pieces that are still missing are looked for in the content's other copies.
  * @param opened the download's file and its verified pieces.
  * @returns the bytes fetched from peers and, for a directory, the references into its basis.
  * @throws MtError DISK_FULL, PERMISSION
@@ -36,14 +40,38 @@ interface ReuseCall {
 export async function reuseEarlier(
   context: OpenContext,
   request: SwarmRequest,
-  { file, verified }: { file: PieceFile; verified: readonly number[] },
-  { basis, onGained, signal, located }: ReuseCall,
-): Promise<{ bytesFetched: number; references: BasisReferences | null }> {
+  { file, verified: before }: Opened,
+  call: ReuseCall,
+): Promise<Reused> {
+  const verified = [...before];
+  const onGained: OnGained = (piece, slot, done) => {
+    verified.push(piece);
+    call.onGained(piece, slot, done);
+  };
+  const isOver = () => verified.length === file.content.manifest.pieceCount || call.signal.aborted;
+  const { basis } = call;
+  if (!basis || isOver()) return NOTHING;
+  const reused = await reuseOne(context, request, { file, verified }, { ...call, basis, onGained, isFirst: true });
+  let { bytesFetched } = reused;
+  for await (const copy of isOver() ? [] : context.ports.copies.sources(request)) {
+    if (copy.path === basis.path) continue;
+    const next = { ...call, basis: { ...copy, manifest: request.manifest }, onGained, isFirst: false };
+    bytesFetched += (await reuseOne(context, request, { file, verified }, next)).bytesFetched;
+    if (isOver()) break;
+  }
+  return { ...reused, bytesFetched };
+}
+
+/** Only the first basis is referenced. The pieces of a later one are copied. */
+async function reuseOne(
+  context: OpenContext,
+  request: SwarmRequest,
+  { file, verified }: Opened,
+  { basis: share, isFirst, onGained, signal, located }: ReuseCall & { basis: BasisFile; isFirst: boolean },
+): Promise<Reused> {
   const { manifest, manifestHash } = file.content;
-  const isWhole = verified.length === manifest.pieceCount;
-  const share = isWhole ? null : basis;
-  const old = share && (await Basis.open(share));
-  if (!share || !old) return { bytesFetched: 0, references: null };
+  const old = await Basis.open(share);
+  if (!old) return NOTHING;
   const { disk, pool } = context.resources;
   const willBeRemoved = share.path === request.destination;
   const wanted = { file: request.versionRef, manifest, manifestHash, peer: request.peer };
@@ -65,7 +93,8 @@ export async function reuseEarlier(
   };
   let references: BasisReferences | null = null;
   try {
-    if (old.tree && manifest.treeSize) references = await BasisReferences.of(old, { file, disk, willBeRemoved });
+    if (isFirst && old.tree && manifest.treeSize)
+      references = await BasisReferences.of(old, { file, disk, willBeRemoved });
     // The file closes the basis.
     if (references) await file.useReferences(references);
     const oldManifest = decodeManifest(share.manifest);
@@ -80,18 +109,8 @@ export async function reuseEarlier(
   }
 }
 
-/**
- * A local copy of the wanted content itself. Bundles are searched only if no peer is known to have it.
- * @param located null if the trackers were not asked.
- */
-export async function findSame(
-  { copies, identity }: PeerPorts,
-  target: Target,
-  located: LocatedFile | null,
-): Promise<BasisFile | null> {
-  const { groupId, fileName, manifest } = target;
-  const isLastResort = !located || !hasPeers(located, identity);
-  const copy =
-    (await copies.best(target)) ?? (isLastResort ? await copies.searchBundles(groupId).find(fileName, manifest) : null);
-  return copy && { ...copy, manifest };
+/** The best local copy of the wanted content itself. */
+export async function findSame({ copies }: PeerPorts, target: Target): Promise<BasisFile | null> {
+  const { value: copy } = await copies.sources(target).next();
+  return copy ? { ...copy, manifest: target.manifest } : null;
 }

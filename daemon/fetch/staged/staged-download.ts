@@ -155,7 +155,7 @@ export class StagedDownload {
     const { ports } = this.#context;
     const isAlone = !hasPeers(located, ports.identity);
     // A similar content is useful only with a peer.
-    const basis = (await findSame(ports, wanted, located)) ?? (isAlone ? null : await this.#findSimilar());
+    const basis = (await findSame(ports, wanted)) ?? (isAlone ? null : await this.#findSimilar());
     const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(wanted.destination));
     if (isHopeless) throw noSeeders(wanted.fileName);
     this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
@@ -229,7 +229,8 @@ export class StagedDownload {
   async #findSimilar(): Promise<BasisFile | null> {
     const { groupId, basis } = this.request;
     if (!basis) return null;
-    const copy = await this.#context.ports.copies.best({ groupId, manifestHash: Buffer.from(basis, 'hex') });
+    const { copies } = this.#context.ports;
+    const { value: copy } = await copies.sources({ groupId, manifestHash: Buffer.from(basis, 'hex') }).next();
     const manifest = copy?.manifest();
     return copy && manifest ? { ...copy, manifest } : null;
   }

@@ -15,7 +15,7 @@ import type { LocatedFile } from '../../transfer/ports.ts';
 import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
 import type { BasisReferences } from '../delta/basis-references.ts';
-import { reuseEarlier } from '../delta/delta-transfer.ts';
+import { type Reused, reuseEarlier } from '../delta/delta-transfer.ts';
 import type { OnGained } from '../delta/piece-pipeline.ts';
 import { isAt, openPartFile, restorePart } from '../part-file.ts';
 import { explainStall, type Reason } from '../reasons.ts';
@@ -49,8 +49,6 @@ export interface OpenDownloadEvents {
   /** The trackers refused permanently. */
   onRefused(error: MtError): void;
 }
-
-type Reused = Awaited<ReturnType<typeof reuseEarlier>>;
 
 export class OpenDownload {
   readonly file: PieceFile;

@@ -213,7 +213,7 @@ export class Serving implements Gate {
   async #open(file: FileRef, wanted: Uint8Array): Promise<Served> {
     const { copies } = this.#ports;
     const key = { ...file, manifestHash: wanted };
-    const opened = await copies.open(key, 'peer');
+    const { value: opened } = await copies.open(key, 'peer').next();
     if (!opened) throw notShared();
     const { copy, file: pieceFile } = opened;
     pieceFile.io = await pieceIoFor(copy.path);

@@ -74,10 +74,7 @@ export class DeltaServer {
     const { position, size } = this.#file.place(piece);
     if (size > DELTA_PIECE_SIZE_MAX) return null;
     const into = memory.subarray(0, size);
-    const isRead = await new Promise<boolean>((resolve) =>
-      this.#file.read({ into, at: 0, size, position }, (error) => resolve(error === null)),
-    );
-    if (!isRead) return null;
+    if (!(await this.#file.tryRead(into, position))) return null;
     const signatures = encodeSignatures(into, this.#file.content.manifest.pieceSize);
     this.#signatures.set(piece, signatures);
     return signatures;

@@ -49,11 +49,7 @@ export class PieceChecker {
 /** Adapts an open share to a HashSource. */
 export function sourceOf(file: PieceFile): HashSource {
   return {
-    read: (view, _at, size, position) =>
-      new Promise((resolve, reject) => {
-        const into = Buffer.from(view.buffer, view.byteOffset, view.byteLength);
-        file.read({ into, at: 0, size, position }, (error) => (error ? reject(error) : resolve({ bytesRead: size })));
-      }),
+    read: (view, _at, size, position) => file.read(view.subarray(0, size), position).then(() => ({ bytesRead: size })),
   };
 }
 

@@ -165,7 +165,7 @@ export class Repairer {
           const { position, size } = fetched.place(piece);
           for (let done = 0; done < size; done += COPY_SIZE) {
             const part = buffer.subarray(0, Math.min(COPY_SIZE, size - done));
-            await readPart(fetched, part, position + done);
+            await fetched.read(part, position + done);
             await inPlace.write(part, position + done);
           }
         }
@@ -208,10 +208,4 @@ export class Repairer {
 function keptAs([first, ...others]: readonly string[]): string {
   const more = others.length === 0 ? '' : `, and ${others.length} more beside it`;
   return `The file as it was found is kept as "${first}"${more}`;
-}
-
-function readPart(file: PieceFile, into: Buffer, position: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    file.read({ into, at: 0, size: into.length, position }, (error) => (error ? reject(error) : resolve()));
-  });
 }

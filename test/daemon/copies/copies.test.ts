@@ -23,8 +23,8 @@ test(
     appendFileSync(join(home, 'changed'), '!');
     shares.change(record('corrupt'), { corrupt: Uint8Array.of(0x80) });
     const content = { ...all[0]!, fileName: 'corrupt' };
-    assert.is((await copies.best(content))?.fileName, 'intact');
-    const opened = await copies.open(content, 'peer');
+    assert.is((await copies.sources(content).next()).value?.fileName, 'intact');
+    const { value: opened } = await copies.open(content, 'peer').next();
     await opened?.file.close();
     assert.is(opened?.copy.fileName, 'intact');
     const left = [...copies.find(content, 'peer')].map(({ fileName }) => fileName);
@@ -66,7 +66,8 @@ test(
       });
       const copies = new Copies([spool]);
       for (const purpose of ['own', 'peer'] as const) {
-        const opened = await copies.open({ groupId: GROUP, manifestHash: Buffer.from(hash, 'hex') }, purpose);
+        const content = { groupId: GROUP, manifestHash: Buffer.from(hash, 'hex') };
+        const { value: opened } = await copies.open(content, purpose).next();
         assert.is(opened?.copy.sizeBytes, bytes.length);
         await opened?.file.close();
       }

@@ -1,5 +1,7 @@
 // Every kind of copy on this computer, with every reader. Bob has published the files and is off, and Ann has their bytes under other names.
-import { readFileSync } from 'node:fs';
+
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -43,11 +45,34 @@ async function share(ann: Folder): Promise<void> {
   for (const { name } of FILES) await ann.upload(directory.path(name));
 }
 
+/** Changes a byte and keeps the modification time, as a failing disk does. */
+function rot(path: string, position: number): void {
+  execFileSync('touch', ['-r', path, `${path}.times`]);
+  const bytes = readFileSync(path);
+  bytes[position]! ^= 1;
+  writeFileSync(path, bytes);
+  execFileSync('touch', ['-r', `${path}.times`, path]);
+  rmSync(`${path}.times`);
+}
+
+/** Shares the bytes under names with this prefix, and then corrupts them. */
+async function shareRotten(ann: Folder, prefix: string): Promise<void> {
+  const directory = new Folder(ann.member, ann.group, ann.member.path(`rotten-${ann.group}`));
+  for (const { reader, size, name } of FILES) {
+    directory.write({ [prefix + name]: textOf(ann.group, reader, size) });
+    await ann.upload(directory.path(prefix + name));
+    rot(directory.path(prefix + name), 500);
+  }
+}
+
 const ANY_NAME = ['want/cat/large'];
 const follow = async (ann: Folder) => await (await ann.sync('--skip', 'want')).ok('wait');
 
 const KINDS: Record<string, Kind> = {
   share: { make: share, served: ['cat-large'] },
+  // The corrupt copy is the first by its name and by its age.
+  'corrupt-then-share': { make: (ann) => shareRotten(ann, '0').then(() => share(ann)), served: ['cat-large'] },
+  'corrupt-then-bundle': { make: (ann) => shareRotten(ann, '0').then(() => ann.upload(loose(ann).root)), served: null },
   earlier: {
     served: ['cat-large', '--version', '1'],
     async make(ann) {
@@ -116,6 +141,7 @@ test.before(async () => {
   try {
     wire = (await trackerBehindWire(world)).relay;
     people = await world.people('ann', 'bob', 'cy');
+    await world.allowManyGroups();
     await Promise.all(kinds.map(([group, kind]) => prepare(group, kind)));
     await people.bob.program.stop();
   } catch (error) {
@@ -174,6 +200,30 @@ testKinds('a folder', async (group) => {
   if (group === 'paused') return;
   const ann = await new Folder(people.ann, group).sync('--only', 'want/sync');
   for (const [size, text] of Object.entries(wantedBy(group, 'sync'))) await ann.untilHas(`want/sync/${size}`, text);
+});
+
+test('a file inside a bundle is used although a peer is listed; a purged content and one of another group are not', async () => {
+  const { ann, cy } = people;
+  const [lab, other] = [new Folder(cy, 'listed'), new Folder(ann, 'other')];
+  await world.group('listed', cy, ann);
+  await world.group('other', cy, ann);
+  const { path } = cy.file('wanted', SIZES.large);
+  const item = new Folder(ann, 'listed', ann.path('listed-item'));
+  item.write({ small: 'small' });
+  copyFileSync(path, item.path('inner'));
+  await item.upload(item.root);
+  await lab.upload(path);
+  await cy.ok('upload_file', path, 'other');
+  const before = (await ann.ok('status')).bytes_downloaded;
+  assert.is((await ann.mt('cat', 'listed', 'wanted')).code, 0);
+  await item.ok('download_file', 'wanted', ann.path('wanted'));
+  assert.is((await ann.ok('status')).bytes_downloaded, before);
+  await lab.ok('remove_file', 'wanted');
+  await lab.ok('purge', 'wanted', '--yes');
+  await ann.fails('NO_SUCH_FILE', 'download_file', 'listed', 'wanted', ann.path('purged'), '--version', '1');
+  await cy.program.stop();
+  assert.is((await ann.mt('cat', other.group, 'wanted', '--timeout', '2')).stdout, '');
+  await cy.start();
 });
 
 test('a file and a bundle by their own names: in the archive, and in a paused folder', async () => {
