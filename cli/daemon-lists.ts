@@ -1,6 +1,7 @@
 // Asks the daemon for the lists that completion needs, while the user waits at the Tab key. It must be quick, and it stays silent if the
 // daemon does not answer.
 
+import { closing } from '../codec/closing.ts';
 import type { ControlApi } from '../codec/control/control-api.ts';
 import type { Params, Result } from '../codec/wire/rpc.ts';
 import type { Lists } from './candidates.ts';
@@ -29,13 +30,10 @@ async function ask<M extends ControlMethod>(
   params: Params<ControlApi, M>,
 ): Promise<Result<ControlApi, M> | null> {
   const options = { signal: AbortSignal.timeout(ANSWER_MS), timeoutMs: ANSWER_MS };
-  let client: ControlClient | null = null;
   try {
-    client = await ControlClient.open(socket, options);
+    using client = closing(await ControlClient.open(socket, options));
     return await client.call(method, params, options);
   } catch {
     return null; // no daemon, nobody logged in, no such group: there is nothing to offer
-  } finally {
-    client?.close();
   }
 }

@@ -1,8 +1,9 @@
 // Connects to the daemon's socket after making sure that it belongs to this user, because passwords are sent to it. The
 // directory of the socket is held open meanwhile, so that nobody can swap it between the check and the connection.
-import { closeSync, constants, existsSync, fstatSync, lstatSync, openSync, type Stats } from 'node:fs';
+import { constants, existsSync, fstatSync, lstatSync, type Stats } from 'node:fs';
 import { connect, type OnReadOpts, type Socket } from 'node:net';
 import { basename, dirname } from 'node:path';
+import { openDescriptor } from '../../codec/system/descriptor.ts';
 import { AS_PLACE, rootOf } from '../../codec/system/open-files.ts';
 import { HAS_PIPES, type Pipe, readPipe } from '../../codec/system/pipes.ts';
 import { lastingSocket, runtimeSocket } from '../../codec/system/places.ts';
@@ -34,16 +35,12 @@ function afterLogout(path: string): string {
 function connectHeld(path: string, onread?: OnReadOpts): Socket {
   const uid = ownUid();
   if (uid === 0) return connect({ path, onread });
-  const directory = openSync(dirname(path), AS_PLACE);
-  try {
-    const held = `${rootOf(directory, dirname(path))}/${basename(path)}`;
-    const isOwn = lstatSync(held).uid === uid && !mayOthersReplace(fstatSync(directory), uid);
-    if (!isOwn) throw Object.assign(new Error('others can put a socket there'), { code: 'EACCES' });
-    // connect(2) is called synchronously, while the directory is still open.
-    return connect({ path: held, onread });
-  } finally {
-    closeSync(directory);
-  }
+  using directory = openDescriptor(dirname(path), AS_PLACE);
+  const held = `${rootOf(directory.fd, dirname(path))}/${basename(path)}`;
+  const isOwn = lstatSync(held).uid === uid && !mayOthersReplace(fstatSync(directory.fd), uid);
+  if (!isOwn) throw Object.assign(new Error('others can put a socket there'), { code: 'EACCES' });
+  // connect(2) is called synchronously, while the directory is still open.
+  return connect({ path: held, onread });
 }
 
 function mayOthersReplace(directory: Stats, uid: number): boolean {

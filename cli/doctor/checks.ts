@@ -6,6 +6,7 @@ import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { CLOCK_SKEW_MS } from '../../codec/auth/ticket.ts';
+import { closing } from '../../codec/closing.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import type { ErrorCode } from '../../codec/errors.ts';
@@ -132,15 +133,11 @@ export async function checkNetwork(isTalking: boolean): Promise<Finding | null> 
 }
 
 async function hasRoute({ family, host }: (typeof ELSEWHERE)[number]): Promise<boolean> {
-  const socket = createSocket(family);
-  try {
-    return await new Promise((resolve) => {
-      socket.once('error', () => resolve(false));
-      socket.connect(DISCARD_PORT, host, (error?: Error) => resolve(!error));
-    });
-  } finally {
-    socket.close();
-  }
+  using socket = closing(createSocket(family));
+  return await new Promise((resolve) => {
+    socket.once('error', () => resolve(false));
+    socket.connect(DISCARD_PORT, host, (error?: Error) => resolve(!error));
+  });
 }
 
 /** Peers dial this address: at least this computer must reach it. */

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import * as v from 'valibot';
 import { INVITATION_TEXT_LENGTH_MAX } from '../../codec/auth/invitation.ts';
+import { closing } from '../../codec/closing.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { passwordSchema, requirePassword } from '../../codec/ids.ts';
 import { PASSWORD_BYTES_MAX } from '../../codec/limits.ts';
@@ -162,18 +163,14 @@ export async function askHidden(prompt: string, signal: AbortSignal, takesPaste 
 
 /** One line from the terminal, seen as it is typed; an empty one is the suggestion. @throws MtError INTERRUPTED */
 export async function askLine(what: string, suggestion: string | undefined, signal: AbortSignal): Promise<string> {
-  const terminal = createInterface({ input: process.stdin, output: process.stderr, historySize: 0 });
-  try {
-    return await new Promise<string>((resolve, reject) => {
-      const stop = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
-      terminal.question(suggestion === undefined ? `${what}: ` : `${what} [${suggestion}]: `, (line) =>
-        resolve(line.trim() || (suggestion ?? '')),
-      );
-      terminal.once('SIGINT', stop);
-      terminal.once('close', stop);
-      signal.addEventListener('abort', stop, { once: true });
-    });
-  } finally {
-    terminal.close();
-  }
+  using terminal = closing(createInterface({ input: process.stdin, output: process.stderr, historySize: 0 }));
+  return await new Promise<string>((resolve, reject) => {
+    const stop = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
+    terminal.question(suggestion === undefined ? `${what}: ` : `${what} [${suggestion}]: `, (line) =>
+      resolve(line.trim() || (suggestion ?? '')),
+    );
+    terminal.once('SIGINT', stop);
+    terminal.once('close', stop);
+    signal.addEventListener('abort', stop, { once: true });
+  });
 }

@@ -70,13 +70,11 @@ export async function servableOnDisk(path: string): Promise<Servable> {
 async function withFile<T>(path: string, use: (file: FileHandle, stats: Stats) => Promise<T>): Promise<T> {
   const gone = () =>
     new MtError('PATH_NOT_FOUND', 'This is not a readable file on this computer', 'Use Show in folder.');
-  const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK).catch(() => null);
+  await using file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK).catch(
+    () => null,
+  );
   if (!file) throw gone();
-  try {
-    const stats = await file.stat();
-    if (!stats.isFile()) throw gone();
-    return await use(file, stats);
-  } finally {
-    await file.close();
-  }
+  const stats = await file.stat();
+  if (!stats.isFile()) throw gone();
+  return await use(file, stats);
 }

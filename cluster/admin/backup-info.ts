@@ -2,6 +2,7 @@
 import { crc32 } from 'node:zlib';
 import Database from 'better-sqlite3';
 import * as v from 'valibot';
+import { closing } from '../../codec/closing.ts';
 import { addressSchema, fingerprintSchema } from '../../codec/ids.ts';
 import { DamageError, openReadOnly } from '../store/database.ts';
 
@@ -17,31 +18,22 @@ export type BackupInfo = v.InferOutput<typeof infoSchema>;
 
 /** The backups of releases up to 0.3.0 say nothing. @throws DamageError */
 export function readBackupInfo(file: string): BackupInfo {
-  const db = openReadOnly(file);
-  try {
-    const hasTable = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'backup_info'").get() !== undefined;
-    if (!hasTable) return { fingerprints: [], pem: null, founders: [] };
-    const row = db.prepare<[], { json: unknown; checksum: number }>('SELECT json, checksum FROM backup_info').get();
-    if (typeof row?.json !== 'string' || crc32(row.json) !== row.checksum)
-      throw new DamageError('the table backup_info');
-    return v.parse(infoSchema, JSON.parse(row.json));
-  } finally {
-    db.close();
-  }
+  using db = closing(openReadOnly(file));
+  const hasTable = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'backup_info'").get() !== undefined;
+  if (!hasTable) return { fingerprints: [], pem: null, founders: [] };
+  const row = db.prepare<[], { json: unknown; checksum: number }>('SELECT json, checksum FROM backup_info').get();
+  if (typeof row?.json !== 'string' || crc32(row.json) !== row.checksum) throw new DamageError('the table backup_info');
+  return v.parse(infoSchema, JSON.parse(row.json));
 }
 
 /** Replaces the table, or with null removes it. The bytes of an earlier key are overwritten. */
 export function writeBackupInfo(file: string, info: BackupInfo | null): void {
-  const db = new Database(file);
-  try {
-    db.pragma('secure_delete = ON');
-    db.pragma('journal_mode = MEMORY'); // a journal file would hold the key; the caller discards an unfinished copy
-    db.exec('DROP TABLE IF EXISTS backup_info');
-    if (info === null) return;
-    const json = JSON.stringify(info);
-    db.exec('CREATE TABLE backup_info (json TEXT NOT NULL, checksum INTEGER NOT NULL) STRICT');
-    db.prepare('INSERT INTO backup_info VALUES (?, ?)').run(json, crc32(json));
-  } finally {
-    db.close();
-  }
+  using db = closing(new Database(file));
+  db.pragma('secure_delete = ON');
+  db.pragma('journal_mode = MEMORY'); // a journal file would hold the key; the caller discards an unfinished copy
+  db.exec('DROP TABLE IF EXISTS backup_info');
+  if (info === null) return;
+  const json = JSON.stringify(info);
+  db.exec('CREATE TABLE backup_info (json TEXT NOT NULL, checksum INTEGER NOT NULL) STRICT');
+  db.prepare('INSERT INTO backup_info VALUES (?, ?)').run(json, crc32(json));
 }

@@ -1,5 +1,6 @@
 // mt-trackerd backup: a consistent, verified copy of a tracker's data in one file, also while the tracker runs.
 import { existsSync } from 'node:fs';
+import { closing } from '../../codec/closing.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileError } from '../../codec/system/file-error.ts';
 import { ownTrackerInfo } from '../../codec/system/places.ts';
@@ -41,13 +42,9 @@ export const backup: Subcommand = {
       const key = withKey ? readKey(keyPath, fingerprints) : { fingerprints, pem: null };
       makeBackup(dataDir, path, Date.now(), (copy) => {
         writeBackupInfo(copy, { ...key, founders });
-        const archive = openArchive(copy);
-        try {
-          verifyArchive(archive);
-          lastIndex = archive.log.lastIndex();
-        } finally {
-          archive.close();
-        }
+        using archive = closing(openArchive(copy));
+        verifyArchive(archive);
+        lastIndex = archive.log.lastIndex();
       });
     } catch (error) {
       const explained = explainDamage(dataDir, error);

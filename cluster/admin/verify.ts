@@ -2,6 +2,7 @@
 // the log again and compares the result with the state. It only reads, and works while the tracker runs. A damaged state file beside a
 // log that can rebuild it is reported, and is no failure.
 
+import { closing } from '../../codec/closing.ts';
 import { sha256 } from '../node/base/digest.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import type { EntryRow } from '../state/model/entry.ts';
@@ -93,13 +94,9 @@ function verifyAll(archive: Archive): Omit<Verified, 'isRebuilt'> {
 
 /** The file itself: a copy has new pages. */
 function scrubFile(path: string, savedAt: number): void {
-  const file = new StateFile(path, 'read');
-  try {
-    requireNotOlder(file, savedAt);
-    scrubAll(file.state);
-  } finally {
-    file.close();
-  }
+  using file = closing(new StateFile(path, 'read'));
+  requireNotOlder(file, savedAt);
+  scrubAll(file.state);
 }
 
 /** @returns how many there are. */

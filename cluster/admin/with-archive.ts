@@ -1,4 +1,6 @@
 // Opens a data directory for a subcommand and closes it in any case. Damage in it becomes an error that people understand.
+
+import { closing } from '../../codec/closing.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Archive, openArchive } from '../store/archive.ts';
 import { isDamage } from '../store/database.ts';
@@ -6,12 +8,8 @@ import { isDamage } from '../store/database.ts';
 /** @param dataDir or a backup's file. @returns what `read` returns. @throws MtError PATH_NOT_FOUND; INTEGRITY when the data is damaged. */
 export async function withArchive<T>(dataDir: string, read: (archive: Archive) => T | Promise<T>): Promise<T> {
   try {
-    const archive = openArchive(dataDir);
-    try {
-      return await read(archive);
-    } finally {
-      archive.close();
-    }
+    using archive = closing(openArchive(dataDir));
+    return await read(archive);
   } catch (error) {
     throw explainDamage(dataDir, error);
   }

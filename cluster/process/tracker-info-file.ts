@@ -1,8 +1,9 @@
 // Reads the tracker file that a user names, and appends the trackers that were added since it was written.
-import { closeSync, fsyncSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { fsyncSync, ftruncateSync, readFileSync, writeSync } from 'node:fs';
 import { parseTrackerInfo, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import type { TrackerAt } from '../../codec/cluster/tracker-channel.ts';
 import { formatAddress } from '../../codec/ids.ts';
+import { openDescriptor } from '../../codec/system/descriptor.ts';
 import { fileError } from '../../codec/system/file-error.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
 
@@ -48,14 +49,10 @@ export function extendTrackerInfo(path: string, roster: readonly TrackerAt[]): b
 
 /** At a position, not at the end: programs that share the file then write the same bytes to the same place. */
 function writeAt(path: string, bytes: Buffer, position: number): void {
-  const fd = openSync(path, 'r+');
-  try {
-    if (writeSync(fd, bytes, 0, bytes.length, position) < bytes.length) {
-      ftruncateSync(fd, position);
-      throw new Error('the disk is full');
-    }
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
+  using file = openDescriptor(path, 'r+');
+  if (writeSync(file.fd, bytes, 0, bytes.length, position) < bytes.length) {
+    ftruncateSync(file.fd, position);
+    throw new Error('the disk is full');
   }
+  fsyncSync(file.fd);
 }

@@ -5,7 +5,9 @@
 import { chmodSync, closeSync, existsSync, openSync, readSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Database from 'better-sqlite3';
+import { closing } from '../../codec/closing.ts';
 import { MtError } from '../../codec/errors.ts';
+import { openDescriptor } from '../../codec/system/descriptor.ts';
 import { syncDirectorySync, syncFileSync } from '../../codec/system/durable.ts';
 import { hasOldRules } from '../state/base/limits.ts';
 import { DamageError, openReadOnly } from './database.ts';
@@ -51,33 +53,25 @@ export function makeBackup(dataDir: string, path: string, nowMs: number, check: 
 
 function copy(from: string, to: string): void {
   closeSync(openSync(to, 'wx', 0o600)); // SQLite takes an empty file for a new one, and keeps its mode
-  const source = openReadOnly(from);
-  try {
-    source.prepare('VACUUM INTO ?').run(to);
-  } finally {
-    source.close();
-  }
+  using source = closing(openReadOnly(from));
+  source.prepare('VACUUM INTO ?').run(to);
   chmodSync(to, 0o600);
 }
 
 function strip(path: string, nowMs: number, commit: number): void {
-  const db = new Database(path);
-  try {
-    const records = new RecordTable(db);
-    const identity = records.read('identity');
-    const hardState = records.read('hard_state');
-    if (!identity?.cluster_id || !hardState) {
-      throw new MtError('NO_QUORUM', 'This tracker has no data yet, so there is nothing to copy');
-    }
-    if (db.pragma('quick_check', { simple: true }) !== 'ok') throw new DamageError('the copy is not a sound database');
-    db.transaction(() => {
-      records.write('origin', { number: identity.number, cluster_id: identity.cluster_id!, at: nowMs });
-      records.write('hard_state', { ...hardState, vote: null, commit: Math.max(hardState.commit, commit) });
-      for (const name of ['identity', 'removed', 'state_saved'] as const) records.drop(name);
-    })();
-  } finally {
-    db.close();
+  using db = closing(new Database(path));
+  const records = new RecordTable(db);
+  const identity = records.read('identity');
+  const hardState = records.read('hard_state');
+  if (!identity?.cluster_id || !hardState) {
+    throw new MtError('NO_QUORUM', 'This tracker has no data yet, so there is nothing to copy');
   }
+  if (db.pragma('quick_check', { simple: true }) !== 'ok') throw new DamageError('the copy is not a sound database');
+  db.transaction(() => {
+    records.write('origin', { number: identity.number, cluster_id: identity.cluster_id!, at: nowMs });
+    records.write('hard_state', { ...hardState, vote: null, commit: Math.max(hardState.commit, commit) });
+    for (const name of ['identity', 'removed', 'state_saved'] as const) records.drop(name);
+  })();
 }
 
 /** Stores a state file in a log's database as its newest Raft snapshot. Under rules 1 to 3 the log needs none, and stays as the releases read it. */
@@ -86,24 +80,20 @@ function embed(statePath: string, path: string): void {
   const { position, state } = file;
   file.close();
   if (position === null || hasOldRules(state)) return;
-  const db = new Database(path);
-  const fd = openSync(statePath, 'r');
-  try {
-    const records = new RecordTable(db);
-    const snapshots = new RaftSnapshotTable(db, position.meta.membership);
-    const log = new EventLog(db, records, new ManifestTable(db), snapshots);
-    const { index, term } = position.meta;
-    if (index > log.lastIndex() || Buffer.compare(log.chainAt(index), position.chain) !== 0) return;
-    const writer = new ImageWriter(snapshots, position);
-    const chunk = Buffer.alloc(IMAGE_CHUNK_BYTES);
-    db.transaction(() => {
-      for (let size = readSync(fd, chunk); size > 0; size = readSync(fd, chunk)) writer.add(chunk.subarray(0, size));
-      // The tracker may have cut its log between the two copies, or its log may begin at a Raft snapshot that this one replaces.
-      records.write('log_start', { purged_index: index, purged_term: term });
-      snapshots.complete(writer.finish());
-    })();
-  } finally {
-    closeSync(fd);
-    db.close();
-  }
+  using db = closing(new Database(path));
+  using image = openDescriptor(statePath, 'r');
+  const { fd } = image;
+  const records = new RecordTable(db);
+  const snapshots = new RaftSnapshotTable(db, position.meta.membership);
+  const log = new EventLog(db, records, new ManifestTable(db), snapshots);
+  const { index, term } = position.meta;
+  if (index > log.lastIndex() || Buffer.compare(log.chainAt(index), position.chain) !== 0) return;
+  const writer = new ImageWriter(snapshots, position);
+  const chunk = Buffer.alloc(IMAGE_CHUNK_BYTES);
+  db.transaction(() => {
+    for (let size = readSync(fd, chunk); size > 0; size = readSync(fd, chunk)) writer.add(chunk.subarray(0, size));
+    // The tracker may have cut its log between the two copies, or its log may begin at a Raft snapshot that this one replaces.
+    records.write('log_start', { purged_index: index, purged_term: term });
+    snapshots.complete(writer.finish());
+  })();
 }

@@ -1,6 +1,7 @@
 // Moves a tracker's damaged files into a directory of their own, where they are never used again, and reads what a damaged log still tells.
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
+import { closing } from '../../codec/closing.ts';
 import { syncDirectorySync } from '../../codec/system/durable.ts';
 import type { Membership } from '../raft/types.ts';
 import { type Archive, membershipOfLog, openArchive } from './archive.ts';
@@ -40,12 +41,8 @@ function setAside(dataDir: string, files: readonly string[]): string {
 export function salvage(dataDir: string): { clusterId: string | null; membership: Membership | null } {
   const read = <T>(of: (archive: Archive) => T): T | null => {
     try {
-      const archive = openArchive(dataDir);
-      try {
-        return of(archive);
-      } finally {
-        archive.close();
-      }
+      using archive = closing(openArchive(dataDir));
+      return of(archive);
     } catch {
       return null;
     }

@@ -25,6 +25,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { crc32 } from 'node:zlib';
+import { openDescriptor } from '../../codec/system/descriptor.ts';
 import { isDiskFull } from './disk-full.ts';
 
 export interface Promised {
@@ -123,12 +124,8 @@ export class DurableMark {
 /** The commit index in the mark of a tracker that may be running; 0 if there is none. */
 export function markedCommit(path: string): number {
   if (!existsSync(path)) return 0;
-  const fd = openSync(path, 'r');
-  try {
-    return newestIn(fd)[1]?.commit ?? 0;
-  } finally {
-    closeSync(fd);
-  }
+  using file = openDescriptor(path, 'r');
+  return newestIn(file.fd)[1]?.commit ?? 0;
 }
 
 function newestIn(fd: number): [serial: number, promised: Promised | null] {

@@ -8,8 +8,9 @@
  * HEAD names a format that those releases do not know, so they refuse the data instead of calling it damaged.
  */
 import { createHash } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
+import { fsyncSync, writeFileSync } from 'node:fs';
 import { MtError } from '../../codec/errors.ts';
+import { openDescriptor } from '../../codec/system/descriptor.ts';
 import { encodeCbor } from '../../codec/wire/cbor.ts';
 import type { Sha256 } from '../state/log/types.ts';
 import { SnapshotImport } from '../state/old-rules/snapshot-import.ts';
@@ -63,14 +64,10 @@ export class ImageWriter {
 
 /** Writes an image's file. @throws DamageError */
 export function extractImage(snapshots: RaftSnapshotTable, snapshot: RaftSnapshot, path: string): void {
-  const fd = openSync(path, 'wx', 0o600);
-  try {
-    let position = 0;
-    for (const chunk of snapshots.chunks(snapshot)) if (position++ > 0) writeFileSync(fd, chunk);
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
-  }
+  using file = openDescriptor(path, 'wx', 0o600);
+  let position = 0;
+  for (const chunk of snapshots.chunks(snapshot)) if (position++ > 0) writeFileSync(file.fd, chunk);
+  fsyncSync(file.fd);
 }
 
 /** Converts a released snapshot into an empty state. It pauses after each chunk. @throws DamageError */

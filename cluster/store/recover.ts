@@ -2,6 +2,7 @@
 // the data a new incarnation, so messages of the old cluster can do no harm.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { closing } from '../../codec/closing.ts';
 import { LIVE_LINKS_SINCE } from '../../codec/tracker/link-api.ts';
 import { encodeMembership } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
@@ -27,28 +28,24 @@ export interface NewCluster {
 /** In one transaction. Everything in the log counts as decided: whatever was acknowledged is in it, as far as this tracker had it. */
 export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut): void {
   const { number, incarnation, clusterId, membership, atMs } = cluster;
-  const db = openDatabase(join(dataDir, DATABASE_FILE));
-  try {
-    const records = new RecordTable(db);
-    const snapshots = new RaftSnapshotTable(db, { voters: [], learners: [], info: {} });
-    const log = new EventLog(db, records, new ManifestTable(db), snapshots);
-    const index = cut?.before ?? log.lastIndex() + 1;
-    const term = Math.max(records.read('hard_state')?.term ?? 0, log.term(log.lastIndex()) ?? 0) + 1;
-    const data = encodeMembership(membership);
-    // The mark's promises were made to the old cluster.
-    rmSync(join(dataDir, MARK_FILE), { force: true });
-    db.transaction(() => {
-      if (cut) cutLog(records, snapshots, log, cut);
-      const boot = (records.read('identity')?.boot ?? 0) + 1;
-      records.write('identity', { number, incarnation, cluster_id: clusterId, founding: null, boot });
-      for (const name of ['origin', 'removed'] as const) records.drop(name);
-      const entries = [{ kind: 'config', data } as const, ...firstCommands(atMs)];
-      log.append(entries.map((entry, at) => ({ ...entry, index: index + at, term, sizeBytes: entry.data.length })));
-      records.write('hard_state', { term, vote: null, commit: index + entries.length - 1 });
-    })();
-  } finally {
-    db.close();
-  }
+  using db = closing(openDatabase(join(dataDir, DATABASE_FILE)));
+  const records = new RecordTable(db);
+  const snapshots = new RaftSnapshotTable(db, { voters: [], learners: [], info: {} });
+  const log = new EventLog(db, records, new ManifestTable(db), snapshots);
+  const index = cut?.before ?? log.lastIndex() + 1;
+  const term = Math.max(records.read('hard_state')?.term ?? 0, log.term(log.lastIndex()) ?? 0) + 1;
+  const data = encodeMembership(membership);
+  // The mark's promises were made to the old cluster.
+  rmSync(join(dataDir, MARK_FILE), { force: true });
+  db.transaction(() => {
+    if (cut) cutLog(records, snapshots, log, cut);
+    const boot = (records.read('identity')?.boot ?? 0) + 1;
+    records.write('identity', { number, incarnation, cluster_id: clusterId, founding: null, boot });
+    for (const name of ['origin', 'removed'] as const) records.drop(name);
+    const entries = [{ kind: 'config', data } as const, ...firstCommands(atMs)];
+    log.append(entries.map((entry, at) => ({ ...entry, index: index + at, term, sizeBytes: entry.data.length })));
+    records.write('hard_state', { term, vote: null, commit: index + entries.length - 1 });
+  })();
 }
 
 /**

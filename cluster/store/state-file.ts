@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as v from 'valibot';
+import { closing } from '../../codec/closing.ts';
 import { snapshotMetaSchema } from '../../codec/cluster/raft-messages.ts';
 import { MtError } from '../../codec/errors.ts';
 import { sha256Schema } from '../../codec/ids.ts';
@@ -267,12 +268,8 @@ export function databaseOf(db: Db): Database {
 /** Copies the last saved state of a file that a tracker may have open. */
 export function copyStateFile(from: string, to: string): void {
   closeSync(openSync(to, 'wx', 0o600)); // SQLite takes an empty file for a new one, and keeps its mode
-  const source = asStateDamage(() => openReadOnly(from));
-  try {
-    asStateDamage(() => source.prepare('VACUUM INTO ?').run(to));
-  } finally {
-    source.close();
-  }
+  using source = closing(asStateDamage(() => openReadOnly(from)));
+  asStateDamage(() => source.prepare('VACUUM INTO ?').run(to));
 }
 
 /** The file goes first: without its WAL it might be half copied. */

@@ -1,10 +1,11 @@
 // Makes files and names survive a power loss. Node's fsync is a full one on macOS already, and Windows has none for directories.
 
 import { execFile } from 'node:child_process';
-import { closeSync, constants, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import { constants, fsyncSync, renameSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
+import { openDescriptor } from './descriptor.ts';
 import { SYSTEM } from './kind.ts';
 import { systemProgram } from './tools.ts';
 
@@ -16,12 +17,8 @@ export const HAS_DIRECTORY_SYNC = SYSTEM !== 'windows';
 export const FULL_SYNC = SYSTEM === 'macos' ? 'fullfsync = ON' : 'fullfsync = OFF';
 
 export function syncFileSync(path: string): void {
-  const fd = openSync(path, FOR_SYNC);
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
-  }
+  using file = openDescriptor(path, FOR_SYNC);
+  fsyncSync(file.fd);
 }
 
 /** New and changed names in the directory `path` survive when this returns. */
@@ -43,12 +40,8 @@ export function replaceFileSync(path: string, text: string, { mode = 0o600, isDu
 /** As `syncDirectorySync`, without blocking this thread. */
 export async function syncDirectory(path: string): Promise<void> {
   if (!HAS_DIRECTORY_SYNC) return;
-  const directory = await open(path, constants.O_RDONLY);
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
+  await using directory = await open(path, constants.O_RDONLY);
+  await directory.sync();
 }
 
 /**

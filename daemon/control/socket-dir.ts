@@ -21,14 +21,13 @@ const OTHERS = 0o077;
  */
 export async function prepareSocketDirectory(socket: string): Promise<string | null> {
   const asked = dirname(socket);
-  let held: DirectoryHandle | null = null;
   try {
     if (!HAS_MODES) {
       makePrivateDirectory(asked);
       return null;
     }
     await mkdir(asked, { recursive: true, mode: 0o700 });
-    held = await DirectoryHandle.open(asked);
+    await using held = await DirectoryHandle.open(asked);
     const directory = held.path;
     const { mode, uid } = await held.handle.stat();
     const own = uid === ownUid();
@@ -48,8 +47,6 @@ export async function prepareSocketDirectory(socket: string): Promise<string | n
     );
   } catch (error) {
     throw error instanceof MtError ? error : stateError(`The socket's directory ${asked} cannot be used`, error);
-  } finally {
-    await held?.close();
   }
 }
 

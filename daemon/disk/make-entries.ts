@@ -146,7 +146,7 @@ async function cloneBasisFile(
 ): Promise<boolean> {
   const basisFile = await basisFiles?.matchOf(file);
   if (!basisFiles || !basisFile || !CAN_HOLD) return false;
-  const old = await basisFiles.root.openFile(basisFile.path, constants.O_RDONLY).catch(() => null);
+  await using old = await basisFiles.root.openFile(basisFile.path, constants.O_RDONLY).catch(() => null);
   if (!old) return false;
   const path = `${staging.root}/${file.path}`;
   const { COPYFILE_EXCL, COPYFILE_FICLONE_FORCE } = constants;
@@ -160,8 +160,6 @@ async function cloneBasisFile(
   } catch (error) {
     if (error instanceof BasisChanged) throw error;
     return false;
-  } finally {
-    await old.close();
   }
 }
 
@@ -228,18 +226,14 @@ async function copyOut(
   { file, buffer, isCancelled }: { file: Placed; buffer: Buffer; isCancelled: () => boolean },
 ): Promise<void> {
   const { path, size, position, mode } = file;
-  const to = await staging.openFile(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, mode);
-  try {
-    for (let done = 0; done < size && !isCancelled(); ) {
-      const part = buffer.subarray(0, Math.min(buffer.length, size - done));
-      await (basisFiles?.readAny(part, position + done) ?? readFully(fd, part, position + done));
-      for (let sent = 0; sent < part.length; ) {
-        sent += (await to.write(part, sent, part.length - sent, done + sent)).bytesWritten;
-      }
-      done += part.length;
+  await using to = await staging.openFile(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, mode);
+  for (let done = 0; done < size && !isCancelled(); ) {
+    const part = buffer.subarray(0, Math.min(buffer.length, size - done));
+    await (basisFiles?.readAny(part, position + done) ?? readFully(fd, part, position + done));
+    for (let sent = 0; sent < part.length; ) {
+      sent += (await to.write(part, sent, part.length - sent, done + sent)).bytesWritten;
     }
-  } finally {
-    await to.close();
+    done += part.length;
   }
 }
 

@@ -204,6 +204,10 @@ export class PieceFile {
     await this.#map?.clear(pieces);
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   /** Keeps the descriptor open until `release`. */
   hold(): void {
     this.#users++;

@@ -149,13 +149,9 @@ async function isRight(record: DownloadRecord): Promise<boolean> {
 
 /** Runs `work` in the directory that was unpacked, identified by its inode. */
 async function inFinished<T>(record: DownloadRecord, work: (root: DirectoryHandle) => Promise<T>): Promise<T> {
-  const root = await DirectoryHandle.open(record.destination);
-  try {
-    if (root.inode !== record.inode) throw wasReplaced(record.destination);
-    return await work(root);
-  } finally {
-    await root.close();
-  }
+  await using root = await DirectoryHandle.open(record.destination);
+  if (root.inode !== record.inode) throw wasReplaced(record.destination);
+  return await work(root);
 }
 
 function stagingOf(record: DownloadRecord, parent: DirectoryHandle): Staging {

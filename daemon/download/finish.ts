@@ -231,17 +231,14 @@ export async function recheck(
   { mapPath, log }: { readonly mapPath: string; readonly log: Logger },
 ): Promise<boolean> {
   if (isDirectory(record)) return await recheckTree(record, mapPath, log);
-  const { file, verified } = await openPartFile(disk, { partPath: record.destination, mapPath }, content);
-  try {
-    if (verified.length === content.manifest.pieceCount) {
-      await flushFile(record, file, mapPath, log);
-      return true;
-    }
-    await inPlaceOf(record, (place) =>
-      rename(place.at(basename(record.destination)), place.at(basename(record.partPath))),
-    );
-    return false;
-  } finally {
-    await file.close();
+  const part = await openPartFile(disk, { partPath: record.destination, mapPath }, content);
+  await using file = part.file;
+  if (part.verified.length === content.manifest.pieceCount) {
+    await flushFile(record, file, mapPath, log);
+    return true;
   }
+  await inPlaceOf(record, (place) =>
+    rename(place.at(basename(record.destination)), place.at(basename(record.partPath))),
+  );
+  return false;
 }

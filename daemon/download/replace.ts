@@ -52,15 +52,12 @@ export async function takePlace(
     const found = await lstat(made, { bigint: true }).catch(() => null);
     if (found?.ino !== record.inode) throw wasReplaced(join(place.path, madeAs));
     const aside = earlier === 'untouched' ? place.at(replacedName(record)) : await freeName(name);
-    const old = earlier === 'untouched' ? await place.enter(basename(record.destination)).catch(() => null) : null;
-    try {
-      if (!swap({ name, aside, made }, record)) return null;
-      // Some file systems have no modes; discardOld also checks who may write there.
-      if (old) await chmod(old.root, GIVEN_UP).catch(() => {});
-      return join(place.path, basename(aside));
-    } finally {
-      await old?.close();
-    }
+    await using old =
+      earlier === 'untouched' ? await place.enter(basename(record.destination)).catch(() => null) : null;
+    if (!swap({ name, aside, made }, record)) return null;
+    // Some file systems have no modes; discardOld also checks who may write there.
+    if (old) await chmod(old.root, GIVEN_UP).catch(() => {});
+    return join(place.path, basename(aside));
   });
   if (asidePath === null) await move(); // the user removed it, so the name is free
   return earlier === 'untouched' ? null : asidePath;
@@ -120,25 +117,21 @@ export async function tidyUp(record: DownloadRecord, log: Logger): Promise<void>
 export async function discardOld(record: DownloadRecord): Promise<string | null> {
   const name = replacedName(record);
   return await inPlaceOf(record, async (place) => {
-    const old = await place.enter(name).catch(() => null);
+    await using old = await place.enter(name).catch(() => null);
     if (!old) {
       await rm(place.at(name), { force: true }); // a file, or nothing
       return null;
     }
-    try {
-      const { mode } = await old.handle.stat();
-      const isMarked = (mode & 0o7777) === GIVEN_UP;
-      const isOurs =
-        isMarked || (await findOpenDirectory(`${place.path}/.`)) === null || !(await knowsModes(place, name));
-      const staging = { parent: place, name, inode: old.inode };
-      if (!isOurs || !(await removeStaging(staging, await comparedAtNs(record, place, old)))) return null;
-      await chmod(old.root, 0o700);
-      const kept = await freeName(place.at(basename(record.destination)));
-      await rename(place.at(name), kept);
-      return join(place.path, basename(kept));
-    } finally {
-      await old.close();
-    }
+    const { mode } = await old.handle.stat();
+    const isMarked = (mode & 0o7777) === GIVEN_UP;
+    const isOurs =
+      isMarked || (await findOpenDirectory(`${place.path}/.`)) === null || !(await knowsModes(place, name));
+    const staging = { parent: place, name, inode: old.inode };
+    if (!isOurs || !(await removeStaging(staging, await comparedAtNs(record, place, old)))) return null;
+    await chmod(old.root, 0o700);
+    const kept = await freeName(place.at(basename(record.destination)));
+    await rename(place.at(name), kept);
+    return join(place.path, basename(kept));
   });
 }
 

@@ -81,14 +81,10 @@ export async function restorePart(path: string, file: PieceFile): Promise<boolea
   if (stat?.nlink !== 0n) return false;
   let isMade = false;
   try {
-    const to = await openInPlace(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o666);
+    await using to = await openInPlace(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o666);
     isMade = true;
-    try {
-      await to.truncate(file.content.manifest.size);
-      await copyPieces(file, to);
-    } finally {
-      await to.close();
-    }
+    await to.truncate(file.content.manifest.size);
+    await copyPieces(file, to);
     return true;
   } catch (error) {
     if (isMade) await rm(path, { force: true });

@@ -1,5 +1,6 @@
 // The asking side of fresh proof: opens a link to one holder, sends it the copies in frames, and closes the link again.
 
+import { closing } from '../../codec/closing.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { CONFIRM_BYTES_MAX, CONFIRM_ITEM_BYTES } from '../../codec/tracker/proof.ts';
 import type { Claim } from '../copies/holder.ts';
@@ -23,7 +24,7 @@ export async function askForProof(
   ticket?: Uint8Array,
 ): ReturnType<ProofPorts['ask']> {
   const answers: boolean[] = [];
-  const conversation = new Conversation(signal);
+  using conversation = closing(new Conversation(signal));
   try {
     if (!(await conversation.open(context, groupId, holder, ticket))) return 'older';
     for (const frame of framesOf(copies)) answers.push(...(await conversation.confirm(frame)));
@@ -34,8 +35,6 @@ export async function askForProof(
       { code: toMtError(error).code, user: holder.peer.user_id },
       'a daemon did not confirm its copies',
     );
-  } finally {
-    conversation.close();
   }
   return answers;
 }

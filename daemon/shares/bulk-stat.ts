@@ -15,7 +15,7 @@ export async function statUnchanged(records: readonly ShareRecord[]): Promise<Re
   const files = records.filter(({ tree }) => !tree);
   for (const [path, some] of Map.groupBy(files, (record) => dirname(record.path))) {
     if (some.length < WORTHWHILE_MIN) continue;
-    const directory = await DirectoryHandle.open(path).catch(() => null);
+    await using directory = await DirectoryHandle.open(path).catch(() => null);
     if (!directory) continue;
     try {
       const paths = some.map((record) => basename(record.path));
@@ -26,8 +26,6 @@ export async function statUnchanged(records: readonly ShareRecord[]): Promise<Re
       }
     } catch {
       // One of them is missing. The individual checks find out which.
-    } finally {
-      await directory.close();
     }
   }
   return intact;

@@ -2,6 +2,7 @@
 // forgotten only when certainly gone, never because its disk is unmounted.
 import { lstat, opendir } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { closing } from '../../codec/closing.ts';
 import { likelyTree } from '../disk/tree/same-tree.ts';
 import { compareShare, readTreeIndex } from '../disk/tree/tree-index.ts';
 import type { EarlierCopy } from '../store/earlier-store.ts';
@@ -36,11 +37,7 @@ export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
  * 100,000.
  */
 async function isEmpty(path: string): Promise<boolean> {
-  const directory = await opendir(path).catch(() => null);
+  await using directory = closing(await opendir(path).catch(() => null));
   if (!directory) return true;
-  try {
-    return (await directory.read()) === null;
-  } finally {
-    await directory.close();
-  }
+  return (await directory.read()) === null;
 }

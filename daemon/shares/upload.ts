@@ -3,6 +3,7 @@
 
 import { basename } from 'node:path';
 import { LRUCache } from 'lru-cache';
+import { closing } from '../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
 import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../codec/ids.ts';
@@ -104,50 +105,46 @@ export class Uploads {
     const { groupId, timeoutMs } = request;
     const file: FileRef = { groupId, fileName };
     const userId = this.#shares.session?.userId;
-    const source = await openUpload(request.path, request.signal);
-    try {
-      const known = this.#shares.record(file);
-      const isReplacing = request.mode !== 'add';
-      const isKnown = known !== null && isSameSource(known, source);
-      const mayBeKnown = isReplacing || request.orKnown;
-      const { inFolder } = request;
-      if ((isKnown || (inFolder && isSameSource(inFolder, source))) && !mayBeKnown) throw alreadyShared(file);
-      const { path, identity, tree } = source;
-      const [listed, madeAt] = await Promise.all([this.#askGroup(file, request), this.#askMadeAt(request)]);
-      if (!isReplacing && listed && listed.size !== identity.sizeBytes) throw fileExists(file, path);
-      const version = listed?.version ?? 1;
-      const copy = isKnown && mayBeKnown ? this.#shares.copyOf(file) : null;
-      const isListed = listed && copy && sameBytes(copy.manifestHash, listed.manifest_hash);
-      if (isListed && !(await findHiddenEdit(known!))) {
-        return { fileName, manifest: decodeManifest(copy.manifest), newFile: false, version };
-      }
-      const manifest = await this.#hash(source, request, `${groupId}/${fileName}`);
-      await source.requireUnchanged();
-      const encoded = encodeManifest(manifest);
-      const hash = manifestHash(encoded);
-      if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
-      const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
-      // Another user may have logged in meanwhile, and must not get this share.
-      if (this.#shares.session?.userId !== userId) throw notLoggedIn();
-      // The share of this name may have been added or removed during hashing.
-      const nowKnown = this.#shares.record(file);
-      if (listed && sameBytes(listed.manifest_hash, hash)) {
-        // The newest version arrived by other means, while an earlier one is still shared from here.
-        const isUpdate = nowKnown !== null && !sameBytes(nowKnown.manifestHash, hash);
-        if (isUpdate) return { fileName, manifest, ...(await this.#replace(share, hash, request)) };
-      } else if (listed && isReplacing) {
-        const last = ((inFolder?.path === path ? inFolder : known) ?? inFolder)?.manifestHash ?? listed.manifest_hash;
-        return { fileName, manifest, ...(await this.#replace(share, request.mode === 'force' ? null : last, request)) };
-      }
-      if (nowKnown && (sameBytes(nowKnown.manifestHash, hash) || !isReplacing)) {
-        return { ...(await this.#again(nowKnown, { source, hash, manifest })), version };
-      }
-      const { newFile } = await this.#shares.publish(share, timeoutMs);
-      this.#shares.versions.dropReplaced(nowKnown, share);
-      return { fileName, manifest, newFile, version };
-    } finally {
-      await source.close();
+    await using source = closing(await openUpload(request.path, request.signal));
+    const known = this.#shares.record(file);
+    const isReplacing = request.mode !== 'add';
+    const isKnown = known !== null && isSameSource(known, source);
+    const mayBeKnown = isReplacing || request.orKnown;
+    const { inFolder } = request;
+    if ((isKnown || (inFolder && isSameSource(inFolder, source))) && !mayBeKnown) throw alreadyShared(file);
+    const { path, identity, tree } = source;
+    const [listed, madeAt] = await Promise.all([this.#askGroup(file, request), this.#askMadeAt(request)]);
+    if (!isReplacing && listed && listed.size !== identity.sizeBytes) throw fileExists(file, path);
+    const version = listed?.version ?? 1;
+    const copy = isKnown && mayBeKnown ? this.#shares.copyOf(file) : null;
+    const isListed = listed && copy && sameBytes(copy.manifestHash, listed.manifest_hash);
+    if (isListed && !(await findHiddenEdit(known!))) {
+      return { fileName, manifest: decodeManifest(copy.manifest), newFile: false, version };
     }
+    const manifest = await this.#hash(source, request, `${groupId}/${fileName}`);
+    await source.requireUnchanged();
+    const encoded = encodeManifest(manifest);
+    const hash = manifestHash(encoded);
+    if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
+    const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
+    // Another user may have logged in meanwhile, and must not get this share.
+    if (this.#shares.session?.userId !== userId) throw notLoggedIn();
+    // The share of this name may have been added or removed during hashing.
+    const nowKnown = this.#shares.record(file);
+    if (listed && sameBytes(listed.manifest_hash, hash)) {
+      // The newest version arrived by other means, while an earlier one is still shared from here.
+      const isUpdate = nowKnown !== null && !sameBytes(nowKnown.manifestHash, hash);
+      if (isUpdate) return { fileName, manifest, ...(await this.#replace(share, hash, request)) };
+    } else if (listed && isReplacing) {
+      const last = ((inFolder?.path === path ? inFolder : known) ?? inFolder)?.manifestHash ?? listed.manifest_hash;
+      return { fileName, manifest, ...(await this.#replace(share, request.mode === 'force' ? null : last, request)) };
+    }
+    if (nowKnown && (sameBytes(nowKnown.manifestHash, hash) || !isReplacing)) {
+      return { ...(await this.#again(nowKnown, { source, hash, manifest })), version };
+    }
+    const { newFile } = await this.#shares.publish(share, timeoutMs);
+    this.#shares.versions.dropReplaced(nowKnown, share);
+    return { fileName, manifest, newFile, version };
   }
 
   /** The group's file of this name, or null. */

@@ -204,12 +204,8 @@ export function withoutFsync<T>(db: Sqlite, work: () => T): T {
 
 /** Makes all earlier writes durable. The fsync runs in the thread pool. */
 export async function syncStore(db: Sqlite): Promise<void> {
-  const wal = await open(`${db.name}-wal`, 'r+');
-  try {
-    await wal.datasync();
-  } finally {
-    await wal.close();
-  }
+  await using wal = await open(`${db.name}-wal`, 'r+');
+  await wal.datasync();
 }
 
 function setDurable(db: Sqlite): void {

@@ -139,6 +139,10 @@ export class DirectoryHandle implements DirectoryIdentity {
   async close(): Promise<void> {
     await this.handle.close();
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
 }
 
 function takenPlace(path: string): MtError {

@@ -3,13 +3,11 @@
 import {
   type BigIntStats,
   chmodSync,
-  closeSync,
   constants,
   fstatSync,
   linkSync,
   lstatSync,
   mkdirSync,
-  openSync,
   readdirSync,
   readSync,
   rmdirSync,
@@ -19,6 +17,8 @@ import {
 } from 'node:fs';
 import { basename } from 'node:path';
 import { parentPort } from 'node:worker_threads';
+import { closing } from '../../../codec/closing.ts';
+import { openDescriptor } from '../../../codec/system/descriptor.ts';
 import { ownUid } from '../../../codec/system/users.ts';
 import { Descent } from '../../system/directory-handle.ts';
 import { mayBePlanted } from '../../system/other-users.ts';
@@ -97,19 +97,15 @@ type Each = (paths: readonly string[], act: (path: string, i: number) => void) =
 function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each): TreeAnswer {
   let end = at;
   each(paths, (path, i) => {
-    const fd = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-    try {
-      const stats = fstatSync(fd, { bigint: true });
-      const is = [stats.ino, stats.mtimeNs, stats.size];
-      if (!stats.isFile() || is.some((value, k) => BigInt.asIntN(64, value) !== expected[i * 3 + k])) {
-        throw new Failed('CHANGED');
-      }
-      const count = ranges[i * 2 + 1]!;
-      readFully(fd, new Uint8Array(memory, end, count), ranges[i * 2]!);
-      end += count;
-    } finally {
-      closeSync(fd);
+    using file = openDescriptor(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const stats = fstatSync(file.fd, { bigint: true });
+    const is = [stats.ino, stats.mtimeNs, stats.size];
+    if (!stats.isFile() || is.some((value, k) => BigInt.asIntN(64, value) !== expected[i * 3 + k])) {
+      throw new Failed('CHANGED');
     }
+    const count = ranges[i * 2 + 1]!;
+    readFully(file.fd, new Uint8Array(memory, end, count), ranges[i * 2]!);
+    end += count;
   });
   return {};
 }
@@ -175,23 +171,19 @@ const NOT_LINKED: ReadonlySet<string | undefined> = new Set(
 
 function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: Each): TreeAnswer {
   const done = new Uint8Array(paths.length);
-  const old = new Descent(from);
-  try {
-    each(paths, (path, i) => {
-      const basisFile = old.at(basisFiles[i]!);
-      const found = lstatSync(basisFile, { bigint: true });
-      if (rowOf(found).some((value, k) => value !== expected[i * STATS_LENGTH + k])) throw new Failed('CHANGED');
-      if ((found.mode & 0o7777n) !== BigInt(modes[i]!) || Number(found.uid) !== ownUid()) return;
-      try {
-        linkSync(basisFile, path);
-        done[i] = 1;
-      } catch (error) {
-        if (!NOT_LINKED.has((error as NodeJS.ErrnoException).code)) throw error;
-      }
-    });
-  } finally {
-    old.close();
-  }
+  using old = closing(new Descent(from));
+  each(paths, (path, i) => {
+    const basisFile = old.at(basisFiles[i]!);
+    const found = lstatSync(basisFile, { bigint: true });
+    if (rowOf(found).some((value, k) => value !== expected[i * STATS_LENGTH + k])) throw new Failed('CHANGED');
+    if ((found.mode & 0o7777n) !== BigInt(modes[i]!) || Number(found.uid) !== ownUid()) return;
+    try {
+      linkSync(basisFile, path);
+      done[i] = 1;
+    } catch (error) {
+      if (!NOT_LINKED.has((error as NodeJS.ErrnoException).code)) throw error;
+    }
+  });
   return { done };
 }
 
@@ -204,12 +196,8 @@ function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each):
     const size = sizes[i]!;
     if (size < 0) return mkdirSync(path, modes[i]!);
     const { O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW } = constants;
-    const to = openSync(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, modes[i]!);
-    try {
-      for (let done = 0; done < size; ) done += writeSync(to, content, at + done, size - done, done);
-    } finally {
-      closeSync(to);
-    }
+    using to = openDescriptor(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, modes[i]!);
+    for (let done = 0; done < size; ) done += writeSync(to.fd, content, at + done, size - done, done);
     at += size;
   });
   return {};

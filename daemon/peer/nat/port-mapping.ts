@@ -7,6 +7,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { closing } from '../../../codec/closing.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { onRouterAnnouncement } from './router-announcements.ts';
 
@@ -139,7 +140,7 @@ export class PortMapping {
     const gateway = await this.#options.gateway();
     this.#gateway = gateway;
     if (gateway === null) throw new Error('this computer has no router that it sends everything to');
-    const socket = createSocket('udp4');
+    using socket = closing(createSocket('udp4'));
     try {
       socket.connect(ROUTER_PORT, gateway);
       await once(socket, 'connect');
@@ -147,8 +148,6 @@ export class PortMapping {
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       throw code === undefined ? error : silent(formatAddress({ host: gateway, port: ROUTER_PORT }));
-    } finally {
-      socket.close();
     }
   }
 }

@@ -36,20 +36,16 @@ export async function saveDamagedCopy(
   let name = wanted;
   try {
     const { size } = await handle.stat();
-    const directory = await DirectoryHandle.open(dirname(sharePath));
-    try {
-      const author = { userId: 'damaged', date: localDate(Date.now()) };
-      for (const tried = new Set<string>(); ; tried.add(name)) {
-        name = conflictName(wanted, author, (candidate) => tried.has(candidate));
-        const copy = await create(directory, name);
-        if (copy) await fill(copy, handle, () => unlink(directory.at(name)));
-        if (copy || (await holds(directory, name, size, overwritten))) break;
-      }
-      await syncDirectory(directory.root);
-      return join(directory.path, name);
-    } finally {
-      await directory.close();
+    await using directory = await DirectoryHandle.open(dirname(sharePath));
+    const author = { userId: 'damaged', date: localDate(Date.now()) };
+    for (const tried = new Set<string>(); ; tried.add(name)) {
+      name = conflictName(wanted, author, (candidate) => tried.has(candidate));
+      const copy = await create(directory, name);
+      if (copy) await fill(copy, handle, () => unlink(directory.at(name)));
+      if (copy || (await holds(directory, name, size, overwritten))) break;
     }
+    await syncDirectory(directory.root);
+    return join(directory.path, name);
   } catch (error) {
     throw fileError(error, join(dirname(sharePath), name));
   }
@@ -70,18 +66,14 @@ async function holds(
   sizeBytes: number,
   overwritten: Overwritten,
 ): Promise<boolean> {
-  const copy = await directory.openFile(name, FOR_SYNC).catch(() => null);
+  await using copy = await directory.openFile(name, FOR_SYNC).catch(() => null);
   if (!copy) return false;
-  try {
-    const stats = await copy.stat();
-    if (!stats.isFile() || stats.size !== sizeBytes) return false;
-    const found = Buffer.alloc(overwritten.bytes.length);
-    await copy.read(found, 0, found.length, overwritten.position);
-    await copy.sync(); // a crash may have come before its own sync
-    return found.equals(overwritten.bytes);
-  } finally {
-    await copy.close();
-  }
+  const stats = await copy.stat();
+  if (!stats.isFile() || stats.size !== sizeBytes) return false;
+  const found = Buffer.alloc(overwritten.bytes.length);
+  await copy.read(found, 0, found.length, overwritten.position);
+  await copy.sync(); // a crash may have come before its own sync
+  return found.equals(overwritten.bytes);
 }
 
 /** null if the name is taken. */

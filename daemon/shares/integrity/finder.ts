@@ -5,6 +5,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Logger } from 'pino';
+import { closing } from '../../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { toMtError } from '../../../codec/errors.ts';
 import type { FileHasher } from '../../disk/hash.ts';
@@ -172,8 +173,8 @@ export class Finder {
     if (this.#otherTrees.get(path) === seen) return null;
     const manifest = decodeManifest(encoded);
     const index = readTreeIndex(likely.tree);
-    const root = await DirectoryHandle.open(path);
-    const source = new TreeSource(root, index);
+    await using root = await DirectoryHandle.open(path);
+    await using source = closing(new TreeSource(root, index));
     shares.files.note(record, `${path} is being compared with what the group knows`);
     try {
       for (const piece of piecesOf(likely.others, manifest.pieceSize)) {
@@ -184,8 +185,6 @@ export class Finder {
       }
     } finally {
       shares.files.note(record, null);
-      await source.close();
-      await root.close();
     }
     if (await findChangedFile(path, index)) return false; // modified meanwhile: the next search decides
     this.forget(record);
@@ -201,9 +200,8 @@ export class Finder {
   ): Promise<boolean> {
     const known = this.#others.get(path);
     if (!encoded || (known && sameFile(known, identity))) return false;
-    let handle: FileHandle | null = null;
     try {
-      handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+      await using handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
       if (!sameFile(identityOf(await handle.stat({ bigint: true })), identity)) return false;
       const isRight = await this.#compare(handle, decodeManifest(encoded), record);
       const after = await candidateAt(path);
@@ -216,8 +214,6 @@ export class Finder {
       const { code } = toMtError(error);
       this.#parts.log.debug({ code, path }, 'a file could not be compared with a lost one');
       return false;
-    } finally {
-      await handle?.close();
     }
   }
 

@@ -1,6 +1,7 @@
 // `mt relocate`: points a share at a new path. The size and every hash are verified first, and the file must not change
 // meanwhile.
 
+import { closing } from '../../../codec/closing.ts';
 import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
@@ -32,22 +33,18 @@ export async function relocate(
   const { file, path: typed, signal } = request;
   const record = shares.record(file) ?? request.inFolder;
   if (!record) throw notSharedHere(file);
-  const source = await openUpload(typed, signal);
-  try {
-    const { path, identity, tree } = source;
-    const [is, was] = [identity.sizeBytes, record.sizeBytes];
-    if (is !== was) throw otherContent(typed, record, `it has ${is} bytes instead of ${was}`);
-    const manifest = await manifestOf(source, hasher, request);
-    if (Buffer.compare(manifestHash(manifest), record.manifestHash) !== 0)
-      throw otherContent(typed, record, 'its hashes differ');
-    await source.requireUnchanged();
-    if (shares.record(file)) shares.relocate(file, path, identity, tree);
-    else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, path, ...identity, tree, manifest });
-    else throw notSharedHere(file);
-    return path;
-  } finally {
-    await source.close();
-  }
+  await using source = closing(await openUpload(typed, signal));
+  const { path, identity, tree } = source;
+  const [is, was] = [identity.sizeBytes, record.sizeBytes];
+  if (is !== was) throw otherContent(typed, record, `it has ${is} bytes instead of ${was}`);
+  const manifest = await manifestOf(source, hasher, request);
+  if (Buffer.compare(manifestHash(manifest), record.manifestHash) !== 0)
+    throw otherContent(typed, record, 'its hashes differ');
+  await source.requireUnchanged();
+  if (shares.record(file)) shares.relocate(file, path, identity, tree);
+  else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, path, ...identity, tree, manifest });
+  else throw notSharedHere(file);
+  return path;
 }
 
 async function manifestOf(

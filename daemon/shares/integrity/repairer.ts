@@ -131,7 +131,7 @@ export class Repairer {
     await remove(); // left by a run that was killed
     try {
       const pieces = [...corrupt.pieces()];
-      const fetched = await dataPlane.fetchPieces({
+      await using fetched = await dataPlane.fetchPieces({
         ...paths,
         file: record,
         manifest,
@@ -141,11 +141,7 @@ export class Repairer {
         onStall: (why) =>
           shares.files.note(record, why === null ? 'Good copies are being fetched' : `The repair waits: ${why}`),
       });
-      try {
-        return await this.#write(record, pieces, fetched, copies);
-      } finally {
-        await fetched.close();
-      }
+      return await this.#write(record, pieces, fetched, copies);
     } finally {
       await remove();
     }
@@ -186,15 +182,11 @@ export class Repairer {
     const { shares, checker } = this.#parts;
     // The writes changed the file's times, so use the updated record.
     const content = { manifest, manifestHash: record.manifestHash };
-    const file = await PieceFile.openShare(record.path, content, shares.record(record) ?? record);
+    await using file = await PieceFile.openShare(record.path, content, shares.record(record) ?? record);
     if (!file) throw editedMeanwhile(record.path);
     const right: number[] = [];
-    try {
-      const source = sourceOf(file);
-      for (const piece of pieces) if (await checker.isRight(source, manifest, piece, () => {})) right.push(piece);
-    } finally {
-      await file.close();
-    }
+    const source = sourceOf(file);
+    for (const piece of pieces) if (await checker.isRight(source, manifest, piece, () => {})) right.push(piece);
     // The scrub may have found more of them meanwhile.
     const left = shares.files.corruptPiecesOf(shares.record(record) ?? record) ?? new Bitfield(manifest.pieceCount);
     for (const piece of right) left.clear(piece);

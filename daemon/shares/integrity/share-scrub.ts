@@ -157,29 +157,25 @@ export class ShareScrub implements ScrubSource {
     if (!encoded || (await shares.checkFile(record))) return from;
     const manifest = decodeManifest(encoded);
     const content = { manifest, manifestHash: record.manifestHash };
-    const file = await PieceFile.openShare(record.path, content, record);
+    await using file = await PieceFile.openShare(record.path, content, record);
     if (!file) return from;
     const source = sourceOf(file);
     let savedAtMs = performance.now();
-    try {
-      for (let piece = from; piece < manifest.pieceCount; piece++) {
-        const isRight = await this.#check(record, () => checker.isRight(source, manifest, piece, pace));
-        if (isRight === null || !(await this.#note(record, file, piece, isRight, onCorrupt))) {
-          // Its user or a repair wrote to it. If it proves intact, the scrub resumes here.
-          shares.change(record, { scrubNext: piece });
-          return piece;
-        }
-        onProgress(Math.min(manifest.size, (piece + 1) * manifest.pieceSize), manifest.size);
-        if (performance.now() - savedAtMs < CURSOR_MS) continue;
-        savedAtMs = performance.now();
-        shares.change(record, { scrubNext: piece + 1 });
+    for (let piece = from; piece < manifest.pieceCount; piece++) {
+      const isRight = await this.#check(record, () => checker.isRight(source, manifest, piece, pace));
+      if (isRight === null || !(await this.#note(record, file, piece, isRight, onCorrupt))) {
+        // Its user or a repair wrote to it. If it proves intact, the scrub resumes here.
+        shares.change(record, { scrubNext: piece });
+        return piece;
       }
-      // A write after the last piece was read is detected next time.
-      shares.change(record, { scrubbedAtMs: Date.now(), scrubNext: 0 });
-      return null;
-    } finally {
-      await file.close();
+      onProgress(Math.min(manifest.size, (piece + 1) * manifest.pieceSize), manifest.size);
+      if (performance.now() - savedAtMs < CURSOR_MS) continue;
+      savedAtMs = performance.now();
+      shares.change(record, { scrubNext: piece + 1 });
     }
+    // A write after the last piece was read is detected next time.
+    shares.change(record, { scrubbedAtMs: Date.now(), scrubNext: 0 });
+    return null;
   }
 
   /** null if a file of a directory has changed. Each is checked when it is read. */
