@@ -136,6 +136,14 @@ export function isMtError(error: unknown, ...codes: ErrorCode[]): error is MtErr
   return error instanceof MtError && (codes.length === 0 || codes.includes(error.code));
 }
 
+/** A `catch` handler for refusals that are an answer, such as NO_SUCH_FILE. Without codes it takes every MtError. It rethrows the rest. */
+export function nullOn(...codes: ErrorCode[]): (error: unknown) => null {
+  return (error) => {
+    if (isMtError(error, ...codes)) return null;
+    throw error;
+  };
+}
+
 /** Converts an unexpected error for the other side, without any detail that could contain a secret or a path. */
 export function toMtError(error: unknown): MtError {
   if (error instanceof MtError) return error;

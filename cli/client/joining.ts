@@ -9,6 +9,7 @@ import { parseTrackerInfo } from '../../codec/auth/tracker-info.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { replaceFileSync } from '../../codec/system/durable.ts';
 import { fileError } from '../../codec/system/file-error.ts';
 import { knownTrackers, stateDir } from '../../codec/system/places.ts';
@@ -97,9 +98,5 @@ function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.Proces
 }
 
 function isIn(path: string, fingerprint: string): boolean {
-  try {
-    return decodeText(readFileSync(path)).includes(fingerprint);
-  } catch {
-    return false;
-  }
+  return orNull(() => decodeText(readFileSync(path)))?.includes(fingerprint) ?? false;
 }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { ControlClient } from '../client/control-client.ts';
 import { endOldDaemon, startDaemon } from '../client/daemon-process.ts';
 import { socketPath } from '../client/socket-path.ts';
@@ -168,11 +168,6 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
 
   /** Null: no daemon answers. */
   async #runningPid(): Promise<number | null> {
-    try {
-      return (await this.ask('status', {})).pid;
-    } catch (error) {
-      if (isMtError(error, 'DAEMON_UNREACHABLE')) return null;
-      throw error;
-    }
+    return (await this.ask('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
   }
 }

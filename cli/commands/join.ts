@@ -2,9 +2,10 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
 import { decodeInvitation, encodeInvitation, INVITATION_TEXT_LENGTH_MAX } from '../../codec/auth/invitation.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { idSchema, requireId, similarUserExists } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
+import { unlessTooOld } from '../client/folders.ts';
 import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -101,9 +102,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
   /** Creates the account, or logs in to the existing one. */
   async #enter(user: { user_id: string; password: string } | null, here: string | null) {
     if (user === null) return { user_id: here!, group_id: null };
-    await this.ask('create_user', user).catch((error: unknown) => {
-      if (!isMtError(error, 'USER_EXISTS')) throw error;
-    });
+    await this.ask('create_user', user).catch(nullOn('USER_EXISTS'));
     await this.ask('login', user);
     return { user_id: user.user_id, group_id: null };
   }
@@ -147,10 +146,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
     source: { argument: string | undefined; fromStdin: boolean },
   ) {
     const user_id = name ?? requireId('user', await askLine('Your name here', suggestedName(), this.signal));
-    const found = await this.ask('find_user', { user_id }).catch((error: unknown) => {
-      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION')) return null; // older releases lack this method
-      throw error;
-    });
+    const found = await unlessTooOld(this.ask('find_user', { user_id }));
     if (found?.user_id === null && found.similar !== null) throw similarUserExists(user_id, found.similar);
     const isNew = !found?.user_id;
     const prompt = isNew

@@ -1,6 +1,6 @@
 // The part of an answer that names suspended links, each with the command that resumes it.
 import type { SuspendedLink } from '../../codec/control/computer-api.ts';
-import { isMtError } from '../../codec/errors.ts';
+import { nullOn } from '../../codec/errors.ts';
 import { isBelow } from '../../codec/group-path.ts';
 import type { Ask } from '../client/folders.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -15,9 +15,7 @@ export function retiredLinkLines(links: readonly SuspendedLink[] = []): string[]
  * failure here is no error.
  */
 export async function suspendedAround(ask: Ask, group_id: string, around: string) {
-  const listed = await ask('list_links', { group_id }).catch((error: unknown) => {
-    if (!isMtError(error)) throw error;
-  });
+  const listed = await ask('list_links', { group_id }).catch(nullOn());
   const links = (listed?.links ?? [])
     .filter(({ suspension }) => suspension === 'deleted' || suspension === 'replaced')
     .filter(({ path }) => path === around || isBelow(path, around) || isBelow(around, path))

@@ -2,6 +2,7 @@
 
 import { decodeInvitation } from '../../codec/auth/invitation.ts';
 import { MtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
 
 /** A name and a password. */
 const ARGUMENTS_AFTER_CODE_MAX = 2;
@@ -30,10 +31,5 @@ export function joinCodeWords(argv: readonly string[]): string[] {
 }
 
 function hasCode(words: readonly string[]): boolean {
-  try {
-    decodeInvitation(words.join(' '));
-    return true;
-  } catch {
-    return false;
-  }
+  return orNull(() => decodeInvitation(words.join(' '))) !== null;
 }

@@ -6,6 +6,7 @@ import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, pathOfFileName, pathProblem } from '../../codec/group-path.ts';
 import { printable } from '../../codec/ids.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { expandPath, resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { unescapeBidi } from '../../codec/text/bidi.ts';
 import { type Ask, unlessTooOld } from '../client/folders.ts';
@@ -133,11 +134,7 @@ export function foldersAround(folders: readonly FolderRoot[], absolute: string):
 
 /** @returns null if the directory was deleted. */
 export function workingDirectory(): string | null {
-  try {
-    return process.cwd();
-  } catch {
-    return null;
-  }
+  return orNull(() => process.cwd());
 }
 
 /** @returns the path of `absolute` below one of the roots, with `/`: '' for a root itself, null outside them. */
@@ -174,11 +171,7 @@ async function sharedAt(absolute: string, { groupId, ask }: PathContext): Promis
 }
 
 function isOnDisk(path: string): boolean {
-  try {
-    return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
-  } catch {
-    return false; // a file stands where the path has a directory, or the directory is closed
-  }
+  return orNull(() => lstatSync(path)) !== null;
 }
 
 /** The path as typed comes first, because a link inside a folder is an entry of its own. */

@@ -1,7 +1,7 @@
 // Finds the group of a command line that leaves it out: the group of the folder that the user is in, or the user's only
 // group. Loaded only for lines that may be such.
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { type Ask, folderRoots } from '../client/folders.ts';
 import { entryExists, foldersAround, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
@@ -62,13 +62,7 @@ export async function groupForPathLine(
 
 /** Of the reads about a group, this one's answer grows least with the group. */
 async function groupExists(group_id: string, ask: Ask): Promise<boolean> {
-  try {
-    await ask('list_locks', { group_id });
-    return true;
-  } catch (error) {
-    if (isMtError(error, 'NO_SUCH_GROUP')) return false;
-    throw error;
-  }
+  return (await ask('list_locks', { group_id }).catch(nullOn('NO_SUCH_GROUP'))) !== null;
 }
 
 /** A path on disk decides before the working directory does. */

@@ -1,6 +1,7 @@
 // The history of `mt shell`: one file that only its user can read, and that never contains a password.
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { orNull } from '../../codec/or-null.ts';
 import { stateDir } from '../../codec/system/places.ts';
 import { commandNamed } from '../command-table.ts';
 import { quoted } from '../render/quoted.ts';
@@ -54,9 +55,5 @@ export function withoutPassword(words: readonly string[]): string[] {
 }
 
 function readLines(file: string): string[] {
-  try {
-    return readFileSync(file, 'utf8').split('\n').filter(Boolean);
-  } catch {
-    return [];
-  }
+  return orNull(() => readFileSync(file, 'utf8').split('\n').filter(Boolean)) ?? [];
 }

@@ -1,6 +1,7 @@
 // Paths of the local disk, for completion in `mt shell`.
 import { readdirSync } from 'node:fs';
 import { basename, dirname, sep } from 'node:path';
+import { orNull } from '../../codec/or-null.ts';
 
 /** Entries that start as `current` does, directories with a closing slash; none when the folder cannot be read. */
 export function localPaths(current: string): string[] {
@@ -8,11 +9,7 @@ export function localPaths(current: string): string[] {
   const folder = inside ? current || '.' : dirname(current);
   const start = inside ? '' : basename(current);
   const prefix = current.slice(0, current.length - start.length);
-  try {
-    return readdirSync(folder, { withFileTypes: true })
-      .filter((entry) => entry.name.startsWith(start) && (start.startsWith('.') || !entry.name.startsWith('.')))
-      .map((entry) => `${prefix}${entry.name}${entry.isDirectory() ? '/' : ''}`);
-  } catch {
-    return [];
-  }
+  return (orNull(() => readdirSync(folder, { withFileTypes: true })) ?? [])
+    .filter((entry) => entry.name.startsWith(start) && (start.startsWith('.') || !entry.name.startsWith('.')))
+    .map((entry) => `${prefix}${entry.name}${entry.isDirectory() ? '/' : ''}`);
 }

@@ -6,6 +6,7 @@ import { readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { replaceFileSync } from '../../codec/system/durable.ts';
 import { IS_SINGLE } from '../../codec/system/own-files.ts';
 import { stateDir } from '../../codec/system/places.ts';
@@ -38,11 +39,7 @@ export function urlOf({ port, key }: Place): string {
 
 /** @param socket of the daemon that the page is for. @returns null when none is kept. */
 export function readKept(socket: string): KeptPage | null {
-  try {
-    return v.parse(keptSchema, JSON.parse(readFileSync(fileFor(socket), 'utf8')));
-  } catch {
-    return null;
-  }
+  return orNull(() => v.parse(keptSchema, JSON.parse(readFileSync(fileFor(socket), 'utf8'))));
 }
 
 export function keep(socket: string, page: KeptPage): void {

@@ -4,6 +4,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { fingerprintSchema } from '../../codec/ids.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { replaceFileSync } from '../../codec/system/durable.ts';
 import { DATABASE_FILE } from '../store/store.ts';
 
@@ -18,11 +19,7 @@ export type LastStart = v.InferOutput<typeof lastStartSchema>;
 
 /** @returns null if the tracker has not run since release 0.3.0, or the record is unreadable. */
 export function readLastStart(dataDir: string): LastStart | null {
-  try {
-    return v.parse(lastStartSchema, JSON.parse(readFileSync(join(dataDir, LAST_START_FILE), 'utf8')));
-  } catch {
-    return null;
-  }
+  return orNull(() => v.parse(lastStartSchema, JSON.parse(readFileSync(join(dataDir, LAST_START_FILE), 'utf8'))));
 }
 
 /** @throws the system's error. */
@@ -33,9 +30,6 @@ export function recordStart(dataDir: string, start: LastStart): void {
 
 /** Whether a tracker has run in this directory, or a backup was put there. */
 export function hasData(dataDir: string): boolean {
-  try {
-    return statSync(join(dataDir, DATABASE_FILE)).size > 0;
-  } catch {
-    return false; // taking the directory's lock reports why it cannot be used
-  }
+  // Taking the directory's lock reports why it cannot be used.
+  return orNull(() => statSync(join(dataDir, DATABASE_FILE)).size > 0) ?? false;
 }

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../codec/closing.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { syncDirectorySync } from '../../codec/system/durable.ts';
 import type { Membership } from '../raft/types.ts';
 import { type Archive, membershipOfLog, openArchive } from './archive.ts';
@@ -39,14 +40,11 @@ function setAside(dataDir: string, files: readonly string[]): string {
 
 /** Null for what cannot be read any more. */
 export function salvage(dataDir: string): { clusterId: string | null; membership: Membership | null } {
-  const read = <T>(of: (archive: Archive) => T): T | null => {
-    try {
+  const read = <T>(of: (archive: Archive) => T): T | null =>
+    orNull(() => {
       using archive = closing(openArchive(dataDir));
       return of(archive);
-    } catch {
-      return null;
-    }
-  };
+    });
   return {
     clusterId: read(({ identity, origin }) => identity?.cluster_id ?? origin?.cluster_id ?? null),
     membership: read(membershipOfLog),

@@ -5,6 +5,7 @@ import { type FileTree, pagesOf, type TreeNode } from '../content/file-tree.ts';
 import { MtError, toMtError } from '../errors.ts';
 import { isValidFileName } from '../ids.ts';
 import { TREE_PATH_BYTES_MAX } from '../limits.ts';
+import { orNull } from '../or-null.ts';
 import { declaredTypeOf } from './file-types.ts';
 import { FINITE_DEPTH_ERROR, MULTISTATUS_END, MULTISTATUS_START, parsePropfind, responseXml } from './propfind.ts';
 import { closeSignal, sendError, sendFile, sendText, servableOf, write } from './send-file.ts';
@@ -104,11 +105,7 @@ export function pathOfUrl({ url = '' }: Pick<IncomingMessage, 'url'>, base: stri
 
 /** macOS sends names decomposed. @returns '' if the segment is not percent-encoded UTF-8. */
 export function decodeName(segment: string): string {
-  try {
-    return decodeURIComponent(segment).normalize();
-  } catch {
-    return '';
-  }
+  return orNull(() => decodeURIComponent(segment).normalize()) ?? '';
 }
 
 function hrefOf({ path, kind }: TreeNode, base: string): string {

@@ -1,5 +1,6 @@
 // Queries the file system that holds a path: whether it is remote, and its free space.
 import { type StatsFs, statfsSync } from 'node:fs';
+import { orNull } from '../or-null.ts';
 import { SYSTEM } from './kind.ts';
 
 /** NFS, SMB, CIFS, SMB2, AFS (two), Ceph, Lustre, GPFS, BeeGFS, 9P and FUSE (sshfs, virtiofs), as Linux numbers them: statfs(2). */
@@ -10,11 +11,7 @@ const REMOTE_TYPES: ReadonlySet<number> = new Set([
 
 /** Whether the path may be on another computer. Only Linux numbers its file systems in a fixed way: elsewhere any path may be. */
 export function mayBeRemote(path: string): boolean {
-  try {
-    return SYSTEM !== 'linux' || REMOTE_TYPES.has(statfsSync(path).type >>> 0);
-  } catch {
-    return true;
-  }
+  return SYSTEM !== 'linux' || (orNull(() => REMOTE_TYPES.has(statfsSync(path).type >>> 0)) ?? true);
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { orNull } from '../or-null.ts';
 import { SYSTEM } from './kind.ts';
 import { CAN_HOLD } from './open-files.ts';
 import { systemProgram } from './tools.ts';
@@ -72,14 +73,6 @@ export function openFiles(): OpenFiles | null {
     find,
     isComplete: process.geteuid!() === 0 && orNull(() => readlinkSync('/proc/self/ns/pid')) === HOST_PID_NAMESPACE,
   };
-}
-
-function orNull<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch {
-    return null; // another user's process, or one that has ended
-  }
 }
 
 /** A leading dot hides nothing on Windows. A failure leaves the directory visible, which does no harm. */

@@ -2,6 +2,7 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { basename } from 'node:path';
+import { orNull } from '../or-null.ts';
 import { SYSTEM } from './kind.ts';
 
 /** A third of the normal CPU share under contention, and whole cores otherwise. */
@@ -21,13 +22,10 @@ export function isRunning(pid: number, word: string): boolean {
 /** The process's limit on open files: `Infinity` for none, null if unknown. */
 export function openFilesLimit(pid: number): number | null {
   if (SYSTEM !== 'linux') return null;
-  try {
-    const limits = readFileSync(`/proc/${pid}/limits`, 'utf8');
-    const soft = /^Max open files\s+(\S+)/m.exec(limits)?.[1] ?? 'unlimited';
-    return soft === 'unlimited' ? Number.POSITIVE_INFINITY : Number(soft);
-  } catch {
-    return null;
-  }
+  const limits = orNull(() => readFileSync(`/proc/${pid}/limits`, 'utf8'));
+  if (limits === null) return null;
+  const soft = /^Max open files\s+(\S+)/m.exec(limits)?.[1] ?? 'unlimited';
+  return soft === 'unlimited' ? Number.POSITIVE_INFINITY : Number(soft);
 }
 
 /**

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, isAbsolute, join, win32 } from 'node:path';
+import { orNull } from '../or-null.ts';
 import { SYSTEM } from './kind.ts';
 
 const RUN_MS_MAX = 30_000;
@@ -42,10 +43,5 @@ export function runTool(command: string, words: readonly string[]): Promise<{ is
 }
 
 function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  return orNull(() => accessSync(path, constants.X_OK)) !== null;
 }

@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { orNull } from '../or-null.ts';
 import { withoutMark } from '../text/typed-text.ts';
 import { warnOnStderr } from '../text/warning.ts';
-
 import { SYSTEM } from './kind.ts';
 import { homeDir } from './places.ts';
 
@@ -51,9 +51,5 @@ export function expandHome(path: string, env: NodeJS.ProcessEnv): string {
 }
 
 function pathOfUrl(url: string): string {
-  try {
-    return fileURLToPath(url);
-  } catch {
-    return url;
-  }
+  return orNull(() => fileURLToPath(url)) ?? url;
 }

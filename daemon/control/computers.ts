@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { COMPUTER_ID_LENGTH, type ComputerRow, type computerApi } from '../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
-import type { OnlyCopy, TrackedComputer } from '../../codec/tracker/computer-rpc.ts';
+import { MtError, nullOn } from '../../codec/errors.ts';
+import type { TrackedComputer } from '../../codec/tracker/computer-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { waitOf } from './context.ts';
@@ -52,8 +52,8 @@ export function computerHandlers({ client, session }: Parts): Pick<Handlers<Cont
       const { fingerprint } =
         (await client.listAll('list_sessions', {}, wait)).find((row) => row.session === target) ?? {};
       const computer = fingerprint && { group_id: null, user_id: session.userId!, fingerprint };
-      const only_copies: OnlyCopy[] | undefined = computer
-        ? await client.listAll('list_only_copies', computer, wait).catch(unlessOlderTrackers)
+      const only_copies = computer
+        ? await client.listAll('list_only_copies', computer, wait).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'))
         : undefined;
       const retired = await client.command('revoke_session', { target }, wait);
       return { ...(only_copies && { only_copies }), ...(await withLinkPaths(client, retired, wait)) };
@@ -68,9 +68,4 @@ function listComputers(client: TrackerClient, group_id: string | null, wait: Wai
 /** One daemon key can be logged in as several users in turn, and is then several computers. */
 function idOf({ user_id, fingerprint }: TrackedComputer): string {
   return createHash('sha256').update(`${user_id}/${fingerprint}`).digest('hex').slice(0, COMPUTER_ID_LENGTH);
-}
-
-function unlessOlderTrackers(error: unknown): undefined {
-  if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return undefined;
-  throw error;
 }

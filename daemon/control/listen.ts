@@ -4,6 +4,7 @@ import { chmodSync, lstatSync, unlinkSync } from 'node:fs';
 import { connect, type Server } from 'node:net';
 import type { Logger } from 'pino';
 import { MtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
 import {
   forgetPipe,
   generatePipe,
@@ -84,13 +85,9 @@ function listenAt(server: Server, address: string, socket: string): Promise<void
 }
 
 async function removeStale(path: string): Promise<void> {
-  let isSocket: boolean;
-  try {
-    isSocket = lstatSync(path).isSocket();
-  } catch {
-    return; // nothing there
-  }
-  if (!isSocket) throw noSocket(path);
+  const found = orNull(() => lstatSync(path));
+  if (!found) return;
+  if (!found.isSocket()) throw noSocket(path);
   if (!(await isRefused(path))) throw socketInUse(path);
   try {
     unlinkSync(path);

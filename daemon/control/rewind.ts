@@ -3,7 +3,7 @@
 import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { rewindApi } from '../../codec/control/rewind-api.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import type { SnapshotEntry, SnapshotRow } from '../../codec/tracker/rewind-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type Deleted, restoreDirectory } from '../rewind/restore.ts';
@@ -78,11 +78,8 @@ export function rewindHandlers({
       const wait = waitOf(rest, signal);
       const snapshots: SnapshotRow[] = [];
       for (const name of (await client.read('list_snapshot_names', { group_id }, wait)).names) {
-        try {
-          snapshots.push(await describe(group_id, name, wait));
-        } catch (error) {
-          if (!isMtError(error, 'NO_SUCH_SNAPSHOT')) throw error;
-        }
+        const snapshot = await describe(group_id, name, wait).catch(nullOn('NO_SUCH_SNAPSHOT'));
+        if (snapshot) snapshots.push(snapshot);
       }
       return { snapshots };
     },

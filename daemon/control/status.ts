@@ -126,17 +126,10 @@ function allUnreachable(client: ControlContext['client']): TrackerStatus {
 /** The number of join requests that wait for this user; 0 if no tracker answers in time. */
 export async function requestsFor({ client, session }: ControlContext, signal: AbortSignal): Promise<number> {
   if (session.userId === null) return 0;
-  try {
-    return (await client.read('overview', {}, { timeoutMs: LEADER_MS_MAX, signal })).requests;
-  } catch {
-    return 0;
-  }
+  return (await client.read('overview', {}, { timeoutMs: LEADER_MS_MAX, signal }).catch(() => null))?.requests ?? 0;
 }
 
 async function leaderOf({ client }: ControlContext, signal: AbortSignal): Promise<number | null> {
-  try {
-    return (await client.read('tracker_status', {}, { timeoutMs: LEADER_MS_MAX, signal })).leader;
-  } catch {
-    return null;
-  }
+  const status = await client.read('tracker_status', {}, { timeoutMs: LEADER_MS_MAX, signal }).catch(() => null);
+  return status?.leader ?? null;
 }

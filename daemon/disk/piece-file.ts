@@ -4,7 +4,7 @@ import assert from 'node:assert';
 import { type BigIntStats, constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Manifest, pieceSha256 } from '../../codec/content/manifest.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { attributesOf, type FileAttributes } from '../system/attributes.ts';
 import { DirectoryHandle, openInPlace } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
@@ -125,10 +125,7 @@ export class PieceFile {
   ): Promise<PieceFile | null> {
     if (expected.tree) {
       const inode = followsSymlinks ? expected.inode : null;
-      const directory = await DirectoryHandle.again({ path, inode }).catch((error: unknown) => {
-        if (isMtError(error)) return null;
-        throw error;
-      });
+      const directory = await DirectoryHandle.again({ path, inode }).catch(nullOn());
       if (!directory) return null;
       if (!followsSymlinks && directory.inode !== expected.inode) return await directory.close().then(() => null);
       return new PieceFile(content, directory.handle, null, new TreeSource(directory, readTreeIndex(expected.tree)));

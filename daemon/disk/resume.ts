@@ -19,6 +19,7 @@
 import { constants, readFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Manifest } from '../../codec/content/manifest.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { bootId } from '../../codec/system/boot.ts';
 
 const MAGIC = Buffer.from('MTRM');
@@ -102,12 +103,8 @@ export function doubtful(bytes: Buffer, verified: readonly number[], found: Owne
 
 /** The bytes that a map counts as verified, read without opening the download. 0 if there is no map. */
 export function verifiedBytes(path: string, manifest: Manifest, manifestHash: Uint8Array): number {
-  let bytes: Buffer;
-  try {
-    bytes = readFileSync(path);
-  } catch {
-    return 0;
-  }
+  const bytes = orNull(() => readFileSync(path));
+  if (!bytes) return 0;
   const { size, pieceSize, pieceCount } = manifest;
   const content = { manifestHash, pieceCount };
   if (!isMapOf(bytes, content)) return 0;

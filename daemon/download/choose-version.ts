@@ -1,11 +1,11 @@
 // Chooses the version to download, and finds out whether it may replace a local earlier one.
 
 import { decodeManifest } from '../../codec/content/manifest.ts';
-import { isMtError } from '../../codec/errors.ts';
+import { nullOn } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { type Found, locate, waitOf } from '../fetch/locating.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import type { DataPlanePorts, DownloadRequest, LocatedFile, TrackerPort, VersionStanding } from '../transfer/ports.ts';
+import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStanding } from '../transfer/ports.ts';
 import type { EarlierCopy } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
 
@@ -32,8 +32,9 @@ export async function chooseVersion(
   const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), waitOf(timeout_ms));
   wasVersion?.catch(() => {});
   // The local copy may be an earlier version. Only the trackers know.
-  const newest =
-    copy || asked !== null ? await locateNewest(trackers, file, { timeout_ms, orNone: asked !== null }) : null;
+  const locating = copy || asked !== null ? locate(trackers, file, timeout_ms) : null;
+  // A removed file may still be fetched by version.
+  const newest = await (asked === null ? locating : locating!.catch(nullOn('NO_SUCH_FILE')));
   const isRemoved = newest === null && asked !== null;
   const isEarlier = isRemoved || (newest !== null && asked !== null && asked !== (newest.located.file.version ?? 1));
   const wanted = isEarlier ? await locate(trackers, { ...file, version: asked }, timeout_ms) : newest;
@@ -50,18 +51,4 @@ async function isVersionOf(copy: ServableShare, { file }: LocatedFile, wasVersio
   if (Buffer.compare(copy.manifestHash, file.manifest_hash) === 0) return true;
   if ((file.version ?? 1) === 1) return false;
   return await wasVersion;
-}
-
-/** @param orNone tolerates a removed file, which may still be fetched by version. */
-async function locateNewest(
-  trackers: TrackerPort,
-  file: FileRef,
-  { timeout_ms, orNone }: { timeout_ms: number | undefined; orNone: boolean },
-): Promise<Found | null> {
-  try {
-    return await locate(trackers, file, timeout_ms);
-  } catch (error) {
-    if (orNone && isMtError(error, 'NO_SUCH_FILE')) return null;
-    throw error;
-  }
 }

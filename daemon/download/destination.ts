@@ -8,7 +8,7 @@ import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { FILE_NAME_BYTES_MAX } from '../../codec/limits.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
-import { fileError } from '../system/disk-error.ts';
+import { failAt, fileError } from '../system/disk-error.ts';
 
 /** Where the finished file goes. */
 export interface Destination {
@@ -44,9 +44,7 @@ export async function resolveDestination(
   // If `asked` names the earlier copy of a directory, it is the destination itself, not its parent.
   const isNamed = earlier !== null && found !== null && (await realpath(asked)) === earlier.path;
   const path = found?.isDirectory() && !isNamed ? join(asked, lastNameOf(fileName)) : asked;
-  const directory = await DirectoryHandle.named(dirname(path)).catch((error: unknown) => {
-    throw fileError(error, path);
-  });
+  const directory = await DirectoryHandle.named(dirname(path)).catch(failAt(path));
   const destination = { directory, name: basename(path), path: join(directory.path, basename(path)) };
   try {
     await requireUsable(destination, force, earlier);
@@ -102,9 +100,7 @@ async function requireUsable(
       'Choose another destination, or replace the file with --force.',
     );
   }
-  await access(directory.root, constants.W_OK | constants.X_OK).catch((error: unknown) => {
-    throw fileError(error, path);
-  });
+  await access(directory.root, constants.W_OK | constants.X_OK).catch(failAt(path));
 }
 
 /**

@@ -7,7 +7,7 @@ import { lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { decodeManifest } from '../../codec/content/manifest.ts';
-import { isMtError } from '../../codec/errors.ts';
+import { nullOn } from '../../codec/errors.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
 import type { BasisFiles } from '../disk/make-entries.ts';
 import type { ReferencedContent } from '../disk/referenced-content.ts';
@@ -72,11 +72,8 @@ export async function giveTreeFinalName(record: DownloadRecord): Promise<void> {
 /** Removes a partly unpacked directory, if it is still at its path. */
 export async function discardStaging(record: DownloadRecord): Promise<void> {
   if (!isDirectory(record)) return;
-  try {
-    await inPlaceOf(record, (place) => removeStaging(stagingOf(record, place)));
-  } catch (error) {
-    if (!isMtError(error, 'PATH_NOT_FOUND', 'PERMISSION', 'DESTINATION_EXISTS')) throw error;
-  }
+  const removed = inPlaceOf(record, (place) => removeStaging(stagingOf(record, place)));
+  await removed.catch(nullOn('PATH_NOT_FOUND', 'PERMISSION', 'DESTINATION_EXISTS'));
 }
 
 /**

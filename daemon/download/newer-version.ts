@@ -4,7 +4,7 @@
 import { constants } from 'node:fs';
 import { lstat, rm } from 'node:fs/promises';
 import { decodeManifest, manifestHash as hashOf } from '../../codec/content/manifest.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { MtError, nullOn } from '../../codec/errors.ts';
 import { findAdded } from '../disk/tree/added.ts';
 import { compareShare, readTreeIndex } from '../disk/tree/tree-index.ts';
 import type { DownloadRecord, NewContent } from '../store/download-store.ts';
@@ -86,18 +86,10 @@ export async function isAnyUntouched(
     if (!(await isUntouched(copy))) continue;
     const shared = shares.copyOf(copy);
     if (shared && Buffer.compare(shared.manifestHash, copy.manifestHash) === 0) return true;
-    if (await isListed(trackers, copy)) return true;
+    const isListed = trackers.hasVersion(copy, decodeManifest(copy.manifest));
+    if (await isListed.catch(nullOn('NO_SUCH_FILE', 'PROTOCOL_VERSION'))) return true;
   }
   return false;
-}
-
-async function isListed(trackers: VersionPorts['trackers'], copy: ServableShare): Promise<boolean> {
-  try {
-    return await trackers.hasVersion(copy, decodeManifest(copy.manifest));
-  } catch (error) {
-    if (isMtError(error, 'NO_SUCH_FILE', 'PROTOCOL_VERSION')) return false;
-    throw error;
-  }
 }
 
 /** Whether nothing was modified and, in a directory, nothing was added. */

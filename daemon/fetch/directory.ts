@@ -4,14 +4,12 @@ import { unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
-import { fileError } from '../system/disk-error.ts';
+import { failAt } from '../system/disk-error.ts';
 import type { Target } from './context.ts';
 
 /** @throws MtError PATH_NOT_FOUND if the directory is gone or was replaced; whatever `work` throws. */
 export async function inPlaceOf<T>({ partPath }: Target, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
-  const place = await DirectoryHandle.again({ path: dirname(partPath), inode: null }).catch((error: unknown) => {
-    throw fileError(error, partPath);
-  });
+  const place = await DirectoryHandle.again({ path: dirname(partPath), inode: null }).catch(failAt(partPath));
   return await work(place).finally(() => place.close());
 }
 

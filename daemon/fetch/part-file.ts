@@ -1,7 +1,7 @@
 // Opens a download's part file and establishes its verified pieces. Those are served to peers, so it first checks the
 // file's identity: an unmounted disk or a restored backup can put another file at the path.
 import { constants, type FileHandle, lstat, rm } from 'node:fs/promises';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { MtError } from '../../codec/errors.ts';
 import type { PieceDisk } from '../disk/piece-disk.ts';
 import { PieceFile, type PieceFileContent } from '../disk/piece-file.ts';
 import { pieceIoFor } from '../disk/piece-io.ts';
@@ -57,7 +57,7 @@ export async function openPartFile(
     return { file, verified: sure.concat(hashed), unhashed: sure, isNew: false };
   } catch (error) {
     await file.close();
-    throw isMtError(error) ? error : fileError(error, partPath);
+    throw fileError(error, partPath);
   }
 }
 
@@ -88,7 +88,7 @@ export async function restorePart(path: string, file: PieceFile): Promise<boolea
     return true;
   } catch (error) {
     if (isMade) await rm(path, { force: true });
-    throw isMtError(error) ? error : fileError(error, path);
+    throw fileError(error, path);
   }
 }
 

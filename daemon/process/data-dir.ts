@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { fingerprintOf, type TlsIdentity } from '../../codec/auth/identity.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { holdPrivateDir } from '../../codec/service/private-dir.ts';
 import { replaceFileSync } from '../../codec/system/durable.ts';
 import { ownProgram } from '../../codec/system/own-files.ts';
@@ -107,13 +108,9 @@ function locked(args: DaemonArguments, runningFile: string): MtError {
 }
 
 function readHolder(path: string): { pid: number; port: number; socket: string } | null {
-  try {
-    const { pid, address, socket } = JSON.parse(readFileSync(path, 'utf8'));
-    const isWhole = Number.isSafeInteger(pid) && Number.isSafeInteger(address?.port) && typeof socket === 'string';
-    return isWhole ? { pid, port: address.port, socket } : null;
-  } catch {
-    return null;
-  }
+  const { pid, address, socket } = orNull(() => JSON.parse(readFileSync(path, 'utf8'))) ?? {};
+  const isWhole = Number.isSafeInteger(pid) && Number.isSafeInteger(address?.port) && typeof socket === 'string';
+  return isWhole ? { pid, port: address.port, socket } : null;
 }
 
 function readIfThere(path: string): string | null {

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { countSchema } from '../../codec/ids.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { replaceFileSync } from '../../codec/system/durable.ts';
 import { defaultPeerDir, defaultSocket, stateDir } from '../../codec/system/places.ts';
 
@@ -50,18 +51,10 @@ export function readLastStart(
 }
 
 function readAll(folder: string): LastStart[] {
-  let names: string[];
-  try {
-    names = readdirSync(folder).filter((name) => name.endsWith('.json'));
-  } catch {
-    return [];
-  }
+  const names = (orNull(() => readdirSync(folder)) ?? []).filter((name) => name.endsWith('.json'));
   return names.flatMap((name) => {
-    try {
-      const start = v.parse(lastStartSchema, JSON.parse(readFileSync(join(folder, name), 'utf8')));
-      return existsSync(start.data_dir) ? [start] : [];
-    } catch {
-      return []; // written in another version's format
-    }
+    // Another version may have written it in another format.
+    const start = orNull(() => v.parse(lastStartSchema, JSON.parse(readFileSync(join(folder, name), 'utf8'))));
+    return start && existsSync(start.data_dir) ? [start] : [];
   });
 }

@@ -1,6 +1,6 @@
 // Connects the gathering of fresh proof to the trackers and the data plane.
 
-import { isMtError } from '../../codec/errors.ts';
+import { nullOn } from '../../codec/errors.ts';
 import { PROOF_PROTOCOL } from '../../codec/tracker/proof.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { ProofTransfers } from '../transfer/folder-ports.ts';
@@ -18,13 +18,9 @@ export function proofPortsOf(
     nowMs: Date.now,
     async locate(hashes) {
       if ((client.connection?.version ?? PROOF_PROTOCOL) < PROOF_PROTOCOL) return null;
-      try {
-        const params = { group_id: groupId, hashes: hashes.map((hash) => Buffer.from(hash, 'hex')) };
-        return await client.read('locate_holders', params, { signal, timeoutMs: LOCATE_MS_MAX });
-      } catch (error) {
-        if (isMtError(error, 'PROTOCOL_VERSION')) return null;
-        throw error;
-      }
+      const params = { group_id: groupId, hashes: hashes.map((hash) => Buffer.from(hash, 'hex')) };
+      const located = client.read('locate_holders', params, { signal, timeoutMs: LOCATE_MS_MAX });
+      return await located.catch(nullOn('PROTOCOL_VERSION'));
     },
     ask: (holder, copies) => transfers.askForProof(groupId, holder, copies, signal),
   };

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { decodeManifest } from '../../codec/content/manifest.ts';
-import { isMtError } from '../../codec/errors.ts';
+import { isMtError, nullOn } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
@@ -166,22 +166,14 @@ export class LostVersions {
 
   async #isPurged({ groupId, fileName }: FileRef, manifestHash: Uint8Array): Promise<boolean> {
     const item = { path: pathOfFileName(fileName), hash: Uint8Array.from(manifestHash) };
-    try {
-      return (await checkPurged(this.#parts.client, groupId, [item]))[0]!.at_path;
-    } catch (error) {
-      // Older trackers have purged nothing.
-      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return false;
-      throw error;
-    }
+    // Older trackers have purged nothing.
+    const found = await checkPurged(this.#parts.client, groupId, [item]).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'));
+    return found?.[0]?.at_path ?? false;
   }
 
   /** Null: the group has no such file. */
   async #ask({ groupId, fileName }: FileRef): Promise<Listed | null> {
-    try {
-      return (await this.#parts.client.read('locate_file', { group_id: groupId, file_name: fileName })).file;
-    } catch (error) {
-      if (isMtError(error, 'NO_SUCH_FILE')) return null;
-      throw error;
-    }
+    const located = this.#parts.client.read('locate_file', { group_id: groupId, file_name: fileName });
+    return (await located.catch(nullOn('NO_SUCH_FILE')))?.file ?? null;
   }
 }

@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 import { LRUCache } from 'lru-cache';
 import { closing } from '../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
-import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
+import { MtError, notLoggedIn, nullOn } from '../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../codec/ids.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
@@ -151,12 +151,8 @@ export class Uploads {
   async #askGroup({ groupId, fileName }: FileRef, request: UploadRequest): Promise<FileInfo | null> {
     const wait = request.timeoutMs === undefined ? {} : { timeoutMs: request.timeoutMs };
     const ofFile = { group_id: groupId, file_name: fileName };
-    try {
-      return (await this.#client.read('locate_file', ofFile, { ...wait, signal: request.signal })).file;
-    } catch (error) {
-      if (isMtError(error, 'NO_SUCH_FILE')) return null;
-      throw error;
-    }
+    const located = this.#client.read('locate_file', ofFile, { ...wait, signal: request.signal });
+    return (await located.catch(nullOn('NO_SUCH_FILE')))?.file ?? null;
   }
 
   #askMadeAt({ groupId, timeoutMs, signal }: UploadRequest): Promise<number | null> {

@@ -85,3 +85,10 @@ export function isErrno(cause: unknown): boolean {
 export function isDiskFull(cause: unknown): boolean {
   return isOutOfSpace(cause);
 }
+
+/** A `catch` handler that rethrows as `fileError`. */
+export function failAt(path: string): (cause: unknown) => never {
+  return (cause) => {
+    throw fileError(cause, path);
+  };
+}

@@ -3,7 +3,7 @@
 // (server/commands.ts, requireRules). The leader also waits for members that do not answer, because they may come back with the older
 // program.
 import type { Logger } from 'pino';
-import { isMtError, toMtError } from '../../../codec/errors.ts';
+import { nullOn, toMtError } from '../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
 import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
@@ -47,11 +47,6 @@ export class Upgrade {
   async #rulesOf(node: string): Promise<number> {
     const rpc = this.#channels.byNode(node)?.rpc;
     if (!rpc) return 0;
-    try {
-      return (await rpc.call('rules', {}, { timeoutMs: CALL_MS })).version;
-    } catch (error) {
-      if (isMtError(error, 'PROTOCOL')) return 1;
-      throw error;
-    }
+    return (await rpc.call('rules', {}, { timeoutMs: CALL_MS }).catch(nullOn('PROTOCOL')))?.version ?? 1;
   }
 }

@@ -10,7 +10,7 @@ import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeTree } from '../../../codec/content/tree.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
-import { compareFile, type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
+import { compareFile, type FileIdentity, sameFile } from '../../system/file-identity.ts';
 import { STATS_LENGTH, statAll } from './tree-thread.ts';
 
 /** Inode, mtime and path length. */
@@ -128,8 +128,8 @@ export async function findChangedFile(root: string, { files }: TreeIndex): Promi
   if (await areIntact(root, files)) return null;
   for (let from = 0; from < files.length; from += CHECKS_AT_ONCE) {
     const some = files.slice(from, from + CHECKS_AT_ONCE);
-    const intact = await Promise.all(some.map((file) => isIntact(root, file)));
-    const changed = intact.indexOf(false);
+    const states = await Promise.all(some.map((file) => compareFile(join(root, file.path), file)));
+    const changed = states.findIndex((state) => state !== 'intact');
     if (changed >= 0) return some[changed]!;
   }
   return null;
@@ -151,13 +151,4 @@ async function areIntact(root: string, files: readonly IndexedFile[]): Promise<b
       return isFile && sameFile({ inode: inode!, mtimeNs: mtimeNs!, sizeBytes: Number(size) }, file);
     })
   );
-}
-
-async function isIntact(root: string, file: IndexedFile): Promise<boolean> {
-  try {
-    const stats = await lstat(join(root, file.path), { bigint: true });
-    return stats.isFile() && sameFile(identityOf(stats), file);
-  } catch {
-    return false;
-  }
 }

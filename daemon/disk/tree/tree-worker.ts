@@ -18,6 +18,7 @@ import {
 import { basename } from 'node:path';
 import { parentPort } from 'node:worker_threads';
 import { closing } from '../../../codec/closing.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import { openDescriptor } from '../../../codec/system/descriptor.ts';
 import { ownUid } from '../../../codec/system/users.ts';
 import { Descent } from '../../system/directory-handle.ts';
@@ -153,11 +154,7 @@ function walk(directories: readonly string[], descent: Descent): TreeAnswer {
 }
 
 function lstatOrNull(path: string): BigIntStats | null {
-  try {
-    return lstatSync(path, { bigint: true });
-  } catch {
-    return null;
-  }
+  return orNull(() => lstatSync(path, { bigint: true }));
 }
 
 function rowOf({ mode, ino, mtimeNs, size, ctimeNs }: BigIntStats): bigint[] {

@@ -101,7 +101,7 @@ async function reuseOne(
     await reuseBasis({ old, references, oldManifest, file, disk, verified, fetch, patcher, onGained, pool, signal });
     return { bytesFetched: bytesFetched + links.bytesFetched, references };
   } catch (error) {
-    throw isMtError(error) ? error : fileError(error, request.partPath);
+    throw fileError(error, request.partPath);
   } finally {
     signal.removeEventListener('abort', giveUp);
     links.close();

@@ -42,7 +42,7 @@ export async function requireNames(directory: DirectoryHandle, owner: string, pa
     place = await makeEmpty(directory, name);
     for (const siblings of trials) await tryOut(place, directory.path, siblings);
   } catch (error) {
-    throw error instanceof MtError ? error : fileError(error, directory.path);
+    throw fileError(error, directory.path);
   } finally {
     await removeStaging({ parent: directory, name, inode: place?.inode ?? null }).catch(() => {});
     await place?.close();

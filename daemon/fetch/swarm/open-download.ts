@@ -3,14 +3,14 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Manifest } from '../../../codec/content/manifest.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { type PieceFile, partIsGone } from '../../disk/piece-file.ts';
 import { WholeHash } from '../../disk/whole-hash.ts';
 import type { PeerLink } from '../../peer/link/peer-link.ts';
 import { Swarm } from '../../peer/swarm/swarm.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { FileAttributes } from '../../system/attributes.ts';
-import { fileError } from '../../system/disk-error.ts';
+import { failAt, fileError } from '../../system/disk-error.ts';
 import type { LocatedFile } from '../../transfer/ports.ts';
 import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
@@ -120,11 +120,7 @@ export class OpenDownload {
     try {
       await events.onOpened(file);
       // A directory's update links its unchanged files, which needs all their pieces from the basis.
-      const zeros = basis?.tree
-        ? []
-        : await takeZeroPieces(disk, part).catch((error: unknown) =>
-            Promise.reject(fileError(error, request.partPath)),
-          );
+      const zeros = basis?.tree ? [] : await takeZeroPieces(disk, part).catch(failAt(request.partPath));
       const verified = part.verified.concat(zeros);
       // The hash runs while the basis is searched.
       const hash = request.kind === 'staged' ? null : new WholeHash(file, disk, verified, basis !== null);
@@ -334,7 +330,5 @@ export class OpenDownload {
 }
 
 async function announceOnce({ ports }: OpenContext, request: SwarmRequest, signal: AbortSignal): Promise<void> {
-  await ports.trackers.beginDownload(request, request.manifestHash, { signal }).catch((error: unknown) => {
-    if (!isMtError(error)) throw error;
-  });
+  await ports.trackers.beginDownload(request, request.manifestHash, { signal }).catch(nullOn());
 }

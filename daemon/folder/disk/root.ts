@@ -6,7 +6,7 @@ import { access, constants, mkdir, readdir } from 'node:fs/promises';
 import { basename, dirname, join as joinPath, relative, sep } from 'node:path';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
-import { fileError } from '../../system/disk-error.ts';
+import { failAt, fileError } from '../../system/disk-error.ts';
 import { join } from '../core/paths.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { markerPath, PRIVATE_DIRECTORY, type Rules, TEMPORARY_PREFIX } from '../rules/ignore.ts';
@@ -39,9 +39,7 @@ export async function requireWritableDirectory(typed: string): Promise<Directory
     if (errnoOf(error) !== 'EEXIST') throw fileError(error, typed);
   }
   const directory = await requireDirectory(typed);
-  await access(directory.path, constants.W_OK | constants.X_OK).catch((error: unknown) => {
-    throw fileError(error, typed);
-  });
+  await access(directory.path, constants.W_OK | constants.X_OK).catch(failAt(typed));
   return directory;
 }
 

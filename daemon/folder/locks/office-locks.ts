@@ -2,7 +2,7 @@
 // beside it. The lock is short and is renewed, so it also ends when this computer goes away.
 
 import type { Logger } from 'pino';
-import { isMtError } from '../../../codec/errors.ts';
+import { nullOn } from '../../../codec/errors.ts';
 import { HOUR_MS, LOCK_HOURS_DEFAULT } from '../../../codec/tracker/lock-api.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { mtimeMsOf } from '../core/entries.ts';
@@ -166,9 +166,7 @@ export class OfficeLocks {
       await publishFile([this.#engine], path, AbortSignal.timeout(PUBLISH_MS_MAX));
       await this.#client
         .command('unlock', { group_id: record.groupId, path, force: false, automatic: true }, { signal })
-        .catch((error: unknown) => {
-          if (!isMtError(error, 'LOCKED', 'NO_SUCH_FILE', 'INVALID_ARGUMENT', 'FORBIDDEN', 'NOT_MEMBER')) throw error;
-        });
+        .catch(nullOn('LOCKED', 'NO_SUCH_FILE', 'INVALID_ARGUMENT', 'FORBIDDEN', 'NOT_MEMBER'));
     }
     return { ...document, lockedAtMs: 0 };
   }

@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { isMtError, toMtError } from '../../../codec/errors.ts';
+import { nullOn, toMtError } from '../../../codec/errors.ts';
 import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
 import { LIVE_LINKS_PROTOCOL } from '../../../codec/tracker/link-api.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
@@ -141,12 +141,8 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     },
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
     revisionAt: async (at) => {
-      try {
-        return (await client.read('resolve_moment', { group_id, moment: { at } }, call)).revision;
-      } catch (error) {
-        if (isMtError(error, 'INVALID_ARGUMENT')) return 0;
-        throw error;
-      }
+      const resolved = client.read('resolve_moment', { group_id, moment: { at } }, call);
+      return (await resolved.catch(nullOn('INVALID_ARGUMENT')))?.revision ?? 0;
     },
     checkPurged: (items) => checkPurged(client, group_id, items, call),
     listLinkIds: async () => {

@@ -8,6 +8,7 @@ import type { Logger } from 'pino';
 import type { ShareRow } from '../../../codec/control/control-api.ts';
 import { notLoggedIn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { LocalCopy } from '../../copies/holder.ts';
 import type { FileHasher } from '../../disk/hash.ts';
@@ -257,11 +258,7 @@ export class Folders implements FolderPort {
 }
 
 function attributesAt(copy: LocalCopy | undefined): FileAttributes | null {
-  try {
-    return copy ? attributesOf(statSync(copy.path, { bigint: true })) : null;
-  } catch {
-    return null;
-  }
+  return copy ? orNull(() => attributesOf(statSync(copy.path, { bigint: true }))) : null;
 }
 
 /** Directories inside a folder that it leaves out: they are shared with the same group already, or receive another group's files. */

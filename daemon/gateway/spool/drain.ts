@@ -2,7 +2,7 @@
 // computer has just confirmed its copy and the log has accepted the eviction. When the trackers cannot say, it stays.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { isMtError, toMtError } from '../../../codec/errors.ts';
+import { isMtError, nullOn, toMtError } from '../../../codec/errors.ts';
 import { NO_CONTENT_HASH, PROOF_FILE_NAME, SPOOLED_CHECKED_MAX } from '../../../codec/tracker/gateway-rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
@@ -204,9 +204,7 @@ export class Drain {
       const params = { user_id, group_id, hashes: rest.map(({ hash }) => bytesOf(hash)) };
       const checked = await client
         .read('check_spooled', params, { signal: this.#closing.signal })
-        .catch((error: unknown) => {
-          if (!isMtError(error, ...REFUSALS)) throw error;
-        });
+        .catch(nullOn(...REFUSALS));
       const known = rest.filter((_, at) => checked && !isUnknown(checked.contents[at]!));
       for (const upload of known) spool.passTo(upload, user_id);
       rest = rest.filter((upload) => !known.includes(upload));

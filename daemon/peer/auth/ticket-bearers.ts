@@ -84,12 +84,8 @@ export class TicketBearers {
 
   /** @returns the first bearer's standing, or null if the trackers did not answer; nothing changes then. */
   async #ask(bearers: readonly Bearer[], signal = this.#asking.signal): Promise<BearerStanding | null> {
-    let standings: readonly BearerStanding[];
-    try {
-      standings = await this.#trackers.checkBearers(bearers, { timeoutMs: ASK_MS_MAX, signal });
-    } catch {
-      return null;
-    }
+    const standings = await this.#trackers.checkBearers(bearers, { timeoutMs: ASK_MS_MAX, signal }).catch(() => null);
+    if (!standings) return null;
     for (const [at, { userId, fingerprint, groupId }] of bearers.entries()) {
       const standing = standings[at];
       if (standing === 'valid') this.#revocations.lift({ userId, fingerprint, groupId });

@@ -8,7 +8,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { fileAt, readTreeIndex, withIdentity } from '../../disk/tree/tree-index.ts';
 import type { ShareChange, ShareRecord } from '../../store/share-store.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
-import { fileError } from '../../system/disk-error.ts';
+import { failAt, fileError } from '../../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
 import { saveDamagedCopy } from './damaged-copy.ts';
 
@@ -73,9 +73,7 @@ export class InPlaceWriter {
   async sync(): Promise<void> {
     const opened = this.#open;
     if (!opened?.isWritten) return;
-    await opened.handle.datasync().catch((error: unknown) => {
-      throw fileError(error, opened.path);
-    });
+    await opened.handle.datasync().catch(failAt(opened.path));
     opened.isWritten = false;
   }
 
