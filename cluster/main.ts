@@ -2,12 +2,13 @@
 import { createInterface } from 'node:readline';
 import type { Logger } from 'pino';
 import type { TrackerAt } from '../codec/cluster/tracker-channel.ts';
-import { isMtError, MtError, toMtError } from '../codec/errors.ts';
+import { isMtError, MtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
+import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/service/lifecycle.ts';
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { isForeground } from '../codec/system/processes.ts';
-import { onReloadSignal, onStopSignal } from '../codec/system/signals.ts';
+import { onReloadSignal } from '../codec/system/signals.ts';
 import { SUBCOMMANDS } from './admin/table.ts';
 import { monitorTracker } from './metrics.ts';
 import { parseTrackerArguments, type TrackerArguments } from './process/arguments.ts';
@@ -23,8 +24,6 @@ import { UnknownCommandError } from './state/log/commands.ts';
 import { Supervisor } from './supervisor.ts';
 import { helpText, subcommandHelp, VERSION } from './usage.ts';
 
-/** After this long, the process exits without finishing a clean stop. */
-const STOP_MS_MAX = 5_000;
 const HEAP_CHECK_MS = 100;
 
 async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
@@ -79,12 +78,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const unlock = lockDataDir(args, info.addresses.length);
   const log = createLog(args.logLevel, { tracker: args.number });
   noteKey(args, log);
-  const fatal = (error: unknown) => {
-    log.fatal({ err: error }, 'the tracker cannot go on');
-    process.exit(1);
-  };
-  process.on('uncaughtException', fatal);
-  process.on('unhandledRejection', fatal);
+  const fatal = exitOnUncaught(log, 'the tracker cannot go on');
   holdYoungGeneration();
   const { addresses } = info;
   const onRemoved = () => {
@@ -100,12 +94,14 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const monitor = args.metricsPort === null ? null : await monitorTracker(args.metricsPort, supervisor);
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
   const relay = args.relay && (await startTrackerRelay(args.relay, { listen, key, log }));
-  const stop = stopWhenAsked(async () => {
+  const close = async () => {
     relay?.close();
-    await Promise.all([notifySystemd(log, 'STOPPING=1'), supervisor.stop(), monitor?.close()]);
+    await Promise.all([supervisor.stop(), monitor?.close()]);
     unlock();
-  });
-  onReloadSignal(() => reload(log));
+  };
+  const stop = stopOnSignal(log, close, fatal);
+  onQuitLine(stop);
+  onReloadSignal(() => tryReload(log, () => reload(log)));
   const tracker = await supervisor.start();
   setInterval(limitHeapGrowth, HEAP_CHECK_MS).unref();
   if (relay) {
@@ -138,50 +134,22 @@ function noteKey({ dataDir, clusterKey }: TrackerArguments, log: Logger): void {
 
 /** Applies the new log level. Other changes need a restart. */
 function reload(log: Logger): void {
-  try {
-    const { logLevel } = parseTrackerArguments(process.argv.slice(2), process.env);
-    log.level = logLevel;
-    log.info({ logLevel }, 'the log level was read again');
-  } catch (error) {
-    const { code, message } = toMtError(error);
-    log.error({ code, why: message }, 'the configuration cannot be read: all stays as it was');
-  }
+  const { logLevel } = parseTrackerArguments(process.argv.slice(2), process.env);
+  log.level = logLevel;
+  log.info({ logLevel }, 'the log level was read again');
 }
 
-/**
- * SIGTERM, SIGINT, or the line `quit` at the terminal. End of file on stdin means nothing.
- * @returns a function that stops it too.
- */
-function stopWhenAsked(stop: () => Promise<void>): () => void {
-  let stopping = false;
-  const onStop = () => {
-    if (stopping) return;
-    stopping = true;
-    setTimeout(() => process.exit(1), STOP_MS_MAX).unref();
-    stop().then(
-      () => process.exit(0),
-      (error) => {
-        console.error(error);
-        process.exit(1);
-      },
-    );
-  };
-  onStopSignal(onStop);
-  if (!isForeground()) return onStop; // reading a terminal from the background would suspend us
+/** The line `quit` at the terminal stops the tracker too. End of file on stdin means nothing. */
+function onQuitLine(stop: () => void): void {
+  if (!isForeground()) return; // reading a terminal from the background would suspend us
   process.stdin.on('error', () => {});
   createInterface({ input: process.stdin }).on('line', (line) => {
-    if (line.trim() === 'quit') onStop();
+    if (line.trim() === 'quit') stop();
   });
-  return onStop;
 }
 
 main(process.argv.slice(2), process.env).catch((problem: unknown) => {
   const error =
     problem instanceof UnknownCommandError ? new MtError('PROTOCOL_VERSION', `The log: ${problem.message}`) : problem;
-  const known = toMtError(error);
-  const { message, suggestion, exit, code, cause } = known;
-  if (process.argv.includes('--json')) process.stdout.write(`${JSON.stringify({ error: known.toWire() })}\n`);
-  else process.stderr.write(`mt-trackerd: ${message}\n${suggestion ? `${suggestion}\n` : ''}`);
-  if (code === 'INTERNAL') console.error(cause);
-  process.exit(exit);
+  exitWith(error, 'mt-trackerd', process.argv.includes('--json') ? process.stdout : null);
 });

@@ -2,13 +2,13 @@
 // Subcommands read their own arguments (admin/).
 import { resolve } from 'node:path';
 import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
-import { parseAddress } from '../../codec/auth/tracker-info.ts';
+import { parseListen } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Address, printable } from '../../codec/ids.ts';
 import { type AdmissionLimits, readConnectionLimits } from '../../codec/service/admission.ts';
 import { type LogLevel, parseLogLevel } from '../../codec/service/log.ts';
 import { parsePort } from '../../codec/service/monitor.ts';
-import { loadSettings, printConfig, type Settings } from '../../codec/service/settings.ts';
+import { flagsOf, loadSettings, printConfig, type Settings } from '../../codec/service/settings.ts';
 import { ownTrackerDir, ownTrackerInfo } from '../../codec/system/places.ts';
 import { joinUnits, parseRate } from '../../codec/text/typed-size.ts';
 import { CONNECTIONS_DEFAULT } from '../node/base/settings.ts';
@@ -65,21 +65,9 @@ export interface TrackerArguments {
 /** @throws MtError USAGE or INVALID_ARGUMENT saying which argument and why; PATH_NOT_FOUND, PERMISSION of a configuration file. */
 export function parseTrackerArguments(argv: readonly string[], env: NodeJS.ProcessEnv): TrackerArguments {
   const { values, positionals } = parseOptions(argv, {
-    'data-dir': { type: 'string' },
-    listen: { type: 'string' },
-    'cluster-key': { type: 'string' },
-    'log-level': { type: 'string' },
-    'metrics-port': { type: 'string' },
-    'retain-events': { type: 'string' },
-    'max-connections': { type: 'string' },
-    'max-connections-per-address': { type: 'string' },
-    relay: { type: 'boolean' },
-    'relay-port': { type: 'string' },
-    'relay-rate': { type: 'string' },
+    ...flagsOf(OPTIONS),
     'at-login': { type: 'boolean' },
     'no-at-login': { type: 'boolean' },
-    config: { type: 'string' },
-    'print-config': { type: 'boolean' },
   });
   if (positionals.length > 2) throw usage('Too many arguments');
   const [file, numberText] = positionals;
@@ -104,7 +92,7 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     isOwn,
     dataDir: isOwn ? ownDir : (settings.get('data-dir') ?? resolve(defaultDataDir(env, number))),
     clusterKey: settings.get('cluster-key') ?? clusterKeyPath(undefined, env),
-    listen: listen === undefined ? null : parseListen(listen),
+    listen: listen === undefined ? null : (parseListen(listen) ?? badAddress(listen)),
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
     metricsPort: metricsPort ? parsePort('--metrics-port', metricsPort) : null,
     retainEvents: retain ? parseIndex('--retain-events', retain) : null,
@@ -187,9 +175,6 @@ export function usage(message: string): MtError {
   return new MtError('USAGE', message, 'See: mt trackerd --help');
 }
 
-/** Port 0: any free one. */
-function parseListen(text: string): Address {
-  const address = parseAddress(text.replace(/([:\s])0$/, '$11'));
-  if (address) return /[:\s]0$/.test(text) ? { host: address.host, port: 0 } : address;
+function badAddress(text: string): never {
   throw usage(`"${printable(text)}" is not an address: write ip:port or [v6]:port`);
 }

@@ -83,6 +83,12 @@ export function parseAddress(typed: string): Address | null {
   return match && toAddress(match[1]!, match[2]!);
 }
 
+/** An address to listen on, whose port may be 0: any free one. */
+export function parseListen(text: string): Address | null {
+  const address = parseAddress(text.replace(/([:\s])0$/, '$11'));
+  return address && /[:\s]0$/.test(text) ? { host: address.host, port: 0 } : address;
+}
+
 function toAddress(host: string, port: string): Address | null {
   if (!/^\d{1,5}$/.test(port)) return null;
   const address = { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };

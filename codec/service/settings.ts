@@ -21,6 +21,14 @@ export interface OptionSpec {
   readonly positional?: true;
 }
 export type OptionTable = Readonly<Record<string, OptionSpec>>;
+/** The table's flags for `parseArgs`, with --config and --print-config. */
+export function flagsOf(table: OptionTable) {
+  const flags = Object.entries(table)
+    .filter(([, { positional }]) => !positional)
+    .map(([name, { kind }]) => [name, { type: kind === 'switch' ? 'boolean' : 'string' }] as const);
+  return { ...Object.fromEntries(flags), config: { type: 'string' }, 'print-config': { type: 'boolean' } } as const;
+}
+
 export type FlagValues = Readonly<Record<string, string | boolean | undefined>>;
 
 export type Source = 'flag' | 'environment' | 'last start' | 'file';
@@ -52,6 +60,12 @@ export class Settings<Name extends string = string> {
 
   get(name: Name): string | undefined {
     return this.#settings.get(name)?.text;
+  }
+
+  /** @returns null if the option is not set. */
+  read<T>(name: Name, parse: (option: string, text: string) => T): T | null {
+    const text = this.get(name);
+    return text === undefined ? null : parse(`--${name}`, text);
   }
 
   isOn(name: Name): boolean {

@@ -1,8 +1,7 @@
-// Entry point of `mt gateway`: parses the command line, starts the gateway (gateway.ts), and stops it on a signal.
-import { toMtError } from '../../codec/errors.ts';
+import { exitOnUncaught, exitWith, stopOnSignal } from '../../codec/service/lifecycle.ts';
 import { createLog } from '../../codec/service/log.ts';
 import { notifySystemd } from '../../codec/service/notify.ts';
-import { onReloadSignal, onStopSignal } from '../../codec/system/signals.ts';
+import { onReloadSignal } from '../../codec/system/signals.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { keepHeapSmall } from '../system/garbage.ts';
 import { startGateway } from './gateway.ts';
@@ -10,9 +9,6 @@ import { monitorGateway } from './metrics.ts';
 import { type GatewayArguments, parseArguments } from './process/arguments.ts';
 import { setAtLogin } from './process/at-login.ts';
 import { describeStranded, runStranded } from './stranded-command.ts';
-
-/** A hanging disk must not block the exit. */
-const STOP_MS_MAX = 5_000;
 
 /** The launchers leave the word `gateway` in place, so that the autostart entry can repeat the command. */
 const words = process.argv.slice(3);
@@ -31,22 +27,11 @@ async function main(): Promise<void> {
 async function run(args: GatewayArguments): Promise<void> {
   keepHeapSmall();
   const log = createLog(args.logLevel, {});
-  const fatal = (error: unknown) => {
-    log.fatal({ err: error }, 'the gateway cannot go on');
-    process.exit(1);
-  };
-  process.on('uncaughtException', fatal);
-  process.on('unhandledRejection', fatal);
+  const fatal = exitOnUncaught(log, 'the gateway cannot go on');
   const gateway = await startGateway(args, log);
   const monitor =
     args.metricsPort === null ? null : await monitorGateway(args.metricsPort, packageJson.version, gateway);
-  onStopSignal(() => {
-    setTimeout(() => process.exit(1), STOP_MS_MAX).unref();
-    Promise.all([notifySystemd(log, 'STOPPING=1'), monitor?.close(), gateway.close()]).then(
-      () => process.exit(0),
-      fatal,
-    );
-  });
+  stopOnSignal(log, () => Promise.all([monitor?.close(), gateway.close()]), fatal);
   onReloadSignal(() => gateway.reloadCertificate());
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
   await gateway.announced;
@@ -58,11 +43,4 @@ async function run(args: GatewayArguments): Promise<void> {
   await notifySystemd(log, 'READY=1');
 }
 
-main().catch((error: unknown) => {
-  const failure = toMtError(error);
-  const { message, suggestion, exit, code, cause } = failure;
-  if (code === 'INTERNAL' && cause) console.error(cause);
-  if (words.includes('--json')) process.stdout.write(`${JSON.stringify({ error: failure.toWire() })}\n`);
-  else process.stderr.write(`mt gateway: ${message}\n${suggestion ? `${suggestion}\n` : ''}`);
-  process.exit(exit);
-});
+main().catch((error: unknown) => exitWith(error, 'mt gateway', words.includes('--json') ? process.stdout : null));

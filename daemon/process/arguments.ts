@@ -2,13 +2,13 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { parseAddress } from '../../codec/auth/tracker-info.ts';
+import { parseAddress, parseListen } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Address, printable } from '../../codec/ids.ts';
 import { type AdmissionLimits, readConnectionLimits } from '../../codec/service/admission.ts';
 import { type LogLevel, parseLogLevel } from '../../codec/service/log.ts';
 import { parsePort } from '../../codec/service/monitor.ts';
-import { type FlagValues, loadSettings, printConfig, type Settings } from '../../codec/service/settings.ts';
+import { type FlagValues, flagsOf, loadSettings, printConfig, type Settings } from '../../codec/service/settings.ts';
 import { defaultPeerDir, defaultSocket, knownTrackers, requireSocketPath } from '../../codec/system/places.ts';
 import { joinUnits, parseRate } from '../../codec/text/typed-size.ts';
 import { PEER_CONNECTIONS_DEFAULT, PORT_DEFAULT } from '../system/listen-defaults.ts';
@@ -207,18 +207,13 @@ function readAddresses(settings: Settings): { listen: Address | null; announce: 
 function readReloadable(settings: Settings) {
   return {
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
-    uploadLimit: readLimit(settings, 'upload-limit'),
-    downloadLimit: readLimit(settings, 'download-limit'),
+    uploadLimit: settings.read('upload-limit', parseRate),
+    downloadLimit: settings.read('download-limit', parseRate),
     scrub: {
       bytesPerS: parseRate('--scrub-rate', settings.get('scrub-rate') ?? SCRUB_RATE_DEFAULT),
       intervalMs: parseDuration('--scrub-interval', settings.get('scrub-interval') ?? SCRUB_INTERVAL_DEFAULT),
     },
   };
-}
-
-function readLimit(settings: Settings, name: 'upload-limit' | 'download-limit'): number | null {
-  const text = settings.get(name);
-  return text === undefined ? null : parseRate(`--${name}`, text);
 }
 
 function shownConfig(settings: Settings, args: Omit<DaemonArguments, 'config' | 'start'>): string {
@@ -264,22 +259,8 @@ function parse(argv: readonly string[]) {
       allowPositionals: true,
       allowNegative: true,
       options: {
-        'data-dir': { type: 'string' },
-        socket: { type: 'string' },
-        announce: { type: 'string' },
-        'map-port': { type: 'boolean' },
-        'trust-first-use': { type: 'boolean' },
-        'log-level': { type: 'string' },
-        'metrics-port': { type: 'string' },
-        'scrub-rate': { type: 'string' },
-        'scrub-interval': { type: 'string' },
-        'max-connections': { type: 'string' },
-        'max-connections-per-address': { type: 'string' },
-        config: { type: 'string' },
-        'print-config': { type: 'boolean' },
+        ...flagsOf(OPTIONS),
         detach: { type: 'boolean' },
-        'upload-limit': { type: 'string' },
-        'download-limit': { type: 'string' },
         version: { type: 'boolean' },
         help: { type: 'boolean', short: 'h' },
       },
@@ -287,11 +268,6 @@ function parse(argv: readonly string[]) {
   } catch (error) {
     throw usage((error as Error).message);
   }
-}
-
-export function parseListen(text: string): Address | null {
-  const address = parseAddress(text.replace(/([:\s])0$/, '$11'));
-  return address && /[:\s]0$/.test(text) ? { host: address.host, port: 0 } : address;
 }
 
 function badAddress(text: string): never {

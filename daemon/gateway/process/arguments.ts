@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseGatewayUrl } from '../../../codec/auth/link-secret.ts';
+import { parseListen } from '../../../codec/auth/tracker-info.ts';
 import { GATEWAY_OPTIONS, SPOOL_SIZE_DEFAULT } from '../../../codec/control/gateway-options.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { type Address, plainHost, printable } from '../../../codec/ids.ts';
@@ -12,7 +13,6 @@ import { parsePort } from '../../../codec/service/monitor.ts';
 import { loadSettings } from '../../../codec/service/settings.ts';
 import { knownTrackers, stateDir } from '../../../codec/system/places.ts';
 import { joinUnits, parseCacheSize, parseRoom } from '../../../codec/text/typed-size.ts';
-import { parseListen } from '../../process/arguments.ts';
 import { readLastStart } from '../../process/last-start.ts';
 import { CACHE_BYTES_DEFAULT } from '../../reader/slice-cache.ts';
 
@@ -53,10 +53,6 @@ const NAMES = Object.keys(GATEWAY_OPTIONS) as Name[];
 export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv): GatewayArguments {
   const flags = parse(argv);
   const settings = loadSettings({ program: 'mt-gateway', table: GATEWAY_OPTIONS, flags, env });
-  const read = <T>(name: Name, parser: (option: string, text: string) => T): T | null => {
-    const text = settings.get(name);
-    return text === undefined ? null : parser(`--${name}`, text);
-  };
   const [certFile, keyFile] = [settings.get('cert'), settings.get('key')];
   if ((certFile === undefined) !== (keyFile === undefined)) throw usage('--cert and --key go together');
   const atLogin = (flags['at-login'] as boolean | undefined) ?? null;
@@ -64,17 +60,17 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   const trackerInfoFile = settings.get('tracker-info') ?? (atLogin === false || stranded ? '' : usualTrackerInfo(env));
   const told = NAMES.filter((name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)));
   return {
-    listen: read('listen', parseAddress),
-    peerListen: read('peer-listen', parseAddress),
-    url: read('url', parseGatewayUrl),
+    listen: settings.read('listen', parseAddress),
+    peerListen: settings.read('peer-listen', parseAddress),
+    url: settings.read('url', parseGatewayUrl),
     tls: certFile && keyFile ? { certFile, keyFile } : null,
-    proxies: read('trust-proxy', parseProxies) ?? [],
+    proxies: settings.read('trust-proxy', parseProxies) ?? [],
     trackerInfoFile,
     clusterKeyFile: settings.get('cluster-key') ?? null,
     dataDir: settings.get('data-dir') ?? defaultDataDir(env),
-    cacheBytes: read('cache', parseCacheSize) ?? CACHE_BYTES_DEFAULT,
+    cacheBytes: settings.read('cache', parseCacheSize) ?? CACHE_BYTES_DEFAULT,
     spoolBytes: parseRoom('--spool', settings.get('spool') ?? SPOOL_SIZE_DEFAULT),
-    metricsPort: read('metrics-port', parsePort),
+    metricsPort: settings.read('metrics-port', parsePort),
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
     json: flags.json === true,
     atLogin,
