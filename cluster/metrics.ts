@@ -1,13 +1,11 @@
 // The numbers that a tracker gives to Prometheus: its role in the cluster, the speed of its disk, its connections. They never name a
 // user or a group.
-import { createMetrics, type Metrics, single } from '../codec/service/gauges.ts';
+import { createMetrics, type Metrics } from '../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../codec/service/monitor.ts';
 import type { EngineStatus } from './node/replication/engine.ts';
 import { copyNumbers } from './state/queries/copy-queries.ts';
 import type { Supervisor } from './supervisor.ts';
 import { VERSION } from './usage.ts';
-
-type Numbers = ReturnType<typeof copyNumbers>;
 
 const ROLES: readonly EngineStatus['role'][] = ['leader', 'follower', 'candidate', 'learner', 'removed'];
 /** In seconds, from a fast SSD to a failing disk. */
@@ -29,25 +27,16 @@ function whyNotReady({ tracker }: Supervisor): string | null {
   return leader === null ? 'no leader is known' : null;
 }
 
-function describeTracker({ gauge, histogram }: Metrics, supervisor: Supervisor): void {
+function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervisor: Supervisor): void {
   const status = () => supervisor.tracker?.engine?.status() ?? null;
   const number = (name: string, help: string, of: (status: EngineStatus) => number) =>
-    gauge({
-      name,
-      help,
-      rows: () => {
-        const now = status();
-        return now ? [[{}, of(now)]] : [];
-      },
+    gauge(name, help, () => {
+      const now = status();
+      return now && of(now);
     });
-  gauge({
-    name: 'mt_tracker_role',
-    help: '1 for the role that this tracker has',
-    labels: ['role'],
-    rows: () => {
-      const role = status()?.role;
-      return role ? ROLES.map((name) => [{ role: name }, Number(name === role)] as const) : [];
-    },
+  gaugeBy('role', 'mt_tracker_role', '1 for the role that this tracker has', () => {
+    const role = status()?.role;
+    return role ? Object.fromEntries(ROLES.map((name) => [name, Number(name === role)])) : null;
   });
   number('mt_tracker_has_leader', '1 while this tracker knows who leads', ({ leader }) => Number(leader !== null));
   number('mt_tracker_term', 'Raft term', ({ term }) => term);
@@ -60,40 +49,23 @@ function describeTracker({ gauge, histogram }: Metrics, supervisor: Supervisor):
     'Trackers that vote',
     ({ members }) => members.filter(({ standing }) => standing === 'voter').length,
   );
-  gauge({
-    name: 'mt_tracker_connections',
-    help: 'Connections that are up',
-    labels: ['with'],
-    rows: () => {
-      const { daemons = 0, trackers = 0 } = supervisor.tracker?.connections ?? {};
-      return [
-        [{ with: 'daemon' }, daemons],
-        [{ with: 'tracker' }, trackers],
-      ];
-    },
+  gaugeBy('with', 'mt_tracker_connections', 'Connections that are up', () => {
+    const { daemons = 0, trackers = 0 } = supervisor.tracker?.connections ?? {};
+    return { daemon: daemons, tracker: trackers };
   });
-  gauge({
-    name: 'mt_tracker_pending_commands',
-    help: 'Commands that have no answer yet',
-    rows: single(() => supervisor.tracker?.engine?.pendingCount ?? 0),
-  });
-  gauge({
-    name: 'mt_tracker_frozen_wal_bytes',
-    help: "Size of the state's WAL while the state is being sent to another tracker",
-    rows: single(() => supervisor.tracker?.engine?.driver.stateFile.frozenWalSize ?? 0),
-  });
-  const byCopies = (name: string, help: string, label: string, of: (numbers: Numbers) => Record<string, number>) =>
-    gauge({
-      name,
-      help,
-      labels: [label],
-      rows: () => {
-        const state = supervisor.tracker?.engine?.state;
-        return state ? Object.entries(of(copyNumbers(state))).map(([key, count]) => [{ [label]: key }, count]) : [];
-      },
-    });
-  byCopies('mt_tracker_files', 'Files by how many daemons have all of them', 'copies', ({ files }) => files);
-  byCopies('mt_tracker_keepers', 'Daemons that keep the files of groups', 'link', ({ keepers }) => keepers);
+  const engine = () => supervisor.tracker?.engine;
+  gauge('mt_tracker_pending_commands', 'Commands that have no answer yet', () => engine()?.pendingCount ?? 0);
+  gauge(
+    'mt_tracker_frozen_wal_bytes',
+    "Size of the state's WAL while the state is being sent to another tracker",
+    () => engine()?.driver.stateFile.frozenWalSize ?? 0,
+  );
+  const numbers = () => {
+    const state = engine()?.state;
+    return state ? copyNumbers(state) : { files: null, keepers: null };
+  };
+  gaugeBy('copies', 'mt_tracker_files', 'Files by how many daemons have all of them', () => numbers().files);
+  gaugeBy('link', 'mt_tracker_keepers', 'Daemons that keep the files of groups', () => numbers().keepers);
   const commits = histogram('mt_tracker_commit_seconds', 'Time until a batch is durable (fsync)', COMMIT_BUCKETS);
   supervisor.onCommit = (elapsedMs) => commits.observe(elapsedMs / 1000);
 }

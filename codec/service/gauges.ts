@@ -2,18 +2,8 @@
 // loaded only when metrics are asked for.
 import type { Gauge, Registry } from 'prom-client';
 
-type GaugeRow = readonly [labels: Readonly<Record<string, string>>, value: number];
-
-/** A metric family, read at each scrape. */
-export interface GaugeSpec {
-  readonly name: string;
-  readonly help: string;
-  /** With labels: one row each. */
-  readonly rows: () => readonly GaugeRow[] | Promise<readonly GaugeRow[]>;
-  readonly labels?: readonly string[];
-  /** Whether it is a monotonic counter. */
-  readonly isCounter?: boolean;
-}
+/** Called at each scrape. With null the metric has no sample. */
+type Read<T> = () => T | null | Promise<T | null>;
 
 export interface Histogram {
   observe(seconds: number): void;
@@ -21,7 +11,10 @@ export interface Histogram {
 
 export interface Metrics {
   readonly registry: Registry;
-  gauge(spec: GaugeSpec): void;
+  /** A name that ends in `_total` makes a counter, as Prometheus' conventions have it. */
+  gauge(name: string, help: string, read: Read<number>): void;
+  /** As `gauge`, with one sample for each value of the label. */
+  gaugeBy(label: string, name: string, help: string, read: Read<Readonly<Record<string, number>>>): void;
   /** @param buckets upper bounds in seconds. */
   histogram(name: string, help: string, buckets: readonly number[]): Histogram;
 }
@@ -30,35 +23,31 @@ export async function createMetrics(version: string): Promise<Metrics> {
   const client = await import('prom-client');
   const registry = new client.Registry();
   client.collectDefaultMetrics({ register: registry });
+  const add = (name: string, help: string, labelNames: string[], read: Read<(readonly [object, number])[]>): void => {
+    const Family = name.endsWith('_total') ? client.Counter : client.Gauge;
+    new Family({
+      ...{ name, help, labelNames, registers: [registry] },
+      async collect() {
+        const samples = await read();
+        this.reset();
+        for (const [labels, value] of samples ?? []) (this as Gauge).inc({ ...labels }, value);
+      },
+    });
+  };
   const metrics: Metrics = {
     registry,
-    gauge: ({ name, help, rows, labels = [], isCounter = false }) => {
-      const Family = isCounter ? client.Counter : client.Gauge;
-      new Family({
-        name,
-        help,
-        labelNames: [...labels],
-        registers: [registry],
-        async collect() {
-          const all = await rows();
-          this.reset();
-          for (const [own, value] of all) (this as Gauge).inc({ ...own }, value);
-        },
-      });
-    },
+    gauge: (name, help, read) =>
+      add(name, help, [], async () => {
+        const value = await read();
+        return value === null ? null : [[{}, value]];
+      }),
+    gaugeBy: (label, name, help, read) =>
+      add(name, help, [label], async () =>
+        Object.entries((await read()) ?? {}).map(([key, value]) => [{ [label]: key }, value]),
+      ),
     histogram: (name, help, buckets) =>
       new client.Histogram({ name, help, buckets: [...buckets], registers: [registry] }),
   };
-  metrics.gauge({
-    name: 'mt_info',
-    help: 'The version that runs',
-    labels: ['version'],
-    rows: () => [[{ version }, 1]],
-  });
+  metrics.gaugeBy('version', 'mt_info', 'The version that runs', () => ({ [version]: 1 }));
   return metrics;
-}
-
-/** One number without labels. */
-export function single(value: () => number): GaugeSpec['rows'] {
-  return () => [[{}, value()]];
 }

@@ -1,5 +1,5 @@
 // The daemon's Prometheus metrics: transfers, rates, peers and queues. They never name a user, group or file.
-import { createMetrics, type Metrics, single } from '../../codec/service/gauges.ts';
+import { createMetrics, type Metrics } from '../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { ControlContext } from './context.ts';
@@ -17,139 +17,79 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
   });
 }
 
-function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
-  const { client, session, shares, outbox, uploads, folders, scrubber, dataPlane } = context;
-  gauge({
-    name: 'mt_peer_tracker_connected',
-    help: '1 while the daemon has a link to a tracker',
-    rows: single(() => Number(client.tracker !== null)),
+function describeDaemon(metrics: Metrics, context: ControlContext): void {
+  const { gauge, gaugeBy } = metrics;
+  const { client, session, outbox, uploads, dataPlane } = context;
+  gauge('mt_peer_tracker_connected', '1 while the daemon has a link to a tracker', () =>
+    Number(client.tracker !== null),
+  );
+  gauge('mt_peer_logged_in', '1 while somebody is logged in', () => Number(session.userId !== null));
+  gauge('mt_peer_shares', 'Files that are shared', () => countShares(context).shared);
+  gaugeBy('state', 'mt_peer_downloads', 'Downloads by state', () => {
+    const counts = { downloading: 0, complete: 0, failed: 0, paused: 0 };
+    for (const { state } of dataPlane.list()) counts[state] += 1;
+    return counts;
   });
-  gauge({
-    name: 'mt_peer_logged_in',
-    help: '1 while somebody is logged in',
-    rows: single(() => Number(session.userId !== null)),
+  gauge('mt_peer_sources', 'Peers that pieces come from now, over all downloads', () =>
+    sum(dataPlane.list().map(({ peers }) => peers)),
+  );
+  gaugeBy('direction', 'mt_peer_transfer_bytes_per_second', 'Content moving now', () => {
+    const { upload, download } = dataPlane.rates();
+    return { up: upload, down: download };
   });
-  gauge({ name: 'mt_peer_shares', help: 'Files that are shared', rows: single(() => countShares(context).shared) });
-  gauge({
-    name: 'mt_peer_downloads',
-    help: 'Downloads by state',
-    labels: ['state'],
-    rows: () => {
-      const counts = { downloading: 0, complete: 0, failed: 0, paused: 0 };
-      for (const { state } of dataPlane.list()) counts[state] += 1;
-      return Object.entries(counts).map(([state, count]) => [{ state }, count]);
-    },
+  gaugeBy('direction', 'mt_peer_transfer_bytes_total', 'Content moved since the daemon started', () => {
+    const { bytesUploaded, bytesDownloaded } = dataPlane.rates();
+    return { up: bytesUploaded, down: bytesDownloaded };
   });
-  gauge({
-    name: 'mt_peer_sources',
-    help: 'Peers that pieces come from now, over all downloads',
-    rows: single(() => dataPlane.list().reduce((sum, { peers }) => sum + peers, 0)),
-  });
-  gauge({
-    name: 'mt_peer_transfer_bytes_per_second',
-    help: 'Content moving now',
-    labels: ['direction'],
-    rows: () => {
-      const { upload, download } = dataPlane.rates();
-      return [
-        [{ direction: 'up' }, upload],
-        [{ direction: 'down' }, download],
-      ];
-    },
-  });
-  gauge({
-    name: 'mt_peer_transfer_bytes_total',
-    help: 'Content moved since the daemon started',
-    labels: ['direction'],
-    isCounter: true,
-    rows: () => {
-      const { bytesUploaded, bytesDownloaded } = dataPlane.rates();
-      return [
-        [{ direction: 'up' }, bytesUploaded],
-        [{ direction: 'down' }, bytesDownloaded],
-      ];
-    },
-  });
-  gauge({
-    name: 'mt_peer_limit_bytes_per_second',
-    help: 'Transfer limits; 0: none',
-    labels: ['direction'],
-    rows: () => {
-      const { up, down } = dataPlane.limits({ up: null, down: null });
-      return [
-        [{ direction: 'up' }, up],
-        [{ direction: 'down' }, down],
-      ];
-    },
-  });
-  describeShares(gauge, scrubber, shares);
-  describeKeeps(gauge, folders);
-  gauge({
-    name: 'mt_peer_queue_depth',
-    help: 'What waits: commands for the trackers, files to be hashed and told',
-    labels: ['queue'],
-    rows: () => [
-      [{ queue: 'outbox' }, outbox.size],
-      [{ queue: 'uploads' }, uploads.underWay],
-    ],
-  });
+  gaugeBy('direction', 'mt_peer_limit_bytes_per_second', 'Transfer limits; 0: none', () => ({
+    ...dataPlane.limits({ up: null, down: null }),
+  }));
+  describeShares(metrics, context);
+  describeKeeps(metrics, context);
+  gaugeBy('queue', 'mt_peer_queue_depth', 'What waits: commands for the trackers, files to be hashed and told', () => ({
+    outbox: outbox.size,
+    uploads: uploads.underWay,
+  }));
 }
 
-function describeKeeps(gauge: Metrics['gauge'], folders: ControlContext['folders']): void {
+function describeKeeps({ gauge }: Metrics, { folders }: ControlContext): void {
   const kept = (): Folder[] => folders.all.filter(({ record }) => record.isActive && record.mode !== 'send');
-  const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
-  gauge({
-    name: 'mt_peer_kept_thin_files',
-    help: 'Files of kept groups that fewer daemons have than wanted',
-    rows: async () => {
-      const counts = kept().map(({ thinFiles, record }) => thinFiles.count(record.keep.copies));
-      return [[{}, sum(await Promise.all(counts))]];
-    },
-  });
-  gauge({
-    name: 'mt_peer_kept_missing_files',
-    help: 'Files of kept groups that are not here',
-    rows: single(() => sum(kept().map((folder) => folder.view.keptTotals(folder.engine.status(0)).missing))),
-  });
-  gauge({
-    name: 'mt_peer_kept_room_bytes',
-    help: 'Room left in the fullest of the kept groups that have a limit; +Inf: none has one',
-    rows: () => {
+  gauge('mt_peer_kept_thin_files', 'Files of kept groups that fewer daemons have than wanted', async () =>
+    sum(await Promise.all(kept().map(({ thinFiles, record }) => thinFiles.count(record.keep.copies)))),
+  );
+  gauge('mt_peer_kept_missing_files', 'Files of kept groups that are not here', () =>
+    sum(kept().map((folder) => folder.view.keptTotals(folder.engine.status(0)).missing)),
+  );
+  gauge(
+    'mt_peer_kept_room_bytes',
+    'Room left in the fullest of the kept groups that have a limit; +Inf: none has one',
+    () => {
       const left = kept().flatMap(({ record: { keep }, engine, view }) =>
         keep.roomBytes === null ? [] : Math.max(0, keep.roomBytes - view.keptTotals(engine.status(0)).used),
       );
-      return [[{}, Math.min(...left)]];
+      return Math.min(...left);
     },
-  });
+  );
 }
 
-function describeShares(
-  gauge: Metrics['gauge'],
-  scrubber: ControlContext['scrubber'],
-  shares: ControlContext['shares'],
-): void {
-  gauge({
-    name: 'mt_peer_shares_lost',
-    help: 'Shares that cannot be had whole from here: missing, changed or damaged',
-    rows: single(() => shares.shortfalls().length),
-  });
-  gauge({
-    name: 'mt_peer_scrub_bytes_total',
-    help: 'Content read again and compared',
-    isCounter: true,
-    rows: single(() => scrubber.counters().bytes_checked),
-  });
-  gauge({
-    name: 'mt_peer_scrub_pieces_total',
-    help: 'Pieces that the scrub found damaged, and that were repaired from the group',
-    labels: ['what'],
-    isCounter: true,
-    rows: () => {
+function describeShares({ gauge, gaugeBy }: Metrics, { scrubber, shares }: ControlContext): void {
+  gauge(
+    'mt_peer_shares_lost',
+    'Shares that cannot be had whole from here: missing, changed or damaged',
+    () => shares.shortfalls().length,
+  );
+  gauge('mt_peer_scrub_bytes_total', 'Content read again and compared', () => scrubber.counters().bytes_checked);
+  gaugeBy(
+    'what',
+    'mt_peer_scrub_pieces_total',
+    'Pieces that the scrub found damaged, and that were repaired from the group',
+    () => {
       const { pieces_damaged, pieces_repaired } = scrubber.counters();
-      return [
-        [{ what: 'damaged' }, pieces_damaged],
-        [{ what: 'repaired' }, pieces_repaired],
-      ];
+      return { damaged: pieces_damaged, repaired: pieces_repaired };
     },
-  });
+  );
+}
+
+function sum(counts: readonly number[]): number {
+  return counts.reduce((total, count) => total + count, 0);
 }

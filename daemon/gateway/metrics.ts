@@ -1,14 +1,13 @@
 // The gateway's Prometheus metrics. They never name a user, group, file or link.
-import { createMetrics, single } from '../../codec/service/gauges.ts';
+import { createMetrics } from '../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
 import type { RunningGateway } from './gateway.ts';
 
 /** @throws MtError ADDRESS_IN_USE */
 export async function monitorGateway(port: number, version: string, gateway: RunningGateway): Promise<Monitor> {
   const { server, presence, spool, drain, downloads, browsers } = gateway;
-  const { gauge, registry } = await createMetrics(version);
-  const add = (name: string, help: string, value: () => number) =>
-    gauge({ name: `mt_gateway_${name}`, help, rows: single(value), isCounter: name.endsWith('_total') });
+  const { gauge, gaugeBy, registry } = await createMetrics(version);
+  const add = (name: string, help: string, value: () => number) => gauge(`mt_gateway_${name}`, help, value);
   add('quorum', '1 while the trackers answer with a quorum', () => Number(presence.problem === null));
   add('connections', 'Open HTTP connections', () => server.connectionCount);
   add('sessions', 'Browser and WebDAV sessions that were used in the last minute', () => browsers.activeCount);
@@ -19,12 +18,8 @@ export async function monitorGateway(port: number, version: string, gateway: Run
   add('spool_stranded_files', 'Acknowledged uploads that no computer can fetch', () => drain.strandedCount);
   add('spool_bytes', 'The part of the spool that is used or reserved', () => spool.usedBytes);
   add('spool_limit_bytes', 'The size of the spool', () => spool.sizeBytesMax);
-  gauge({
-    name: 'mt_gateway_responses_total',
-    help: 'Responses by HTTP status',
-    labels: ['status'],
-    isCounter: true,
-    rows: () => [...server.statusCounts].map(([status, count]) => [{ status: String(status) }, count]),
-  });
+  gaugeBy('status', 'mt_gateway_responses_total', 'Responses by HTTP status', () =>
+    Object.fromEntries(server.statusCounts),
+  );
   return startMonitor({ port, registry, whyNotReady: () => presence.problem?.message ?? null });
 }
