@@ -3,6 +3,7 @@ import type { ListCursor } from '../../codec/content/file-tree.ts';
 import type { SizeRow } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { pagesOf } from '../../codec/pages.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { optionalPathArg } from '../input/arguments.ts';
 import { withNearPath } from '../input/near-paths.ts';
@@ -52,15 +53,9 @@ Without a path it is short for mt list_groups and mt list_files. With a path, a 
   async #listDirectory(group_id: string, typed: string): Promise<void> {
     const { path } = await this.readPath(group_id, typed, { allowTop: true });
     const entries: SizeRow[] = [];
-    let cursor: ListCursor | null = null;
-    do {
-      const params: { cursor: ListCursor | null } = { cursor };
-      const page = await this.ask('list_sizes', { group_id, path, ...params }).catch(
-        withNearPath(this.ask.bind(this), group_id, [path]),
-      );
-      for (const entry of page.entries) entries.push(entry);
-      cursor = page.next;
-    } while (cursor !== null);
+    const read = (cursor: ListCursor | null) =>
+      this.ask('list_sizes', { group_id, path, cursor }).catch(withNearPath(this.ask.bind(this), group_id, [path]));
+    for await (const page of pagesOf(read)) for (const entry of page.entries) entries.push(entry);
     if (entries.length === 0) this.note('It is empty.');
     this.answer({ entries }, () => table(COLUMNS, entries.map(cellsOf)));
   }

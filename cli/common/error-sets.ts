@@ -46,7 +46,5 @@ export const DIRECTORY_ERRORS: readonly ErrorCode[] = [
 
 /** `[exit, codes]` rows in the order of the numbers, each code once. */
 export function byExit(codes: readonly ErrorCode[]): [number, ErrorCode[]][] {
-  const rows = new Map<number, ErrorCode[]>();
-  for (const code of new Set(codes)) rows.set(EXIT_OF[code], [...(rows.get(EXIT_OF[code]) ?? []), code]);
-  return [...rows].sort(([a], [b]) => a - b);
+  return [...Map.groupBy(new Set(codes), (code) => EXIT_OF[code] as number)].sort(([a], [b]) => a - b);
 }

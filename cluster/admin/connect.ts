@@ -6,6 +6,7 @@ import { ADMIN_NUMBER, type AdminApi, adminApi } from '../../codec/cluster/admin
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
+import { pagesOf } from '../../codec/pages.ts';
 import { ownTrackerDir, ownTrackerInfo } from '../../codec/system/places.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
@@ -100,12 +101,7 @@ export async function listAll<T>(
   ask: (page: { after: string | null; limit: number }) => Promise<{ rows: T[]; next: string | null }>,
 ): Promise<T[]> {
   const all: T[] = [];
-  let after: string | null = null;
-  do {
-    const { rows, next }: { rows: T[]; next: string | null } = await ask({ after, limit: PAGE_ITEMS_MAX });
-    all.push(...rows);
-    after = next;
-  } while (after !== null);
+  for await (const { rows } of pagesOf((after) => ask({ after, limit: PAGE_ITEMS_MAX }))) all.push(...rows);
   return all;
 }
 

@@ -1,6 +1,7 @@
 // Declares from which version of the log rules a command, a field or a value exists. The declaration is part of the schema, and changes
 // nothing in what the schema parses: the trackers read it before the log (cluster/state/log/gate.ts) and when they apply an entry.
 import * as v from 'valibot';
+import { getOrInsert } from '../maps.ts';
 import type { Schema } from '../wire/rpc-types.ts';
 
 interface Mark {
@@ -71,13 +72,10 @@ const markedSchemas = new WeakMap<Schema, boolean>();
 
 /** Whether the schema or any part of it has a mark. Most have none, and their values need no visit. */
 function isMarked(schema: Schema): boolean {
-  let known = markedSchemas.get(schema);
-  if (known === undefined) {
+  return getOrInsert(markedSchemas, schema, () => {
     const { type, marks, entries = {}, wrapped, item, items = [], value, options = [] } = schema as Parts;
     const choices = type === 'variant' || type === 'union' ? options : [];
     const parts = [...Object.values(entries), wrapped, item, value, ...items, ...choices];
-    known = marks !== undefined || parts.some((part) => part !== undefined && isMarked(part));
-    markedSchemas.set(schema, known);
-  }
-  return known;
+    return marks !== undefined || parts.some((part) => part !== undefined && isMarked(part));
+  });
 }

@@ -2,6 +2,7 @@
 // field may only carry information that an older program can do without. Anything that it must understand gets a new
 // method, which the older program refuses by name.
 import * as v from 'valibot';
+import { getOrInsert } from '../maps.ts';
 import type { Schema } from './rpc-types.ts';
 
 /** The fields of valibot's schemas that contain other schemas. */
@@ -30,12 +31,7 @@ const lenients = new WeakMap<Schema, Schema>();
  * like the most cautious one that it knows. The result is cached per schema.
  */
 export function lenient<S extends Schema>(schema: S): S {
-  let made = lenients.get(schema);
-  if (!made) {
-    made = make(schema);
-    lenients.set(schema, made);
-  }
-  return made as S;
+  return getOrInsert(lenients, schema, () => make(schema)) as S;
 }
 
 function make(schema: Schema): Schema {

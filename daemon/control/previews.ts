@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { FirstSync, previewApi } from '../../codec/control/preview-api.ts';
+import { pagesOf } from '../../codec/pages.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../folder/rules/gitignore.ts';
 import { fixedRuleOf, IgnoreRules, PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
@@ -32,14 +33,9 @@ export function previewHandlers({
     (await folders.active()).map(({ record }) => record).filter((record) => record.groupId === groupId);
 
   async function* groupEntries(group_id: string, wait: CallSettings): AsyncGenerator<Entry> {
-    let after: string | null = null;
-    do {
-      const params: { group_id: string; since: number; after: string | null } = { group_id, since: 0, after };
-      const page = await client.read('changes', params, wait);
-      for (const { path, kind } of page.changes)
-        if (kind !== 'removed') yield { path, isDirectory: kind === 'directory' };
-      after = page.next;
-    } while (after !== null);
+    for await (const { changes } of pagesOf((after) => client.read('changes', { group_id, since: 0, after }, wait))) {
+      for (const { path, kind } of changes) if (kind !== 'removed') yield { path, isDirectory: kind === 'directory' };
+    }
   }
 
   return {

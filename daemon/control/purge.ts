@@ -2,8 +2,8 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Purged, purgeApi } from '../../codec/control/purge-api.ts';
 import { MtError, toMtError } from '../../codec/errors.ts';
-import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
-import type { Handlers, Result } from '../../codec/wire/rpc.ts';
+import { pagesOf } from '../../codec/pages.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 import { waitOf } from './context.ts';
 
@@ -31,25 +31,20 @@ export function purgeHandlers({
     purge: async ({ group_id, path, ...rest }) => {
       // The preview meets every refusal before the first change.
       const purged = { ...(await preview(client, { group_id, path }, waitOf(rest))), files: 0, versions: 0 };
-      let from: string | null = null;
-      do {
-        const step: Result<TrackerApi, 'purge'> = await client
-          .command('purge', { group_id, path, from }, waitOf(rest))
-          .catch(partWay(from === null));
-        purged.files += step.files;
-        purged.versions += step.versions;
-        from = step.next;
-      } while (from !== null);
+      const purge = (from: string | null) =>
+        client.command('purge', { group_id, path, from }, waitOf(rest)).catch(partWay(from === null));
+      for await (const { files, versions } of pagesOf(purge)) {
+        purged.files += files;
+        purged.versions += versions;
+      }
       return purged;
     },
   };
 }
 
 async function preview(client: TrackerClient, target: Target, wait: CallSettings): Promise<Purged> {
-  const steps = [await client.read('preview_purge', { ...target, from: null }, wait)];
-  for (let from = steps[0]!.next; from !== null; from = steps.at(-1)!.next) {
-    steps.push(await client.read('preview_purge', { ...target, from }, wait));
-  }
+  const steps = [];
+  for await (const step of pagesOf((from) => client.read('preview_purge', { ...target, from }, wait))) steps.push(step);
   const { devices } = await client.read('list_devices', { group_id: target.group_id }, wait);
   const { older = [], waiting = [] } = Object.groupBy(devices, ({ state, online }) => {
     if (state === undefined) return 'older';

@@ -9,6 +9,7 @@ import { type Manifest, ROW_SIZE } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
 import { pieceSizeFor } from '../pieces/geometry.ts';
+import { type Readable, readFully } from '../system/read-fully.ts';
 import type { HashPool, HashThread } from './hash-pool.ts';
 
 /** The size of one read and one job. It equals the largest usual piece size. */
@@ -24,9 +25,7 @@ const KNOWN_PIECES_COST = 1;
 const PROGRESS_MS = 100;
 
 /** What is hashed: a file, or the files of a directory one after the other (tree/tree-source.ts). */
-export interface HashSource {
-  read(into: Uint8Array, at: number, size: number, position: number): Promise<{ bytesRead: number }>;
-}
+export type HashSource = Readable;
 
 export interface HashRequest {
   readonly handle: HashSource;
@@ -207,11 +206,8 @@ async function hashSmall(request: HashRequest): Promise<Manifest> {
 /** Fills `into` from `position` on. */
 async function readAll({ handle, signal }: HashRequest, into: Uint8Array, position: number): Promise<void> {
   if (signal.aborted) throw new MtError('CANCELLED', 'The upload was cancelled');
-  for (let done = 0; done < into.length; ) {
-    const { bytesRead } = await handle.read(into, done, into.length - done, position + done).catch(unreadable);
-    if (bytesRead === 0) throw new MtError('INVALID_ARGUMENT', 'The file changed while it was read');
-    done += bytesRead;
-  }
+  if (!(await readFully(handle, into, position).catch(unreadable)))
+    throw new MtError('INVALID_ARGUMENT', 'The file changed while it was read');
 }
 
 function unreadable(cause: NodeJS.ErrnoException): never {

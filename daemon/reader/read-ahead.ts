@@ -1,5 +1,7 @@
 // Passes consecutive slices to a consumer while later ones load. It owns the memory of all reads: each has one slice of its own, and they
 // share a budget for what they read ahead. It knows nothing of where slices come from.
+
+import { getOrInsert } from '../../codec/maps.ts';
 import type { SliceSpan } from './slices.ts';
 
 const MIB = 1024 * 1024;
@@ -62,9 +64,7 @@ export class ReadAhead {
   give({ buffer }: Buffer): void {
     if (this.#freeBytes >= AHEAD_BYTES_MAX) return;
     this.#freeBytes += buffer.byteLength;
-    const free = this.#free.get(buffer.byteLength) ?? [];
-    this.#free.set(buffer.byteLength, free);
-    free.push(buffer);
+    getOrInsert(this.#free, buffer.byteLength, () => []).push(buffer);
   }
 
   /** @throws the signal's reason at once, or what `load` or `consume` throws. */

@@ -3,6 +3,7 @@
 
 import type { Rewound } from '../../codec/control/rewind-api.ts';
 import { MtError } from '../../codec/errors.ts';
+import { pagesOf } from '../../codec/pages.ts';
 import type { Difference, Moment } from '../../codec/tracker/rewind-rpc.ts';
 import {
   directoryMovesOf,
@@ -70,12 +71,8 @@ export async function rewind(trackers: RewindTrackers, request: RewindRequest): 
 
 async function planOf(trackers: RewindTrackers, scope: Scope): Promise<RewindPlan & { differences: Difference[] }> {
   const differences: Difference[] = [];
-  let after: string | null = null;
-  do {
-    const page = await trackers.differences({ ...scope, after });
+  for await (const page of pagesOf((after) => trackers.differences({ ...scope, after })))
     differences.push(...page.differences);
-    after = page.next;
-  } while (after !== null);
   return { ...planRewind(differences), differences };
 }
 

@@ -5,6 +5,7 @@ import { decodeManifest } from '../../codec/content/manifest.ts';
 import type { ShareRow } from '../../codec/control/control-api.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../codec/limits.ts';
+import { getOrInsert } from '../../codec/maps.ts';
 import { fileArgument, shellWord } from '../../codec/system/shell-word.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
@@ -101,14 +102,10 @@ export class ShareFiles {
   }
 
   pieceCount(record: ShareRecord): number {
-    const hash = Buffer.from(record.manifestHash).toString('hex');
-    let count = this.#pieceCounts.get(hash);
-    if (count === undefined) {
+    return getOrInsert(this.#pieceCounts, Buffer.from(record.manifestHash).toString('hex'), () => {
       const manifest = this.#manifest(record);
-      count = manifest ? decodeManifest(manifest).pieceCount : 0;
-      this.#pieceCounts.set(hash, count);
-    }
-    return count;
+      return manifest ? decodeManifest(manifest).pieceCount : 0;
+    });
   }
 
   /** Damaged pieces; null: none. */

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import type { Selection } from '../../codec/control/folder-api.ts';
 import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { isBelow } from '../../codec/group-path.ts';
+import { pagesOf } from '../../codec/pages.ts';
 import { freeBytes } from '../../codec/system/disks.ts';
 import { reserveOf } from '../folder/core/retention.ts';
 import { isSelected, withDeselected } from '../folder/core/selection.ts';
@@ -87,17 +88,15 @@ async function* selectedParts(
 ): AsyncGenerator<Part> {
   const { group_id, selection } = request;
   const named = [...selection.only, ...selection.skip, ...(selection.pinned ?? [])];
-  let from: string | null = null;
-  do {
-    const params: { from: string | null } = { from };
-    const page = await client.read('list_directory', { group_id, path: directory, revision: null, ...params }, wait);
+  const read = (from: string | null) =>
+    client.read('list_directory', { group_id, path: directory, revision: null, from }, wait);
+  for await (const page of pagesOf(read)) {
     for (const { path, kind, size, totals } of page.entries) {
       if (totals && named.some((entry) => isBelow(entry, path))) yield* selectedParts(client, request, path, wait);
       else if (kind !== 'link' && isSelected(path, selection))
         yield { path, files: totals?.files ?? 1, size: totals?.size ?? size };
     }
-    from = page.next;
-  } while (from !== null);
+  }
 }
 
 function amountOf(parts: readonly Part[]): { files: number; size: number } {

@@ -1,6 +1,7 @@
 // The table `shares`: the local files that users share.
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../codec/ids.ts';
+import { getOrInsert } from '../../codec/maps.ts';
 import { type Sqlite, withoutFsync } from './store.ts';
 
 /** A file on this daemon's disk that it may serve, as the share registry knows it. */
@@ -108,10 +109,7 @@ export class ShareStore {
   /** A generator of compact records, since there may be 100,000. */
   *all(): Generator<ShareRecord> {
     const words = new Map<string, string>();
-    const once = (word: string): string => {
-      if (!words.has(word)) words.set(word, word);
-      return words.get(word)!;
-    };
+    const once = (word: string): string => getOrInsert(words, word, () => word);
     for (const row of this.#all.iterate()) {
       yield {
         userId: once(row.user_id),

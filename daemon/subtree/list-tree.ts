@@ -3,6 +3,7 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
+import { pagesOf } from '../../codec/pages.ts';
 import type { PathRow } from '../../codec/tracker/path-rpc.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
@@ -46,16 +47,8 @@ async function walk(
   }
   while (directories.length > 0) {
     await forEachConcurrently(directories.splice(0), READS_AT_ONCE, async (path) => {
-      let from: string | null = null;
-      do {
-        const page: { entries: PathRow[]; next: string | null } = await client.read(
-          'list_directory',
-          { group_id, path, revision, from },
-          wait,
-        );
-        page.entries.forEach(add);
-        from = page.next;
-      } while (from !== null);
+      const read = (from: string | null) => client.read('list_directory', { group_id, path, revision, from }, wait);
+      for await (const page of pagesOf(read)) page.entries.forEach(add);
     });
   }
   return entries;
@@ -71,15 +64,11 @@ async function readFeed(
   const isWanted = (path: string): boolean =>
     wanted.has(path) || (descendants && path !== '' && isWanted(parentOf(path)));
   const entries = new Map<string, Entry>();
-  let after: string | null = null;
-  do {
-    const params: { group_id: string; since: number; after: string | null } = { group_id, since: 0, after };
-    const page = await client.read('changes', params, wait);
+  for await (const page of pagesOf((after) => client.read('changes', { group_id, since: 0, after }, wait))) {
     for (const { path, kind, size, executable, target } of page.changes) {
       if (kind === 'removed') entries.delete(path);
       else if (isWanted(path)) entries.set(path, { path, kind, size, executable, target });
     }
-    after = page.next;
-  } while (after !== null);
+  }
   return entries;
 }

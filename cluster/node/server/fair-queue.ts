@@ -1,6 +1,7 @@
 // A round-robin queue for expensive work, with a limited number of concurrent jobs. A flood from one address delays
 // only itself: everybody else waits for at most one of its jobs.
 import { MtError } from '../../../codec/errors.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
 
 interface Waiting {
   start(): void;
@@ -37,9 +38,7 @@ export class FairQueue {
   #turn(asker: string): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#waiting >= this.#waitingMax && !this.#makeRoom(asker)) return reject(full());
-      const lane = this.#lanes.get(asker) ?? [];
-      this.#lanes.set(asker, lane);
-      lane.push({ start: resolve, refuse: reject });
+      getOrInsert(this.#lanes, asker, () => []).push({ start: resolve, refuse: reject });
       this.#waiting++;
     });
   }

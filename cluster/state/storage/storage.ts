@@ -1,5 +1,7 @@
 // The state's tables in one database, and its head: a single row with the log index and every table's sums. The head is written in the same
 // transaction as the rows, so a database always holds the state at one index.
+
+import { getOrInsert } from '../../../codec/maps.ts';
 import { UnknownCommandError } from '../log/commands.ts';
 import { checksumOf } from './content-hash.ts';
 import { type Database, type Parameter, StateDamageError, type Statement } from './database.ts';
@@ -76,11 +78,6 @@ export class Storage {
   }
 
   #statement(sql: string): Statement {
-    let statement = this.#statements.get(sql);
-    if (statement === undefined) {
-      statement = this.database.prepare(sql);
-      this.#statements.set(sql, statement);
-    }
-    return statement;
+    return getOrInsert(this.#statements, sql, () => this.database.prepare(sql));
   }
 }

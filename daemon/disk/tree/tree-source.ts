@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import type { DirectoryHandle } from '../../system/directory-handle.ts';
 import { identityOf, sameFile } from '../../system/file-identity.ts';
+import { readFully } from '../../system/read-fully.ts';
 import { fileAt, type IndexedFile, type TreeIndex } from './tree-index.ts';
 import { BATCH_FILES_MAX, runTreeJob, SMALL_SIZE_MAX, TreeJobError } from './tree-thread.ts';
 
@@ -117,12 +118,7 @@ export class TreeSource {
     this.#open.set(number, opened);
     opened.readers++;
     try {
-      const handle = await opened.handle;
-      for (let done = 0; done < into.length; ) {
-        const { bytesRead } = await handle.read(into, done, into.length - done, position + done);
-        if (bytesRead === 0) throw changed(join(this.#root.path, file.path));
-        done += bytesRead;
-      }
+      if (!(await readFully(await opened.handle, into, position))) throw changed(join(this.#root.path, file.path));
     } finally {
       opened.readers--;
       await this.#shutIdle();

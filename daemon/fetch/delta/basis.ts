@@ -8,6 +8,7 @@ import { TreeSource } from '../../disk/tree/tree-source.ts';
 import type { Run } from '../../pieces/guesses.ts';
 import type { ServableShare } from '../../store/share-store.ts';
 import { DirectoryHandle, openInPlace } from '../../system/directory-handle.ts';
+import { readFully } from '../../system/read-fully.ts';
 
 const SEARCH_BYTES = 1024 * 1024;
 /** Shifted data is usually near its old position. */
@@ -49,16 +50,8 @@ export class Basis {
   /** Fills `into` from `position` on. @returns false when not all of it can be read. */
   async read(into: Uint8Array, position: number): Promise<boolean> {
     if (position < 0 || position + into.length > this.sizeBytes) return false;
-    try {
-      for (let done = 0; done < into.length; ) {
-        const { bytesRead } = await this.#source.read(into, done, into.length - done, position + done);
-        if (bytesRead === 0) return false;
-        done += bytesRead;
-      }
-      return true;
-    } catch {
-      return false; // changed or deleted meanwhile, so the piece is fetched
-    }
+    // If it was changed or deleted meanwhile, the piece is fetched.
+    return await readFully(this.#source, into, position).catch(() => false);
   }
 
   /** Fills `into` with the new content from `position` on. The runs must cover all of it. @returns as `read`. */

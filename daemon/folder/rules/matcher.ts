@@ -1,6 +1,7 @@
 // One list of patterns in .gitignore syntax. It judges only a path's last level, so that the caller can combine several lists level by
 // level: one list may ignore a directory that another one includes again.
 import ignore, { type Ignore } from 'ignore';
+import { getOrInsert } from '../../../codec/maps.ts';
 
 /** The library caches every path that it has seen. */
 const CACHED_PATHS_MAX = 10_000;
@@ -30,14 +31,11 @@ export class Matcher {
 
   /** The library gives a path the verdict of an ignored ancestor, so all ancestors are included first. */
   #at(depth: number): Ignore {
-    let matcher = this.#byDepth.get(depth);
-    if (!matcher) {
+    return getOrInsert(this.#byDepth, depth, () => {
       this.#compiled ??= empty(this.#ignoresCase).add(this.#patterns);
       const ancestors = Array.from({ length: depth }, (_, index) => `!/${'*/'.repeat(index + 1)}`);
-      matcher = empty(this.#ignoresCase).add(this.#compiled).add(ancestors);
-      this.#byDepth.set(depth, matcher);
-    }
-    return matcher;
+      return empty(this.#ignoresCase).add(this.#compiled).add(ancestors);
+    });
   }
 }
 

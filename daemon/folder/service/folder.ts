@@ -5,11 +5,10 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { Logger } from 'pino';
 import { nullOn, toMtError } from '../../../codec/errors.ts';
 import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
+import { pagesOf } from '../../../codec/pages.ts';
 import { LIVE_LINKS_PROTOCOL } from '../../../codec/tracker/link-api.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
-import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import { PUBLISHER_PROTOCOL, withoutPublishers } from '../../../codec/tracker/tree-rpc.ts';
-import type { Result } from '../../../codec/wire/rpc.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { proofPortsOf } from '../../proof/ports.ts';
 import { computerName } from '../../session/computer-name.ts';
@@ -147,12 +146,8 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     checkPurged: (items) => checkPurged(client, group_id, items, call),
     listLinkIds: async () => {
       const ids = new Set<string>();
-      let from: string | null = null;
-      do {
-        const page: Result<TrackerApi, 'list_links'> = await client.read('list_links', { group_id, from }, call);
-        for (const { link_id } of page.links) ids.add(link_id);
-        from = page.next;
-      } while (from !== null);
+      for await (const { links } of pagesOf((from) => client.read('list_links', { group_id, from }, call)))
+        for (const { link_id } of links) ids.add(link_id);
       return ids;
     },
     checkContents: (hashes) => client.read('check_contents', { group_id, hashes }, call),

@@ -2,6 +2,7 @@
 // and removals from an event stream. After a gap in that stream, it asks the trackers about every connected peer and
 // every older ticket. Without trackers, a ticket is valid until it expires.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { LRUCache } from 'lru-cache';
 import { CLOCK_SKEW_MS, type Grant } from '../../../codec/auth/ticket.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { TrackerPort } from '../../transfer/ports.ts';
@@ -22,7 +23,7 @@ export class TicketBearers {
   /** Unix ms of the last restart of the event stream. Earlier events may have been missed. */
   #gapEndedAtMs = 0;
   /** The trackers' answers about tickets from before that time. */
-  readonly #known = new Map<string, Promise<BearerStanding | null>>();
+  readonly #known = new LRUCache<string, Promise<BearerStanding | null>>({ max: BEARERS_MAX });
   #asking = new AbortController();
 
   constructor(trackers: TrackerPort, revocations: Revocations, cut: (revocation: Revocation) => void) {
@@ -58,7 +59,6 @@ export class TicketBearers {
     const key = keyOf(bearer);
     // A revoked bearer is checked every time, the others once.
     if (isRevoked || !this.#known.has(key)) {
-      if (this.#known.size >= BEARERS_MAX) this.#known.clear();
       const asked = this.#ask([bearer]);
       this.#known.set(key, asked);
       void asked.then((standing) => {

@@ -1,5 +1,6 @@
 // Converts between link frames and message values.
 
+import { getOrInsert } from '../../../codec/maps.ts';
 import { decodePeerFrame, encodePeerFrame, type PeerFrameType } from '../../../codec/peer/peer-messages.ts';
 import type { PieceMessage } from '../../pieces/messages.ts';
 
@@ -27,12 +28,7 @@ const notificationFrames = new WeakMap<NotificationMessage, Buffer>();
 
 /** Encodes a notification once for all neighbours. */
 export function notificationFrame(message: NotificationMessage): Buffer {
-  let frame = notificationFrames.get(message);
-  if (!frame) {
-    frame = encodePeerFrame(message.type, [...message.pieces]);
-    notificationFrames.set(message, frame);
-  }
-  return frame;
+  return getOrInsert(notificationFrames, message, () => encodePeerFrame(message.type, [...message.pieces]));
 }
 
 export function toMessage(

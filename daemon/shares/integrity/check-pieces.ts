@@ -4,6 +4,7 @@ import { type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
 import type { HashSource } from '../../disk/hash.ts';
 import type { HashPool } from '../../disk/hash-pool.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
+import { readFully } from '../../system/read-fully.ts';
 
 /** The bytes read and hashed between two throttling pauses. */
 const PART_SIZE = 256 * 1024;
@@ -34,7 +35,8 @@ export class PieceChecker {
       for (let position = piece * manifest.pieceSize; position < end; position += PART_SIZE) {
         const size = Math.min(PART_SIZE, end - position);
         await pace(size);
-        if (!(await readAll(source, memory, size, position))) return false;
+        if (!(await readFully(source, new Uint8Array(memory, 0, size), position).catch(falseIfUnreadable)))
+          return false;
         const last = position + size === end;
         const row = await thread.run({ op: 'part', task, memory, at: 0, size, last }, size);
         if (last) return isSame(row!, pieceSha256(manifest, piece));
@@ -53,26 +55,10 @@ export function sourceOf(file: PieceFile): HashSource {
   };
 }
 
-/** Returns false if the file ends early or cannot be read. */
-async function readAll(
-  source: HashSource,
-  memory: SharedArrayBuffer,
-  size: number,
-  position: number,
-): Promise<boolean> {
-  let done = 0;
-  while (done < size) {
-    const view = new Uint8Array(memory, done, size - done);
-    try {
-      const { bytesRead } = await source.read(view, 0, size - done, position + done);
-      if (bytesRead === 0) return false;
-      done += bytesRead;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'EIO') return false;
-      throw error;
-    }
-  }
-  return true;
+/** A `catch` handler for a read. An unreadable sector makes a piece corrupt, and is no failure of the check. */
+export function falseIfUnreadable(error: NodeJS.ErrnoException): false {
+  if (error.code === 'EIO') return false;
+  throw error;
 }
 
 function isSame(row: Uint8Array, sha256: Uint8Array): boolean {

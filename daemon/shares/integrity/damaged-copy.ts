@@ -7,6 +7,7 @@ import { conflictName } from '../../system/conflict-name.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
 import { fileError } from '../../system/disk-error.ts';
 import { localDate } from '../../system/local-date.ts';
+import { falseIfUnreadable } from './check-pieces.ts';
 
 const COPY_SIZE = 1024 * 1024;
 /** The unit in which a disk loses data. */
@@ -90,11 +91,8 @@ async function copyReadable(source: FileHandle, copy: FileHandle): Promise<void>
   const { size } = await source.stat();
   const buffer = Buffer.allocUnsafe(COPY_SIZE);
   for (let position = 0, length = COPY_SIZE; position < size; ) {
-    const read = await source.read(buffer, 0, length, position).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'EIO') return null;
-      throw error;
-    });
-    if (read?.bytesRead === 0) break;
+    const read = await source.read(buffer, 0, length, position).catch(falseIfUnreadable);
+    if (read && read.bytesRead === 0) break;
     if (read) position += (await copy.write(buffer, 0, read.bytesRead, position)).bytesWritten;
     else if (length === SECTOR_SIZE) position += SECTOR_SIZE;
     length = read ? COPY_SIZE : SECTOR_SIZE;

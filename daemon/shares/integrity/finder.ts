@@ -4,6 +4,7 @@ import { hash } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import { closing } from '../../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../../codec/content/manifest.ts';
@@ -41,9 +42,9 @@ export class Finder {
   /** Moved directories by their old path. Their other files are probably at the same new location. */
   readonly #movedTo = new Map<string, string>();
   /** Files that were hashed and did not match. They are not read again while unchanged. */
-  readonly #others = new Map<string, FileIdentity>();
+  readonly #others = new LRUCache<string, FileIdentity>({ max: OTHERS_MAX });
   /** The same for directories, by the hash of their index. */
-  readonly #otherTrees = new Map<string, string>();
+  readonly #otherTrees = new LRUCache<string, string>({ max: OTHERS_MAX });
   /** Copies that were compared, or will be. */
   readonly #considered = new WeakSet<EarlierCopy>();
   readonly #closing = new AbortController();
@@ -179,7 +180,6 @@ export class Finder {
     try {
       for (const piece of piecesOf(likely.others, manifest.pieceSize)) {
         if (await checker.isRight(source, manifest, piece, () => signal.throwIfAborted())) continue;
-        if (this.#otherTrees.size >= OTHERS_MAX) this.#otherTrees.clear();
         if (!(await findChangedFile(path, index))) this.#otherTrees.set(path, seen);
         return false;
       }
@@ -206,7 +206,6 @@ export class Finder {
       const isRight = await this.#compare(handle, decodeManifest(encoded), record);
       const after = await candidateAt(path);
       if (!after || !sameFile(after.identity, identity)) return false; // modified meanwhile: the next search decides
-      if (this.#others.size >= OTHERS_MAX) this.#others.clear();
       if (!isRight) this.#others.set(path, identity);
       return isRight;
     } catch (error) {

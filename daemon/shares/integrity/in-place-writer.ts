@@ -10,6 +10,8 @@ import type { ShareChange, ShareRecord } from '../../store/share-store.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
 import { failAt, fileError } from '../../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
+import { readFully } from '../../system/read-fully.ts';
+import { falseIfUnreadable } from './check-pieces.ts';
 import { saveDamagedCopy } from './damaged-copy.ts';
 
 const REPAIR_FLAGS = constants.O_RDWR | constants.O_NOFOLLOW | constants.O_NONBLOCK;
@@ -141,17 +143,7 @@ async function requireSame({ handle, path, identity }: OpenPlace): Promise<void>
 /** Empty if the range cannot be read completely. */
 async function readOrEmpty(handle: FileHandle, size: number, position: number): Promise<Buffer> {
   const found = Buffer.alloc(size);
-  for (let done = 0; done < found.length; ) {
-    try {
-      const { bytesRead } = await handle.read(found, done, found.length - done, position + done);
-      if (bytesRead === 0) return Buffer.alloc(0);
-      done += bytesRead;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'EIO') return Buffer.alloc(0);
-      throw error;
-    }
-  }
-  return found;
+  return (await readFully(handle, found, position).catch(falseIfUnreadable)) ? found : Buffer.alloc(0);
 }
 
 export function editedMeanwhile(path: string): MtError {

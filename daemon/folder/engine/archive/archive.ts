@@ -2,6 +2,7 @@
 // it was taken for, because a program still had it open or wrote through mmap, returns to the folder as a conflict copy.
 
 import { randomUUID } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 import { parentOf } from '../../../../codec/group-path.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
 import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
@@ -27,7 +28,7 @@ const POLLED_MAX = 100;
 
 export class Archive {
   /** Paths in the folder to which archived files have returned. */
-  readonly returned = new Set<string>();
+  readonly returned = new LRUCache<string, true>({ max: POLLED_MAX });
   /** Rises with every archived file. */
   addedCount = 0;
   /** Rises whenever an evicted file has been verified. */
@@ -292,8 +293,7 @@ export class Archive {
     if (space.policy.ignoredBy(file.path, file.local.kind === 'bundle')) space.exclusions.onMoved(file.path, path);
     trees.update(path, { local: NO_LOCAL, state: 'dirty' });
     this.#scanner.request(path, true);
-    this.returned.add(path);
-    if (this.returned.size > POLLED_MAX) this.returned.delete(this.returned.values().next().value!);
+    this.returned.set(path, true);
   }
 }
 

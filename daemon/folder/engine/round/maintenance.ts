@@ -178,7 +178,7 @@ export class Maintenance {
     const ageMs = recent[0] && archive.returned.size === 0 ? space.clock.wallMs() - recent[0].archivedAtMs : 0;
     this.#pollAtMs = nowMs + Math.max(SECOND_MS, ageMs * POLL_BACKOFF);
     archive.check(recent);
-    for (const path of archive.returned) scanner.request(path);
+    for (const path of archive.returned.rkeys()) scanner.request(path);
     this.#isPolling = recent.length + archive.returned.size > 0;
   }
 

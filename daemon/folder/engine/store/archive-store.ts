@@ -1,6 +1,7 @@
 // The table `archive`: the replaced and deleted files in a folder's private directory. Knows only SQL.
 
 import type { Statement } from 'better-sqlite3';
+import { getOrInsert } from '../../../../codec/maps.ts';
 import type { Local } from '../../core/entries.ts';
 import type { ArchivedFacts } from '../../core/retention.ts';
 import type { Contents } from './contents.ts';
@@ -110,12 +111,9 @@ export class ArchiveStore {
   }
 
   #select(where: string, ...values: unknown[]): Archived[] {
-    let statement = this.#statements.get(where);
-    if (!statement) {
-      const columns = 'name, path, local, archived_at, verified, fate';
-      statement = this.#db.sql.prepare(`SELECT ${columns} FROM archive WHERE ${where}`).raw();
-      this.#statements.set(where, statement);
-    }
+    const statement = getOrInsert(this.#statements, where, () =>
+      this.#db.sql.prepare(`SELECT name, path, local, archived_at, verified, fate FROM archive WHERE ${where}`).raw(),
+    );
     return (statement.all(values) as Stored[]).map(([name, path, local, archivedAtMs, verified, fate]) => {
       return { name, path, local: unpackLocal(JSON.parse(local)), archivedAtMs, isVerified: verified === 1, fate };
     });

@@ -1,6 +1,7 @@
 // A write-back buffer for the table `entries`. Several changes of one row become one statement, which sets only the columns that differ,
 // because SQLite rewrites the index of every column that a statement names.
 import type { Statement } from 'better-sqlite3';
+import { getOrInsert } from '../../../../codec/maps.ts';
 import type { Row } from '../../core/entries.ts';
 import type { FolderDb } from './folder-db.ts';
 import { encodeChanges, isStored, keyOf, VALUE_COLUMNS } from './row-codec.ts';
@@ -68,12 +69,9 @@ export class RowWriter {
   }
 
   #updateOf(mask: number): Statement<unknown[]> {
-    let statement = this.#updates.get(mask);
-    if (!statement) {
+    return getOrInsert(this.#updates, mask, () => {
       const assignments = VALUE_COLUMNS.filter((_, index) => mask & (1 << index)).map((column) => `${column} = ?`);
-      statement = this.#db.sql.prepare(`UPDATE entries SET ${assignments} WHERE parent = ? AND name = ?`);
-      this.#updates.set(mask, statement);
-    }
-    return statement;
+      return this.#db.sql.prepare(`UPDATE entries SET ${assignments} WHERE parent = ? AND name = ?`);
+    });
   }
 }

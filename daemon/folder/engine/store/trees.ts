@@ -2,6 +2,7 @@
 
 import type { Statement } from 'better-sqlite3';
 import { isBelow, parentOf } from '../../../../codec/group-path.ts';
+import { getOrInsert } from '../../../../codec/maps.ts';
 import { heldBy, withheldBy } from '../../core/copies.ts';
 import {
   emptyRow,
@@ -528,12 +529,8 @@ export class Trees implements TreeView {
   }
 
   #read(where: string, values: unknown[]): Stored[] {
-    let statement = this.#statements.get(where);
-    if (!statement) {
-      statement = this.#db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`).raw();
-      this.#statements.set(where, statement);
-    }
-    return statement.all(...values) as Stored[];
+    const prepare = () => this.#db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`).raw();
+    return getOrInsert(this.#statements, where, prepare).all(...values) as Stored[];
   }
 
   #view(stored: Stored): Row {
@@ -553,11 +550,6 @@ export class Trees implements TreeView {
 
   #prepare(query: string): Statement<unknown[]> {
     this.flush();
-    let statement = this.#statements.get(query);
-    if (!statement) {
-      statement = this.#db.sql.prepare(query);
-      this.#statements.set(query, statement);
-    }
-    return statement;
+    return getOrInsert(this.#statements, query, () => this.#db.sql.prepare(query));
   }
 }
