@@ -8,24 +8,18 @@ import { ask } from '../api/server.ts';
 import { childrenOf, reloadListings, useListing } from '../state/listing.ts';
 import { Loading } from '../state/live.tsx';
 import { save } from '../transfers/gateway-transfers.ts';
-import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
+import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt, tell } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { LinkButton } from './links.tsx';
 
 export function NewFolderButton({ groupId, directory }: { groupId: string; directory: string }) {
-  const [isOpen, setIsOpen] = useState(false);
   const create = (name: string) => ask('make_directory', { group_id: groupId, path: childOf(directory, name) });
   return (
-    <>
-      <button type="button" class="quiet-button" onClick={() => setIsOpen(true)}>
-        New folder
-      </button>
-      {isOpen && (
-        <NameDialog title="New folder" action="Create" name="" onName={create} onClose={() => setIsOpen(false)} />
-      )}
-    </>
+    <DialogButton text="New folder">
+      {(close) => <NameDialog title="New folder" action="Create" name="" onName={create} onClose={close} />}
+    </DialogButton>
   );
 }
 
@@ -121,31 +115,24 @@ interface NameProps {
 
 function NameDialog({ title, action, name: before, onName, onClose }: NameProps) {
   const [name, setName] = useState(before);
-  const { isBusy, submit } = useSubmit(async () => {
+  const submit = async () => {
     if (name === before || (await attempt(() => onName(name.trim().normalize())))) onClose();
     reloadListings();
-  });
+  };
   return (
-    <Dialog title={title} onClose={onClose}>
-      <form onSubmit={submit}>
-        <label>
-          Name
-          <input
-            autofocus
-            required
-            pattern="[^\/\\]+"
-            title="A name without a slash"
-            value={name}
-            onInput={({ currentTarget }) => setName(currentTarget.value)}
-          />
-        </label>
-        <footer>
-          <button type="submit" disabled={isBusy}>
-            {action}
-          </button>
-        </footer>
-      </form>
-    </Dialog>
+    <FormDialog title={title} action={action} onSubmit={submit} onClose={onClose}>
+      <label>
+        Name
+        <input
+          autofocus
+          required
+          pattern="[^\/\\]+"
+          title="A name without a slash"
+          value={name}
+          onInput={({ currentTarget }) => setName(currentTarget.value)}
+        />
+      </label>
+    </FormDialog>
   );
 }
 

@@ -20,7 +20,7 @@ import { lastNameOf } from '../../../render/paths.ts';
 import { ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { manages, userId } from '../state/store.ts';
-import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
+import { ConfirmButton, Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
@@ -42,23 +42,12 @@ export function useLinks(groupId: string) {
 
 /** Shown only to those who may make a link, once a gateway runs. */
 export function LinkButton({ groupId, entry }: { groupId: string; entry: Pick<EntryRow, 'path' | 'kind'> }) {
-  const [isOpen, setIsOpen] = useState(false);
   const { answer } = useLinks(groupId);
   if (!answer?.may_link || answer.gateway_url === null || entry.kind === 'link') return null;
   return (
-    <>
-      <button type="button" class="quiet-button" onClick={() => setIsOpen(true)}>
-        Make a link
-      </button>
-      {isOpen && (
-        <LinkDialog
-          groupId={groupId}
-          entry={entry}
-          mayLive={answer.may_live === true}
-          onClose={() => setIsOpen(false)}
-        />
-      )}
-    </>
+    <DialogButton text="Make a link">
+      {(close) => <LinkDialog groupId={groupId} entry={entry} mayLive={answer.may_live === true} onClose={close} />}
+    </DialogButton>
   );
 }
 

@@ -5,7 +5,7 @@ import type { Moment } from '../../../../codec/tracker/rewind-rpc.ts';
 import { formatSize, plural } from '../../../render/numbers.ts';
 import { type AnswerError, ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
-import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
+import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, tell } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
@@ -21,14 +21,10 @@ interface RewindProps {
 }
 
 export function RewindButton({ text, ...props }: RewindProps & { readonly text: string }) {
-  const [isOpen, setIsOpen] = useState(false);
   return (
-    <>
-      <button type="button" class="quiet-button" aria-label={`${text}: ${props.label}`} onClick={() => setIsOpen(true)}>
-        {text}
-      </button>
-      {isOpen && <RewindDialog {...props} onClose={() => setIsOpen(false)} />}
-    </>
+    <DialogButton text={text} label={`${text}: ${props.label}`}>
+      {(close) => <RewindDialog {...props} onClose={close} />}
+    </DialogButton>
   );
 }
 
@@ -93,10 +89,10 @@ function RewindDialog({ groupId, to, label, onClose }: RewindProps & { readonly 
 export function Snapshots({ groupId: group_id }: { groupId: string }) {
   const { answer, refresh } = useAnswer('list_snapshots', { group_id }, REFRESH_MS);
   const [name, setName] = useState<string | null>(null);
-  const { isBusy, submit } = useSubmit(async () => {
+  const take = async () => {
     if (await attempt(() => ask('snapshot', { group_id, name: name! }))) setName(null);
     await refresh();
-  });
+  };
   if (answer === null) return null;
   return (
     <section class="snapshots">
@@ -133,16 +129,9 @@ export function Snapshots({ groupId: group_id }: { groupId: string }) {
         ))}
       </ul>
       {name !== null && (
-        <Dialog title="Take a snapshot" onClose={() => setName(null)}>
-          <form onSubmit={submit}>
-            <NameField autofocus value={name} onInput={setName} />
-            <footer>
-              <button type="submit" disabled={isBusy}>
-                Save
-              </button>
-            </footer>
-          </form>
-        </Dialog>
+        <FormDialog title="Take a snapshot" action="Save" onSubmit={take} onClose={() => setName(null)}>
+          <NameField autofocus value={name} onInput={setName} />
+        </FormDialog>
       )}
     </section>
   );

@@ -3,21 +3,17 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ControlApi } from '../../../../codec/control/control-api.ts';
 import type { Result } from '../../../../codec/wire/rpc.ts';
 import { ask } from '../api/server.ts';
-import { Dialog } from '../widgets/dialog.tsx';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 
 const WEEK_MS = 7 * 24 * 60 * 60_000;
 
 export function InviteButton({ groupId }: { groupId: string }) {
-  const [isOpen, setIsOpen] = useState(false);
   return (
-    <>
-      <button type="button" onClick={() => setIsOpen(true)}>
-        Invite
-      </button>
-      {isOpen && <InviteDialog groupId={groupId} onClose={() => setIsOpen(false)} />}
-    </>
+    <DialogButton text="Invite" class="">
+      {(close) => <InviteDialog groupId={groupId} onClose={close} />}
+    </DialogButton>
   );
 }
 

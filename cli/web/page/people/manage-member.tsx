@@ -1,11 +1,9 @@
-// What the owner or an admin can do to a member: change the role, hand the group over, remove.
-import { useState } from 'preact/hooks';
 import { plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
 import { useAnswer } from '../state/live.tsx';
 import { refreshGroups } from '../state/store.ts';
-import { Dialog } from '../widgets/dialog.tsx';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
 const INVITATIONS_MS = 5_000;
@@ -20,15 +18,10 @@ interface ManageProps {
 
 /** These actions are hard to undo, so they take a second click. */
 export function ManageButton(props: ManageProps) {
-  const [isOpen, setIsOpen] = useState(false);
-  const label = `Manage ${props.member.user_id}`;
   return (
-    <>
-      <button type="button" class="quiet-button" aria-label={label} onClick={() => setIsOpen(true)}>
-        Manage
-      </button>
-      {isOpen && <ManageDialog {...props} onClose={() => setIsOpen(false)} />}
-    </>
+    <DialogButton text="Manage" label={`Manage ${props.member.user_id}`}>
+      {(close) => <ManageDialog {...props} onClose={close} />}
+    </DialogButton>
   );
 }
 

@@ -16,11 +16,10 @@ import {
   refreshGroups,
   requestCounts,
 } from '../state/store.ts';
-import { Dialog } from '../widgets/dialog.tsx';
+import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import { useSubmit } from '../widgets/submit.ts';
 
 /** Fewer fit on a screen without a search. */
 const SEARCH_FROM = 8;
@@ -131,30 +130,26 @@ function OtherGroup({ group_id, owner, standing }: Group) {
 }
 
 function JoinWithCode() {
-  const [isOpen, setIsOpen] = useState(false);
   return (
-    <>
-      <button type="button" class="link wide" onClick={() => setIsOpen(true)}>
-        Join with a code
-      </button>
-      {isOpen && (
-        <Dialog title="Join with a code" onClose={() => setIsOpen(false)}>
-          <JoinForm onJoined={() => setIsOpen(false)} />
+    <DialogButton text="Join with a code" class="link wide">
+      {(close) => (
+        <Dialog title="Join with a code" onClose={close}>
+          <JoinForm onJoined={close} />
         </Dialog>
       )}
-    </>
+    </DialogButton>
   );
 }
 
 function NewGroup() {
   const [isOpen, setIsOpen] = useState(false);
   const [name, setName] = useState('');
-  const { isBusy, submit } = useSubmit(async () => {
+  const create = async () => {
     if (!(await attempt(() => ask('create_group', { group_id: name, team: true }), `Created ${name}.`))) return;
     setIsOpen(false);
     await refreshGroups();
     go('group', name);
-  });
+  };
   return (
     <>
       <button type="button" class="quiet-button wide" onClick={() => setIsOpen(true)}>
@@ -162,17 +157,10 @@ function NewGroup() {
         New group
       </button>
       {isOpen && (
-        <Dialog title="New group" onClose={() => setIsOpen(false)}>
-          <form onSubmit={submit}>
-            <NameField autofocus value={name} onInput={setName} />
-            <p class="quiet">You decide who joins it.</p>
-            <footer>
-              <button type="submit" disabled={isBusy}>
-                Create
-              </button>
-            </footer>
-          </form>
-        </Dialog>
+        <FormDialog title="New group" action="Create" onSubmit={create} onClose={() => setIsOpen(false)}>
+          <NameField autofocus value={name} onInput={setName} />
+          <p class="quiet">You decide who joins it.</p>
+        </FormDialog>
       )}
     </>
   );

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { Icon } from './icons.tsx';
 import { dialogs, forgetErrors, Notices } from './notices.tsx';
+import { useSubmit } from './submit.ts';
 
 interface DialogProps {
   readonly title: string;
@@ -41,6 +42,49 @@ export function Dialog({ title, onClose, children }: DialogProps) {
   );
 }
 
+interface DialogButtonProps {
+  readonly text: string;
+  readonly class?: string;
+  /** For screen readers, where the text does not name the object. */
+  readonly label?: string;
+  /** The dialog. It is mounted anew each time. */
+  readonly children: (close: () => void) => ComponentChildren;
+}
+
+export function DialogButton({ text, class: className = 'quiet-button', label, children }: DialogButtonProps) {
+  const [isOpen, setIsOpen] = useState(false);
+  return (
+    <>
+      <button type="button" class={className || undefined} aria-label={label} onClick={() => setIsOpen(true)}>
+        {text}
+      </button>
+      {isOpen && children(() => setIsOpen(false))}
+    </>
+  );
+}
+
+interface FormDialogProps extends DialogProps {
+  /** The text of its button. */
+  readonly action: string;
+  readonly onSubmit: () => Promise<unknown>;
+}
+
+export function FormDialog({ action, onSubmit, children, ...dialog }: FormDialogProps) {
+  const { isBusy, submit } = useSubmit(onSubmit);
+  return (
+    <Dialog {...dialog}>
+      <form onSubmit={submit}>
+        {children}
+        <footer>
+          <button type="submit" disabled={isBusy}>
+            {action}
+          </button>
+        </footer>
+      </form>
+    </Dialog>
+  );
+}
+
 interface ConfirmProps {
   readonly action: string;
   /** The action's object, for screen readers. */
@@ -54,26 +98,22 @@ interface ConfirmProps {
 
 /** A button that asks for confirmation before an irreversible action. */
 export function ConfirmButton({ action, of, question, onYes, children }: ConfirmProps) {
-  const [asks, setAsks] = useState(false);
   const name = of === undefined ? action : `${action} ${of}`;
   return (
-    <>
-      <button type="button" class="quiet-button" aria-label={name} onClick={() => setAsks(true)}>
-        {action}
-      </button>
-      {asks && (
-        <Dialog title={name} onClose={() => setAsks(false)}>
+    <DialogButton text={action} label={name}>
+      {(close) => (
+        <Dialog title={name} onClose={close}>
           <p>{question}</p>
           {children}
           <footer>
-            <button type="button" class="quiet-button" onClick={() => setAsks(false)}>
+            <button type="button" class="quiet-button" onClick={close}>
               Go back
             </button>
             <button
               type="button"
               class="danger-button"
               onClick={() => {
-                setAsks(false);
+                close();
                 onYes();
               }}
             >
@@ -82,6 +122,6 @@ export function ConfirmButton({ action, of, question, onYes, children }: Confirm
           </footer>
         </Dialog>
       )}
-    </>
+    </DialogButton>
   );
 }

@@ -1,9 +1,8 @@
 // Password fields. The text can be revealed, which finds a typo sooner than typing it twice.
 import { useState } from 'preact/hooks';
 import { ask } from '../api/server.ts';
-import { Dialog } from './dialog.tsx';
+import { DialogButton, FormDialog } from './dialog.tsx';
 import { attempt } from './notices.tsx';
-import { useSubmit } from './submit.ts';
 
 interface PasswordProps {
   readonly text: string;
@@ -37,40 +36,23 @@ export function PasswordField({ text, value, onInput, isNew = false }: PasswordP
 }
 
 export function ChangePassword() {
-  const [isOpen, setIsOpen] = useState(false);
   const [before, setBefore] = useState('');
   const [after, setAfter] = useState('');
-  const { isBusy, submit } = useSubmit(async () => {
-    const passwords = { old_password: before, new_password: after };
-    if (
-      !(await attempt(
-        () => ask('change_password', passwords),
-        'Your password is changed. Your other computers stay logged in.',
-      ))
-    )
-      return;
-    setIsOpen(false);
+  const change = async (close: () => void) => {
+    const done = 'Your password is changed. Your other computers stay logged in.';
+    if (!(await attempt(() => ask('change_password', { old_password: before, new_password: after }), done))) return;
+    close();
     setBefore('');
     setAfter('');
-  });
+  };
   return (
-    <>
-      <button type="button" class="quiet-button" onClick={() => setIsOpen(true)}>
-        Change password
-      </button>
-      {isOpen && (
-        <Dialog title="Change password" onClose={() => setIsOpen(false)}>
-          <form onSubmit={submit}>
-            <PasswordField text="Password until now" value={before} onInput={setBefore} />
-            <PasswordField text="New password" value={after} onInput={setAfter} isNew />
-            <footer>
-              <button type="submit" disabled={isBusy}>
-                Change
-              </button>
-            </footer>
-          </form>
-        </Dialog>
+    <DialogButton text="Change password">
+      {(close) => (
+        <FormDialog title="Change password" action="Change" onSubmit={() => change(close)} onClose={close}>
+          <PasswordField text="Password until now" value={before} onInput={setBefore} />
+          <PasswordField text="New password" value={after} onInput={setAfter} isNew />
+        </FormDialog>
       )}
-    </>
+    </DialogButton>
   );
 }
