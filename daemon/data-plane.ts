@@ -78,7 +78,8 @@ const ONCE_BACK = 'what was fetched is kept, and the download goes on if that ch
 
 class PeerDataPlane implements DataPlane {
   readonly #resources;
-  readonly #fetching: FetchContext;
+  /** Also for the range reader. */
+  readonly fetching: FetchContext;
   readonly #downloading: DownloadContext;
   readonly listenPort: ListenPort;
   readonly #listener: PeerListener;
@@ -98,7 +99,7 @@ class PeerDataPlane implements DataPlane {
     const context = createSecureContext(tls);
     const key = createPrivateKey(ports.identity.keyPem);
     const reversalRequester = new ReversalRequester(ports.trackers, key, (socket) => this.#listener.take(socket));
-    this.#fetching = { ports, resources: this.#resources, dialler: { context, reversalRequester }, log };
+    this.fetching = { ports, resources: this.#resources, dialler: { context, reversalRequester }, log };
     this.#serving = new Serving(ports, this.#resources, log);
     this.#listener = new PeerListener(tls, this.#serving, reversalRequester, connections);
     this.#reversalResponder = new ReversalResponder({
@@ -117,21 +118,13 @@ class PeerDataPlane implements DataPlane {
       store: new DownloadStore(db),
       resources: this.#resources,
       serving: this.#serving,
-      dialler: this.#fetching.dialler,
+      dialler: this.fetching.dialler,
       log,
       mapPath: ({ id }) => join(maps, `${id}.map`),
     };
     this.#manager = new DownloadManager(this.#downloading);
-    this.#staged = new StagedDownloads(
-      { ...this.#fetching, serving: this.#serving },
-      join(dirname(db.name), 'staging'),
-    );
-    this.#batches = new BatchFetcher(this.#fetching, this.#staged);
-  }
-
-  /** For the range reader. */
-  get fetching(): FetchContext {
-    return this.#fetching;
+    this.#staged = new StagedDownloads({ ...this.fetching, serving: this.#serving }, join(dirname(db.name), 'staging'));
+    this.#batches = new BatchFetcher(this.fetching, this.#staged);
   }
 
   removeKeeperLeftovers(): Promise<void> {
@@ -169,7 +162,7 @@ class PeerDataPlane implements DataPlane {
   }
 
   fetchPieces(request: FetchRequest): Promise<PieceFile> {
-    return fetchPieces(this.#fetching, request);
+    return fetchPieces(this.fetching, request);
   }
 
   fetchBatch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
@@ -181,7 +174,7 @@ class PeerDataPlane implements DataPlane {
   }
 
   askForProof(groupId: string, holder: RemoteHolder, copies: readonly Claim[], signal: AbortSignal) {
-    return askForProof(this.#fetching, groupId, holder, copies, signal);
+    return askForProof(this.fetching, groupId, holder, copies, signal);
   }
 
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void> {

@@ -80,11 +80,6 @@ export class ControlClient {
     return this.#connection.version;
   }
 
-  /** The daemon's package version. */
-  get daemonVersion(): string | null {
-    return this.#daemonVersion;
-  }
-
   /**
    * @throws MtError as the daemon answered; OUTCOME_UNKNOWN, TIMEOUT or DAEMON_UNREACHABLE when it did not; INTERRUPTED.
    */

@@ -1,7 +1,9 @@
 // Starts the daemon as a background process, and stops one of release 0.1.0.
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../../codec/errors.ts';
@@ -28,18 +30,7 @@ export async function startDaemon(words: readonly string[], firstTrackers?: stri
     env: { ...process.env, MT_ERRORS: 'json', ...(firstTrackers && { MT_FIRST_TRACKERS: firstTrackers }) },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  let stdout = '';
-  let stderr = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    stdout += text;
-  });
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    stderr += text;
-  });
-  const code = await new Promise<number | null>((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', resolve);
-  });
+  const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
   if (code !== 0) throw failure(stderr);
   for (const line of stderr.split('\n')) if (line.startsWith(WARNING_PREFIX)) process.stderr.write(`${line}\n`);
   const pid = /process (\d+)/.exec(stdout)?.[1];

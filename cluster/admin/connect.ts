@@ -2,6 +2,7 @@
 // signed by the cluster key, and uses the first that answers.
 import { existsSync } from 'node:fs';
 import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
+import { closing } from '../../codec/closing.ts';
 import { ADMIN_NUMBER, type AdminApi, adminApi } from '../../codec/cluster/admin-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
@@ -64,15 +65,11 @@ async function withTrackersOf<T>(
   const identity = await makeIdentity(key, ADMIN_NUMBER);
   let refusal: unknown = null;
   for (const [at, address] of info.addresses.entries()) {
-    let connection: AdminConnection | null = null;
     let isAsked = false;
     try {
       const socket = await dial(address, at + 1, identity, key);
-      connection = new RpcConnection(socket, {
-        calls: adminApi,
-        hello: { role: 'admin' },
-        helloSchema: trackerHelloSchema,
-      });
+      const options = { calls: adminApi, hello: { role: 'admin' }, helloSchema: trackerHelloSchema } as const;
+      using connection = closing(new RpcConnection(socket, options));
       await connection.ready;
       isAsked = true;
       return await work(connection, infoPath);
@@ -81,8 +78,6 @@ async function withTrackersOf<T>(
       const isNextOne = isMtError(error, 'TRACKER_UNREACHABLE', 'CLOSED', 'NO_QUORUM', 'UNTRUSTED_CLUSTER');
       if (!isNextOne && (isAsked || !isMtError(error, 'TIMEOUT'))) throw error;
       if (refusal === null || isMtError(error, 'NO_QUORUM')) refusal = error;
-    } finally {
-      connection?.close();
     }
   }
   if (isMtError(refusal, 'NO_QUORUM', 'UNTRUSTED_CLUSTER')) throw refusal;

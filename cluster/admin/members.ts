@@ -10,6 +10,7 @@ import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import { parseNumber, parseOptions, usage } from '../process/arguments.ts';
 import { extendTrackerInfo } from '../process/tracker-info-file.ts';
 import { ADMIN_MS, type AdminConnection, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
+import { inColumns } from './in-columns.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const members: Subcommand = {
@@ -71,14 +72,7 @@ function inWords({ trackers, leader }: TrackerStatus): string {
     ({ number, address, role, applied_index, lag, note }) =>
       [`${number}`, address, role, `${applied_index ?? '-'}`, `${lag ?? '-'}`, note ?? ''] as const,
   );
-  const all = [['tracker', 'address', 'role', 'applied', 'lag', ''] as const, ...rows];
-  const widths = [0, 1, 2, 3, 4].map((at) => Math.max(...all.map((row) => row[at]!.length)));
-  const lines = all.map((row) =>
-    row
-      .map((cell, at) => cell.padEnd(widths[at] ?? 0))
-      .join('  ')
-      .trimEnd(),
-  );
+  const lines = [inColumns(['tracker', 'address', 'role', 'applied', 'lag', ''], rows)];
   if (leader === null) lines.push('There is no leader: fewer than half of the trackers reach each other.');
   return `${lines.join('\n')}\n`;
 }

@@ -1,10 +1,10 @@
 import { parseAddress } from '../../codec/auth/tracker-info.ts';
-import { formatAddress, printable } from '../../codec/ids.ts';
+import { formatAddress } from '../../codec/ids.ts';
 import { createLog } from '../../codec/service/log.ts';
 import { onStopSignal } from '../../codec/system/signals.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { parseRate } from '../../codec/text/typed-size.ts';
-import { parseOptions, usage } from '../process/arguments.ts';
+import { badAddress, parseOptions, usage } from '../process/arguments.ts';
 import { openClusterKey } from '../process/cluster-key.ts';
 import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
@@ -31,8 +31,9 @@ export const relay: Subcommand = {
     if (infoFile === undefined || more.length > 0 || values.listen === undefined) {
       throw usage('A relay needs a tracker info file, and --listen IP:PORT');
     }
-    const listen = requireAddress(values.listen);
-    const announce = values.announce === undefined ? null : requireAddress(values.announce);
+    const listen = parseAddress(values.listen) ?? badAddress(values.listen);
+    const announce =
+      values.announce === undefined ? null : (parseAddress(values.announce) ?? badAddress(values.announce));
     const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
     const key = openClusterKey(clusterKeyPath(values['cluster-key'], env), info);
     const rates = new Rates({
@@ -49,9 +50,3 @@ export const relay: Subcommand = {
     await offering;
   },
 };
-
-function requireAddress(text: string) {
-  const address = parseAddress(text);
-  if (address) return address;
-  throw usage(`"${printable(text)}" is not an address: write ip:port or [v6]:port`);
-}

@@ -86,7 +86,7 @@ export class Tracker {
    * outdated.
    */
   #told: readonly TrackerAt[] = [];
-  #becameMember!: () => void;
+  readonly #becameMember = Promise.withResolvers<void>();
   /** Resolves when this tracker belongs to a cluster and its data is loaded. */
   readonly ready: Promise<void>;
 
@@ -109,9 +109,7 @@ export class Tracker {
     this.#opened = config.logLoss ? null : this.#openStore();
     const { key, log } = config;
     const hello = () => this.#hello();
-    this.ready = new Promise((resolve) => {
-      this.#becameMember = resolve;
-    });
+    this.ready = this.#becameMember.promise;
     this.#channels = new Channels(
       { identity, key, log, hello },
       {
@@ -335,7 +333,7 @@ export class Tracker {
       onCommittedMembership: (membership) => this.#config.onRoster?.(rosterOf(membership)),
     });
     this.#member.start();
-    this.#becameMember();
+    this.#becameMember.resolve();
   }
 
   #startStandby(loss: StateLoss): void {

@@ -175,6 +175,6 @@ export function usage(message: string): MtError {
   return new MtError('USAGE', message, 'See: mt trackerd --help');
 }
 
-function badAddress(text: string): never {
+export function badAddress(text: string): never {
   throw usage(`"${printable(text)}" is not an address: write ip:port or [v6]:port`);
 }

@@ -17,7 +17,6 @@ export function statusOf(s: RaftState): Status {
     membership: s.membership,
     membershipIndex: s.memberships.currentIndex,
     diskFull: s.diskFull,
-    transferTo: s.transfer?.to ?? null,
     uncommittedBytes: s.uncommittedBytes,
     peers: [...s.peers.values()].map((peer) => ({
       id: peer.id,

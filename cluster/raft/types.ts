@@ -299,7 +299,6 @@ export interface Status {
   /** Index of the config entry in force; 0 or a snapshot's index when it came from there. */
   readonly membershipIndex: Index;
   readonly diskFull: boolean;
-  readonly transferTo: NodeId | null;
   readonly uncommittedBytes: number;
   readonly peers: readonly PeerStatus[];
 }

@@ -27,8 +27,6 @@ export interface RelayOptions {
   readonly clusterKeys: readonly KeyObject[];
   readonly rates: Rates;
   readonly clock: Pick<ClusterClock, 'nowMs'>;
-  /** Called when the number of connected pairs changes. */
-  readonly onPairs?: (count: number) => void;
 }
 
 export class Relay {
@@ -38,7 +36,6 @@ export class Relay {
   readonly #sockets = new Set<Socket>();
   /** The daemons that wait for their peer, by call. */
   readonly #waiting = new Map<string, Endpoint>();
-  #pairs = 0;
 
   constructor(options: RelayOptions) {
     this.#options = options;
@@ -109,7 +106,6 @@ export class Relay {
   }
 
   #join(one: Socket, other: Socket, user: string): void {
-    this.#options.onPairs?.(++this.#pairs);
     for (const [from, to] of [
       [one, other],
       [other, one],
@@ -118,7 +114,6 @@ export class Relay {
       from.setTimeout(SILENT_MS_MAX, () => from.destroy());
       this.#pump(from, to, user);
     }
-    one.once('close', () => this.#options.onPairs?.(--this.#pairs));
     one.resume();
     other.resume();
   }

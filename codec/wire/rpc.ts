@@ -56,9 +56,8 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
   #over: MtError | null = null;
   #corked = false;
   #paused = false;
-  #resolveReady!: (hello: v.InferOutput<Hello>) => void;
-  #rejectReady!: (error: MtError) => void;
-  #resolveClosed!: (error: MtError) => void;
+  readonly #ready = Promise.withResolvers<v.InferOutput<Hello>>();
+  readonly #closed = Promise.withResolvers<MtError>();
 
   constructor(duplex: Duplex, options: RpcOptions<Calls, Serves, Hello>) {
     this.duplex = duplex;
@@ -79,14 +78,9 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
       onLess: () => this.#maybeResume(),
       onHandlerError: (cause) => this.duplex.emit('handlerError', cause),
     });
-    this.ready = new Promise((resolve, reject) => {
-      this.#resolveReady = resolve;
-      this.#rejectReady = reject;
-    });
+    this.ready = this.#ready.promise;
     this.ready.catch(() => {});
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+    this.closed = this.#closed.promise;
     this.#parser = new FrameParser(
       (type) => rpcPayloadMax(type, this.#helloSeen, options.serves !== undefined, valueMax) ?? this.#extraMax(type),
       (type, payload) => this.#onFrame(type, payload),
@@ -172,11 +166,11 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#keepAlive?.stop();
     this.#outgoing.failAll(error);
     this.#incoming.abortAll(error);
-    this.#rejectReady(error);
+    this.#ready.reject(error);
     this.duplex.end();
     // Lets a queued answer, such as a refusal, drain. A peer that never reads cannot keep the socket open.
     setTimeout(() => this.duplex.destroy(), 500).unref();
-    this.#resolveClosed(error);
+    this.#closed.resolve(error);
   }
 
   /** Sends a keepalive probe. `heardAtMs` shows whether it was answered. */
@@ -262,7 +256,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#version = agreeOnVersion(OWN_VERSIONS, versions);
     const checked = checkSchema(hello, lenient(this.#options.helloSchema), 'hello');
     this.#helloSeen = true;
-    this.#resolveReady(checked);
+    this.#ready.resolve(checked);
   }
 
   /** Whether too much work or output is pending for the peer. Reading pauses until it drains. */

@@ -149,10 +149,6 @@ export class PieceFile {
     return this.#file.fd;
   }
 
-  get isClosed(): boolean {
-    return this.#closed !== null;
-  }
-
   /** A piece's position in the file and in the map. */
   place(piece: number): PiecePlace {
     const { manifest } = this.content;

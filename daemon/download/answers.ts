@@ -1,5 +1,5 @@
 // Builds the results and errors that callers of a download receive.
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { MtError } from '../../codec/errors.ts';
 import type { DownloadAnswer } from '../transfer/ports.ts';
 import type { Download } from './download.ts';
 
@@ -27,6 +27,5 @@ export function answerOf({ record, manifest }: Download, warning: string | null)
 
 /** Rebuilds the error of a failed download from its record. */
 export function storedError(code: string | null, reason: string | null): MtError {
-  const error = new MtError('INTERNAL', reason ?? 'The download failed');
-  return isMtError(error) && code === 'INTEGRITY' ? new MtError('INTEGRITY', error.message) : error;
+  return new MtError(code === 'INTEGRITY' ? code : 'INTERNAL', reason ?? 'The download failed');
 }

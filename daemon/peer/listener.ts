@@ -117,10 +117,6 @@ export class PeerListener {
     if (!socket.destroyed) this.#onSecure(socket, fingerprint);
   }
 
-  get connections(): number {
-    return this.#sockets.size;
-  }
-
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     for (const socket of this.#sockets) socket.destroy();

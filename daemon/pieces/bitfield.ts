@@ -78,12 +78,6 @@ export class Bitfield {
     for (let index = 0; index < this.words.length; index++)
       yield* bitsOf(this.words[index]! & ~other.words[index]!, index);
   }
-
-  /** The pieces in both sets, ascending. */
-  *and(other: Bitfield): Generator<number> {
-    for (let index = 0; index < this.words.length; index++)
-      yield* bitsOf(this.words[index]! & other.words[index]!, index);
-  }
 }
 
 function* bitsOf(word: number, wordIndex: number): Generator<number> {

@@ -1,6 +1,7 @@
 // `mt-peerd --detach`: starts the same command in the background, waits until it is ready or has failed, and reports
 // the result. The child runs unchanged, with a log file as stderr and no terminal.
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
@@ -30,10 +31,7 @@ export async function detach(dataDir: string): Promise<void> {
       if (said.includes('\n')) resolve(said);
     });
   });
-  const ended = new Promise<number>((resolve, reject) => {
-    child.once('error', reject);
-    child.once('exit', (code) => resolve(code ?? 1));
-  });
+  const ended = once(child, 'exit').then(([code]): number => code ?? 1);
   const result = await Promise.race([ready, ended]);
   if (typeof result === 'number') {
     const said = readFileSync(path).subarray(sizeBefore).toString('utf8').slice(-TAIL_CHARS_MAX);

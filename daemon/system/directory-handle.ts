@@ -41,12 +41,11 @@ export class DirectoryHandle implements DirectoryIdentity {
       const fold = (path: string) => path.normalize().toLowerCase();
       const isMeant = async () => fold(held.path) === fold(await followOwnSymlinks(typed));
       if (held.path === typed || (await isMeant())) return held;
+      throw takenPlace(typed);
     } catch (error) {
       await held.close();
       throw error;
     }
-    await held.close();
-    throw takenPlace(typed);
   }
 
   /**
@@ -87,12 +86,11 @@ export class DirectoryHandle implements DirectoryIdentity {
       const mayBeLinked = isUnproven ? held.inode === inode : inode !== null;
       const isMoved = mayBeLinked || held.path.toLowerCase() === path.toLowerCase();
       if (isSame || (isMoved && (await findOpenDirectory(path)) === null)) return held;
+      throw takenPlace(path);
     } catch (error) {
       await held.close();
       throw error;
     }
-    await held.close();
-    throw takenPlace(path);
   }
 
   /**

@@ -43,10 +43,6 @@ test('agrees with a dumb set under any operations', () => {
           [...fast.without(other)],
           ascending(dumb).filter((piece) => !other.has(piece)),
         );
-        assert.equal(
-          [...fast.and(other)],
-          ascending(dumb).filter((piece) => other.has(piece)),
-        );
       },
     ),
   );

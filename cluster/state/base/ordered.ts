@@ -107,11 +107,6 @@ export class Ordered<T, K> {
     }
   }
 
-  /** Calls back with every item in order: for whole lists, several times as fast as an iterator. */
-  each(visit: (item: T) => void): void {
-    for (const block of this.#blocks) for (const item of block) visit(item);
-  }
-
   /** A copy of the whole list, in order. */
   items(): T[] {
     const items = new Array<T>(this.#size);

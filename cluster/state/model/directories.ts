@@ -123,11 +123,6 @@ export class Directory {
     return this.parent !== null && (this.row!.displaced > 0 || this.parent.isDisplaced);
   }
 
-  /** The number of names in its path. */
-  get level(): number {
-    return this.#locate().level;
-  }
-
   #locate() {
     const { moveCount } = this.#owner;
     const { parent, row } = this;

@@ -74,10 +74,6 @@ export class Slots {
     this.#limits = limits;
   }
 
-  get count(): number {
-    return this.#count;
-  }
-
   /** @returns which limit is reached, if one is. */
   reached(key: string): 'each' | 'total' | null {
     if ((this.#taken.get(key) ?? 0) >= this.#limits.each) return 'each';

@@ -58,11 +58,6 @@ export class LocalAddresses {
     return this.#others;
   }
 
-  /** This daemon's address as the trackers see it, or null until they report it. Behind NAT, it is the router's. */
-  get seen(): Address | null {
-    return this.#seen;
-  }
-
   /** The address that a peer outside the local network would dial. */
   get outer(): Address {
     const { announce, listenPort, mapped } = this.#options;

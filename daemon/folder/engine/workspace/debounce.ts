@@ -67,10 +67,6 @@ export class Debounce {
     return this.#decide(path, { stat: null, sinceMs, dueMs }, GRACE_MS) === 'quiet' ? 'quiet' : 'waiting';
   }
 
-  has(path: string): boolean {
-    return this.#pending.has(path);
-  }
-
   forget(path: string): void {
     this.#pending.delete(path);
   }
