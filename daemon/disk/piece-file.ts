@@ -58,7 +58,7 @@ export class PieceFile {
    * @throws MtError DISK_FULL, PERMISSION, PATH_NOT_FOUND
    */
   static async makePart(partPath: string, mapPath: string, content: PieceFileContent): Promise<PieceFile> {
-    const { file } = await PieceFile.#openPart(partPath, mapPath, content, constants.O_CREAT);
+    const { file } = await PieceFile.openPart(partPath, mapPath, content, constants.O_CREAT);
     try {
       await file.begin([]);
       return file;
@@ -77,11 +77,8 @@ export class PieceFile {
     partPath: string,
     mapPath: string,
     content: PieceFileContent,
+    flags = 0,
   ): Promise<{ file: PieceFile; state: ResumeState; doubtful: number[]; sizeBytes: number }> {
-    return await PieceFile.#openPart(partPath, mapPath, content, 0);
-  }
-
-  static async #openPart(partPath: string, mapPath: string, content: PieceFileContent, flags: number) {
     const { manifest, manifestHash } = content;
     let handle: FileHandle | null = null;
     try {

@@ -55,7 +55,6 @@ function framesOf(copies: readonly Claim[]): Claim[][] {
 }
 
 class Conversation implements LinkOwner {
-  readonly isContentLimited = false;
   readonly #signal: AbortSignal;
   #link: PeerLink | null = null;
   #stopDialling: (() => void) | null = null;
@@ -135,13 +134,4 @@ class Conversation implements LinkOwner {
   onClose(_link: PeerLink, error: MtError): void {
     this.#pending?.reject(error);
   }
-
-  onBlock(): null {
-    return null;
-  }
-  onBlockEnd(): void {}
-  onContent(): void {}
-  onMessage(): void {}
-  onTicket(): void {}
-  onRtt(): void {}
 }

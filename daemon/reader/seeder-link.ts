@@ -173,10 +173,6 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
     this.#parts.onClose(this.#requests.splice(0), error);
   }
 
-  onDetail(): void {}
-  onTicket(): void {}
-  onRtt(): void {}
-
   #beginNext(): void {
     this.#receivedBytes = 0;
     this.#heardBytes = 0;

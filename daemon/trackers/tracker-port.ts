@@ -32,14 +32,8 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
     dropCopy: async (file, manifestHash, options) => {
       await client.command('drop_copy', { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) }, options);
     },
-    checkBearers: async (bearers, options) => {
-      const rows = bearers.map(({ userId, fingerprint, groupId }) => ({
-        user_id: userId,
-        fingerprint,
-        group_id: groupId,
-      }));
-      return (await client.read('check_holders', { holders: rows }, options)).standings;
-    },
+    checkBearers: async (bearers, options) =>
+      (await client.read('check_holders', ofBearers(bearers), options)).standings,
     callPeer: async (file, { fingerprint, ticket, call }, options) => {
       const params = { ...ofVersion(file), fingerprint, call, ticket: Uint8Array.from(ticket) };
       // Two ports carry one TCP connection. Each call therefore punches from a port of its own, or it would collide with the other
@@ -92,6 +86,12 @@ export async function hasVersion(
 export function ofVersion({ version, manifestHash, ...file }: VersionRef) {
   if (manifestHash) return { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) };
   return { ...ofFile(file), ...(version !== undefined && { version }) };
+}
+
+export function ofBearers(bearers: Parameters<TrackerPort['checkBearers']>[0]) {
+  return {
+    holders: bearers.map(({ userId, fingerprint, groupId }) => ({ user_id: userId, fingerprint, group_id: groupId })),
+  };
 }
 
 function ofFile({ groupId, fileName }: FileRef): { group_id: string; file_name: string } {

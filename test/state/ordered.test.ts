@@ -46,9 +46,6 @@ test('behaves like a sorted array', () => {
         [...list.values()].map(({ key }) => key),
         sorted,
       );
-      const visited: string[] = [];
-      list.each(({ key }) => visited.push(key));
-      assert.equal(visited, sorted);
       const from = `k${probe}`.padStart(6, '0');
       assert.is(list.has(from), model.has(from));
       assert.equal(

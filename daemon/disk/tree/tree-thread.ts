@@ -34,12 +34,6 @@ export type TreeJob =
   | { op: 'list'; directory: string }
   | { op: 'stat'; paths: string[] }
   /**
-   * Lists the files and subdirectories of several directories ('' is the root, which must be readable). `names` are
-   * their paths. The job stops early after many names, and `count` says how many directories it has read. For a
-   * directory, the size field holds its device number.
-   */
-  | { op: 'walk'; directories: string[] }
-  /**
    * Creates directories (size −1) and files; none may exist yet. The files' bytes are consecutive: at `position` if
    * `from` is a file descriptor, otherwise in `from` itself.
    */
@@ -71,7 +65,6 @@ export interface TreeAnswer {
   /** 1 for each file that was linked. */
   readonly done?: Uint8Array;
   readonly isLeft?: boolean;
-  readonly count?: number;
   /** Why it ended at this path; errno, CHANGED: it is not what was expected, NOT_UTF8: its name, PLANTED: system/other-users.ts. */
   readonly failed?: { readonly code: string; readonly path: string };
 }

@@ -18,7 +18,6 @@ import {
 import { basename } from 'node:path';
 import { parentPort } from 'node:worker_threads';
 import { closing } from '../../../codec/closing.ts';
-import { orNull } from '../../../codec/or-null.ts';
 import { openDescriptor } from '../../../codec/system/descriptor.ts';
 import { ownUid } from '../../../codec/system/users.ts';
 import { Descent } from '../../system/directory-handle.ts';
@@ -27,9 +26,6 @@ import { SYSTEM_FILES } from './system-files.ts';
 import { STATS_LENGTH, type TreeAnswer, type TreeJob } from './tree-thread.ts';
 
 type Job<O extends TreeJob['op']> = Extract<TreeJob, { op: O }>;
-
-/** The most names in one answer, unless a single directory has more. */
-const WALK_NAMES_MAX = 2_000;
 
 /** The mode that lets the owner modify a directory. */
 const WRITABLE = 0o700;
@@ -81,8 +77,6 @@ function run(job: TreeJob, descent: Descent): TreeAnswer {
         const paths = names.map((name) => below(job.directory, name));
         return { names, ...statPaths(paths, each, statSync(directory, { bigint: true })) };
       }
-      case 'walk':
-        return walk(job.directories, descent);
       case 'remove':
         path = job.directory;
         if (statSync(descent.directory(path), { bigint: true }).ino !== job.inode) throw new Failed('CHANGED');
@@ -120,41 +114,6 @@ function statPaths(paths: readonly string[], each: Each, directory: BigIntStats 
     stats.set(rowOf(found), i * STATS_LENGTH);
   });
   return { stats };
-}
-
-function walk(directories: readonly string[], descent: Descent): TreeAnswer {
-  const names: string[] = [];
-  let stats = new BigInt64Array(WALK_NAMES_MAX * STATS_LENGTH);
-  let count = 0;
-  while (count < directories.length && names.length < WALK_NAMES_MAX) {
-    const directory = directories[count++]!;
-    try {
-      const held = descent.directory(directory);
-      const entries = readdirSync(held, { withFileTypes: true });
-      const room = (names.length + entries.length) * STATS_LENGTH;
-      if (room > stats.length) {
-        const more = new BigInt64Array(2 * room);
-        more.set(stats);
-        stats = more;
-      }
-      for (const entry of entries) {
-        const found = entry.isFile() || entry.isDirectory() ? lstatOrNull(`${held}/${entry.name}`) : null;
-        if (!found?.isFile() && !found?.isDirectory()) continue;
-        const row = rowOf(found);
-        if (found.isDirectory()) row[3] = found.dev;
-        stats.set(row, names.length * STATS_LENGTH);
-        names.push(below(directory, entry.name));
-      }
-    } catch (error) {
-      // A subdirectory may be gone, replaced by a symlink, or unreadable. Only the root must be readable.
-      if (directory === '') throw error;
-    }
-  }
-  return { names, stats: stats.slice(0, names.length * STATS_LENGTH), count };
-}
-
-function lstatOrNull(path: string): BigIntStats | null {
-  return orNull(() => lstatSync(path, { bigint: true }));
 }
 
 function rowOf({ mode, ino, mtimeNs, size, ctimeNs }: BigIntStats): bigint[] {

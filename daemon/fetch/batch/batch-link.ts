@@ -193,9 +193,4 @@ export class BatchLink implements LinkOwner {
   onClose(_link: PeerLink, error: MtError): void {
     this.close({ kind: isMtError(error, 'PROTOCOL', 'TOO_LARGE') ? 'unresponsive' : 'interrupted', error });
   }
-
-  onDetail(): void {}
-  onMessage(): void {}
-  onTicket(): void {}
-  onRtt(): void {}
 }

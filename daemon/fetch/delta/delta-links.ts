@@ -168,8 +168,6 @@ export class DeltaLinks implements LinkOwner {
     parts.onDone(true);
   }
 
-  onTicket(): void {}
-
   get isContentLimited(): boolean {
     return this.#context.resources.downLimiter.rate > 0;
   }
@@ -179,8 +177,6 @@ export class DeltaLinks implements LinkOwner {
     this.#context.resources.downMeter.add(bytes, performance.now());
     this.#budget.pay(link, bytes);
   }
-
-  onRtt(): void {}
 
   onClose(link: PeerLink, error: MtError): void {
     this.#links.delete(link);

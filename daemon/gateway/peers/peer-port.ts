@@ -21,7 +21,7 @@ import { closeResources, makeResources, type SwarmResources } from '../../peer/s
 import { ownHosts } from '../../system/network.ts';
 import { every, type Ticker } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
-import { makeTrackerPort } from '../../trackers/tracker-port.ts';
+import { makeTrackerPort, ofBearers } from '../../trackers/tracker-port.ts';
 import type { ClusterTrust } from '../../trackers/trust.ts';
 import type { PeerPorts, TrackerPort } from '../../transfer/ports.ts';
 
@@ -66,14 +66,8 @@ export class PeerPort {
     });
     this.trackers = {
       ...makeTrackerPort(client, log),
-      checkBearers: async (bearers, wait) => {
-        const rows = bearers.map(({ userId: user_id, fingerprint, groupId: group_id }) => ({
-          user_id,
-          fingerprint,
-          group_id,
-        }));
-        return (await client.read('spool_check_holders', { holders: rows }, wait)).standings;
-      },
+      checkBearers: async (bearers, wait) =>
+        (await client.read('spool_check_holders', ofBearers(bearers), wait)).standings,
     };
     this.#serving = new Serving(this.#portsOf(client.identity, this.trackers), this.#resources, log);
     const tls = peerTlsOptions(client.identity);

@@ -46,9 +46,9 @@ export class LinkReader {
     this.#reader = new FrameReader({
       payloadMax: (type) => (this.link ? this.link.payloadMax(type) : handlers.payloadMax(type)),
       onFrame: (type, payload) => (this.link ? this.link.onFrame(type, payload) : handlers.onFrame(type, payload)),
-      onBlock: (header) => (this.link?.isOpen && this.link.owner?.onBlock(this.link, header, this)) || null,
+      onBlock: (header) => (this.link?.isOpen && this.link.owner?.onBlock?.(this.link, header, this)) || null,
       onBlockEnd: (header, kept) => {
-        if (this.link?.isOpen) this.link.owner?.onBlockEnd(this.link, header, kept, this);
+        if (this.link?.isOpen) this.link.owner?.onBlockEnd?.(this.link, header, kept, this);
       },
     });
   }
@@ -143,7 +143,7 @@ export class LinkReader {
     if (bytes === 0) return;
     this.#untoldBytes = 0;
     this.#isLimited = link.owner?.isContentLimited === true;
-    link.owner?.onContent(link, bytes);
+    link.owner?.onContent?.(link, bytes);
   }
 
   /** A peer's error closes the link. Our own error crashes the process. */

@@ -51,17 +51,17 @@ const LINGER_MS = 1_000;
 
 /** The link's callbacks. Content events occur on download links only. */
 export interface LinkOwner {
-  onMessage(link: PeerLink, message: PieceMessage): void;
-  onBlock(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait';
-  onBlockEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void;
+  onMessage?(link: PeerLink, message: PieceMessage): void;
+  onBlock?(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait';
+  onBlockEnd?(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void;
   /** A delta or batch message. */
-  onDetail(link: PeerLink, detail: Detail): void;
-  onTicket(link: PeerLink, ticket: Uint8Array): void;
+  onDetail?(link: PeerLink, detail: Detail): void;
+  onTicket?(link: PeerLink, ticket: Uint8Array): void;
   /** Content bytes arrived: possibly part of a block, or the sum of several reads. */
-  onContent(link: PeerLink, bytes: number): void;
+  onContent?(link: PeerLink, bytes: number): void;
   /** Under a rate limit, every read is reported. */
-  readonly isContentLimited: boolean;
-  onRtt(link: PeerLink, rttMs: number): void;
+  readonly isContentLimited?: boolean;
+  onRtt?(link: PeerLink, rttMs: number): void;
   /** Whether keepalives may be queued behind content on a slow link. Default: false. */
   isSlow?(link: PeerLink): boolean;
   onClose(link: PeerLink, error: MtError): void;
@@ -164,24 +164,27 @@ export class PeerLink {
         return this.#onPong(decodePeerFrame(type, payload)[0]);
       case 'refused':
         return this.close(MtError.fromWire(decodePeerFrame(type, payload)));
-      case 'ticket':
+      case 'ticket': {
         // Copied, because the payload is valid only during this call.
-        this.owner?.onTicket(this, Uint8Array.from(decodePeerFrame(type, payload)[0]));
-        return;
+        const ticket = Uint8Array.from(decodePeerFrame(type, payload)[0]);
+        return this.owner?.onTicket?.(this, ticket);
+      }
       case 'describe':
       case 'outline':
       case 'parts':
       case 'batch':
       case 'confirm':
-      case 'confirmed':
-        return this.owner?.onDetail(this, toDetail(type, payload));
+      case 'confirmed': {
+        const detail = toDetail(type, payload);
+        return this.owner?.onDetail?.(this, detail);
+      }
       default: {
         const message = toMessage(type, payload);
         if (message.type === 'got')
           for (let i = 0; i < (message.count ?? 1); i++) this.#stripedWriter.onArrived(message.piece + i, true);
         else if (message.type === 'cancel' || message.type === 'decline')
           this.#stripedWriter.onArrived(message.piece, false);
-        this.owner?.onMessage(this, message);
+        this.owner?.onMessage?.(this, message);
       }
     }
   }
@@ -347,6 +350,6 @@ export class PeerLink {
     this.#waitMsMax = Math.max(this.#waitMsMax, rttMs + ALIVE_INTERVAL_MS);
     if (this.rttMs !== null && rttMs >= this.rttMs) return;
     this.rttMs = rttMs;
-    this.owner?.onRtt(this, rttMs);
+    this.owner?.onRtt?.(this, rttMs);
   }
 }

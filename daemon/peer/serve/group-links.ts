@@ -82,13 +82,4 @@ export class GroupLinks implements LinkOwner {
     this.#links.get(link)?.batches.close();
     this.#links.delete(link);
   }
-
-  readonly isContentLimited = false;
-  onBlock(): null {
-    return null;
-  }
-  onBlockEnd(): void {}
-  onContent(): void {}
-  onTicket(): void {}
-  onRtt(): void {}
 }

@@ -1,6 +1,6 @@
 // Verifies pieces of a share against its manifest, in a hashing thread and in small parts, so that the caller can
 // throttle it. It writes nothing.
-import { type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
+import { type Manifest, pieceSha256, ROW_SIZE, SHA1_SIZE } from '../../../codec/content/manifest.ts';
 import type { HashSource } from '../../disk/hash.ts';
 import type { HashPool } from '../../disk/hash-pool.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
@@ -8,9 +8,6 @@ import { readFully } from '../../system/read-fully.ts';
 
 /** The bytes read and hashed between two throttling pauses. */
 const PART_SIZE = 256 * 1024;
-const SHA1_SIZE = 20;
-/** The two hashes of one piece of a manifest. */
-const ROW_SIZE = 52;
 
 /** Called before this many bytes are read. It may wait, and throws to abort the check. */
 export type Pace = (bytes: number) => Promise<void> | void;
