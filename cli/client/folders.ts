@@ -3,7 +3,7 @@ import { sep } from 'node:path';
 import type { ControlApi, ShareRow } from '../../codec/control/control-api.ts';
 import type { FolderRoot, FolderRow } from '../../codec/control/folder-api.ts';
 import type { IgnoredUpload } from '../../codec/control/link-control.ts';
-import { isMtError } from '../../codec/errors.ts';
+import { nullOn } from '../../codec/errors.ts';
 import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { ControlMethod } from './control-client.ts';
@@ -70,11 +70,6 @@ export async function outerGitignoreWarning(ask: Ask, group_id: string, path: st
 }
 
 /** @returns null if the daemon or the trackers are of a release that lacks the request. */
-export async function unlessTooOld<T>(answer: Promise<T>): Promise<T | null> {
-  try {
-    return await answer;
-  } catch (error) {
-    if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION')) return null;
-    throw error;
-  }
+export function unlessTooOld<T>(answer: Promise<T>): Promise<T | null> {
+  return answer.catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION'));
 }

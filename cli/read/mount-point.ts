@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, readlinkSync, realpathSync, rmdirSync } from 'n
 import { basename, dirname, join, resolve } from 'node:path';
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { MtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { isRunning } from '../../codec/system/processes.ts';
 import type { WebDavClient } from '../../codec/system/webdav-client.ts';
 import { foldersAround } from '../input/group-paths.ts';
@@ -36,7 +37,8 @@ export async function prepareMountPoint(
     throw new MtError('INVALID_ARGUMENT', message, `Name a directory outside ${folder.path}.`);
   }
   const isMade = requireEmptyDirectory(path);
-  return { path, release: () => void (isMade && removeIfEmpty(path)) };
+  // The directory stays if something else uses it by then.
+  return { path, release: () => void (isMade && orNull(() => rmdirSync(path))) };
 }
 
 async function clearStale(path: string, client: WebDavClient): Promise<void> {
@@ -77,14 +79,6 @@ function unusable(path: string, cause: unknown): MtError {
   if (code === 'ENOENT') return new MtError('PATH_NOT_FOUND', `${dirname(path)} does not exist`, advice);
   if (code === 'ENOTDIR') return new MtError('INVALID_ARGUMENT', `${path} is not a directory`, advice);
   return new MtError('PERMISSION', `${path} cannot be a mount point (${code})`, advice, { cause });
-}
-
-function removeIfEmpty(path: string): void {
-  try {
-    rmdirSync(path);
-  } catch {
-    // Something else uses it now.
-  }
 }
 
 /** Unlike `realpath`, it works for a path that is missing or is a dead mount. */

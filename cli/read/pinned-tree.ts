@@ -9,7 +9,7 @@ import type {
   TreeNode,
   TreePage,
 } from '../../codec/content/file-tree.ts';
-import { pagesOf, versionTagOf } from '../../codec/content/file-tree.ts';
+import { pagesIn, versionTagOf } from '../../codec/content/file-tree.ts';
 import { parentOf } from '../../codec/group-path.ts';
 
 /**
@@ -56,7 +56,8 @@ export class PinnedTree implements FileTree {
   async #listAgain(path: string, signal: AbortSignal): Promise<Listing> {
     const beganMs = performance.now();
     const nodes = new Map<string, TreeNode>();
-    for await (const page of pagesOf(this.#tree, path, signal)) for (const node of page) nodes.set(node.path, node);
+    for await (const page of pagesIn(this.#tree, path, signal))
+      for (const node of page.nodes) nodes.set(node.path, node);
     const before = [...(this.#listings.get(path)?.nodes.values() ?? [])];
     const outdated = before.filter((node) => node.kind === 'file' && !isSame(node, nodes.get(node.path)));
     const open = outdated.length > 0 ? await this.#openPaths() : null;

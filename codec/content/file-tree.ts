@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { MtError } from '../errors.ts';
 import { countSchema, fileNameSchema } from '../ids.ts';
+import { pagesOf } from '../pages.ts';
 
 /** `path` is as it was asked for, even if it leads through a symlink or into a bundle. `changed_at` is in Unix ms. */
 const common = {
@@ -73,11 +74,6 @@ export function versionTagOf({ hash, offset }: FileNode): string {
   return `${hash}-${offset}`;
 }
 
-export async function* pagesOf(tree: FileTree, path: string, signal: AbortSignal): AsyncGenerator<readonly TreeNode[]> {
-  let cursor: ListCursor | null = null;
-  do {
-    const page: TreePage = await tree.list(path, cursor, signal);
-    yield page.nodes;
-    cursor = page.next;
-  } while (cursor);
+export function pagesIn(tree: FileTree, path: string, signal: AbortSignal): AsyncGenerator<TreePage> {
+  return pagesOf<TreePage, ListCursor>((cursor) => tree.list(path, cursor, signal));
 }

@@ -1,7 +1,7 @@
 // A read-only WebDAV server (RFC 4918, class 1) over a `FileTree`. It answers one request that the caller has authorised. Listening,
 // authentication and limits on connections are the caller's.
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type FileTree, pagesOf, type TreeNode } from '../content/file-tree.ts';
+import { type FileTree, pagesIn, type TreeNode } from '../content/file-tree.ts';
 import { MtError, toMtError } from '../errors.ts';
 import { isValidFileName } from '../ids.ts';
 import { TREE_PATH_BYTES_MAX } from '../limits.ts';
@@ -79,7 +79,7 @@ async function propfind(request: IncomingMessage, response: ServerResponse, quer
   }
   // RFC 4918 §9.1 lets a server refuse a listing of the whole tree.
   if (depth !== '1') return void response.writeHead(403, XML).end(FINITE_DEPTH_ERROR);
-  for await (const nodes of pagesOf(tree, node.path, signal)) {
+  for await (const { nodes } of pagesIn(tree, node.path, signal)) {
     if (!response.headersSent) await write(response.writeHead(207, XML), MULTISTATUS_START + describe(node));
     for (let at = 0; at < nodes.length; at += NODES_PER_WRITE) {
       await write(

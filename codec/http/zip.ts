@@ -8,7 +8,7 @@ import {
   type ByteSink,
   type FileNode,
   type FileTree,
-  pagesOf,
+  pagesIn,
   type TreeNode,
   versionTagOf,
 } from '../content/file-tree.ts';
@@ -201,7 +201,7 @@ async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSi
   };
   async function* walk(directory: TreeNode, prefix: string): AsyncGenerator<ZipEntry> {
     yield entryOf(directory, prefix);
-    for await (const children of pagesOf(source.tree, directory.path, signal)) {
+    for await (const { nodes: children } of pagesIn(source.tree, directory.path, signal)) {
       for (const child of children) {
         if (++visitCount >= ZIP_ENTRIES_MAX) throw tooMany();
         if (visitCount % ENTRIES_PER_TURN_CHECK === 0) await inOwnTurn(() => {});

@@ -50,6 +50,14 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
       });
       return { kept };
     },
+    ...trashHandlers(client),
+  };
+}
+
+export function trashHandlers(
+  client: ControlContext['client'],
+): Pick<Handlers<ControlApi>, 'list_trash' | 'restore_deleted'> {
+  return {
     list_trash: async ({ group_id, limit, ...rest }, { signal }) => {
       const rows = groupDeletions(await listDeleted(trackersOfGroup(client, group_id, waitOf(rest, signal)), ''));
       return { rows: rows.slice(0, limit), total: rows.length };

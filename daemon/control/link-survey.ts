@@ -1,6 +1,6 @@
 // Reads what links show and what has arrived, for the answers of `mt link`, and has this computer's folder keep the files of a fixed link.
 
-import type { FileTree, ListCursor } from '../../codec/content/file-tree.ts';
+import { type FileTree, pagesIn } from '../../codec/content/file-tree.ts';
 import { type Disclosure, IGNORED_UPLOADS_MAX, type IgnoredUpload } from '../../codec/control/link-control.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
@@ -165,13 +165,10 @@ async function* filesBelow(
   path: string,
   signal: AbortSignal,
 ): AsyncGenerator<Pick<LinkedFile, 'path' | 'size'>> {
-  let cursor: ListCursor | null = null;
-  do {
-    const page = await tree.list(path, cursor, signal);
+  for await (const page of pagesIn(tree, path, signal)) {
     for (const node of page.nodes) {
       if (node.kind === 'file') yield node;
       else yield* filesBelow(tree, node.path, signal);
     }
-    cursor = page.next;
-  } while (cursor !== null);
+  }
 }

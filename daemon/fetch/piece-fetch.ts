@@ -73,7 +73,6 @@ export async function fetchInto(
         onDiskError: (cause) => end(fileError(cause, partPath)),
         onBanned: ({ userId }, reason) =>
           log.warn({ file: request.file.fileName, user: userId, reason }, 'a peer was banned'),
-        onTicket: () => {},
       },
     });
     sources = new Sources(

@@ -1,6 +1,6 @@
 // `mt ls <group> <path>`: one directory with the trackers' totals and copies, and what this computer has of each entry.
 
-import { type FileTree, type ListCursor, pagesOf, type TreeNode } from '../../codec/content/file-tree.ts';
+import { type FileTree, type ListCursor, pagesIn, type TreeNode } from '../../codec/content/file-tree.ts';
 import type { SizeRow } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, parentOf, pathOfFileName } from '../../codec/group-path.ts';
@@ -67,7 +67,7 @@ async function listBundle(
   const list = async (directory: string): Promise<SizeRow[]> => {
     const rows: SizeRow[] = [];
     const nodes: TreeNode[] = [];
-    for await (const page of pagesOf(tree, directory, signal)) nodes.push(...page);
+    for await (const page of pagesIn(tree, directory, signal)) nodes.push(...page.nodes);
     for (const node of nodes) {
       const below = node.kind === 'file' ? [{ size: node.size, files: 1 }] : await list(node.path);
       const sum = (what: 'size' | 'files'): number => below.reduce((total, row) => total + row[what]!, 0);

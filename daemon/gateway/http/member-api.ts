@@ -8,15 +8,13 @@ import { fileNameOfPath, pathProblem } from '../../../codec/group-path.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
-import { groupDeletions, restoreRow } from '../../browse/trash.ts';
+import { trashHandlers } from '../../control/browse.ts';
 import { commandHandlers } from '../../control/commands.ts';
 import { waitOf } from '../../control/context.ts';
 import { groupHandlers } from '../../control/groups.ts';
 import { linkHandlers } from '../../control/links.ts';
 import { purgeHandlers } from '../../control/purge.ts';
 import { IgnoreRules } from '../../folder/rules/ignore.ts';
-import { listDeleted } from '../../rewind/restore.ts';
-import { trackersOfGroup } from '../../rewind/trackers.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
 
@@ -82,13 +80,7 @@ export function memberHandlers(client: TrackerClient): Pick<Handlers<ControlApi>
       }
       return { events, cursor };
     },
-    list_trash: async ({ group_id, limit, ...rest }, { signal }) => {
-      const rows = groupDeletions(await listDeleted(trackersOfGroup(client, group_id, waitOf(rest, signal)), ''));
-      return { rows: rows.slice(0, limit), total: rows.length };
-    },
-    restore_deleted: async ({ group_id, path, since, at, ...rest }) => ({
-      restored: await restoreRow(trackersOfGroup(client, group_id, waitOf(rest)), { path, since, at }),
-    }),
+    ...trashHandlers(client),
     make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, waitOf(rest)),
     move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, waitOf(rest)),
     delete_entry: async ({ group_id, path, ...rest }, call) => {

@@ -232,9 +232,6 @@ export class Serving implements Gate {
       have: servablePieces(pieceFile.content.manifest.pieceCount, content.corrupt),
       hash: null,
       events: {
-        onComplete: () => {},
-        onSourceLost: () => {},
-        onDiskError: () => {},
         onBanned: ({ userId }, reason) =>
           this.#log.warn({ user: userId, group: groupId, file: fileName, reason }, 'a peer broke the protocol'),
         onTicket: (link, ticket) => this.renewTicket(file, wanted, link, ticket),

@@ -31,12 +31,12 @@ const DEPARTED_MAX = 256;
 
 export interface SwarmEvents {
   /** All pieces of a download are verified. */
-  onComplete(): void;
+  onComplete?(): void;
   onBanned(peer: { fingerprint: string; userId: string }, reason: BanReason): void;
-  onDiskError(error: { code: string; message: string }): void;
+  onDiskError?(error: { code: string; message: string }): void;
   /** A download link failed, or the peer closed it. */
-  onSourceLost(link: PeerLink, error: MtError): void;
-  onTicket(link: PeerLink, ticket: Uint8Array): void;
+  onSourceLost?(link: PeerLink, error: MtError): void;
+  onTicket?(link: PeerLink, ticket: Uint8Array): void;
 }
 
 export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'keepLimiter'> {
@@ -119,7 +119,7 @@ export class Swarm implements LinkOwner {
           const neighbour = this.#byKey.get(link.neighbourKey);
           if (neighbour?.download === link) this.step({ type: 'block', neighbour: neighbour.id, ...claim, kept });
         },
-        onDiskError: (error) => options.events.onDiskError(error),
+        onDiskError: (error) => options.events.onDiskError?.(error),
       });
     this.#schedule();
   }
@@ -241,7 +241,7 @@ export class Swarm implements LinkOwner {
   }
 
   onTicket(link: PeerLink, ticket: Uint8Array): void {
-    this.#options.events.onTicket(link, ticket);
+    this.#options.events.onTicket?.(link, ticket);
   }
 
   onRtt(link: PeerLink, rttMs: number): void {
@@ -261,7 +261,7 @@ export class Swarm implements LinkOwner {
       this.#byKey.delete(link.neighbourKey);
       this.#departed.set(neighbour.id, neighbour);
     }
-    if (link.role === 'download' && !this.#isClosed) this.#options.events.onSourceLost(link, error);
+    if (link.role === 'download' && !this.#isClosed) this.#options.events.onSourceLost?.(link, error);
   }
 
   /** Closes every link. The file stays open for its owner. */
@@ -295,7 +295,7 @@ export class Swarm implements LinkOwner {
       case 'ban':
         return this.#ban(action.neighbour, action.reason);
       case 'complete':
-        return this.#options.events.onComplete();
+        return this.#options.events.onComplete?.();
     }
   }
 

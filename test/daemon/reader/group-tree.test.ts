@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findEntry, listDirectory } from '../../../cluster/state/queries/path-queries.ts';
-import { pagesOf } from '../../../codec/content/file-tree.ts';
+import { pagesIn } from '../../../codec/content/file-tree.ts';
 import { isBelow, pathOfFileName } from '../../../codec/group-path.ts';
 import { GroupTree } from '../../../daemon/reader/group-tree.ts';
 import { fc } from '../../harness/fast-check.ts';
@@ -33,7 +33,7 @@ function treeOf(entries: readonly string[], root = '') {
 /** Each file's path in the tree, and in the group. */
 async function filesOf(tree: GroupTree, directory = ''): Promise<Record<string, string>> {
   const files = {};
-  for await (const nodes of pagesOf(tree, directory, signal)) {
+  for await (const { nodes } of pagesIn(tree, directory, signal)) {
     for (const node of nodes) {
       assert.equal(await tree.find(node.path, signal), node);
       Object.assign(

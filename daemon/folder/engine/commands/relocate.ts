@@ -7,6 +7,7 @@ import { rmdirSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
 import { parentOf } from '../../../../codec/group-path.ts';
+import { orNull } from '../../../../codec/or-null.ts';
 import { shellWord } from '../../../../codec/system/shell-word.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
 import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from '../../core/entries.ts';
@@ -88,16 +89,16 @@ export class Relocation {
     const { stagingDirectory, archiveDirectory } = this.#space;
     const source = this.#source;
     await this.#space.ports.transfers.discardStaging(`${source.root}/${stagingDirectory}`, new Set()).catch(() => {});
-    attempt(() => source.removeTree(stagingDirectory));
-    attempt(() => source.unlink(markerPath(record.groupId, record.id)));
-    attempt(() => source.removeDirectory(archiveDirectory));
-    attempt(() => {
+    orNull(() => source.removeTree(stagingDirectory));
+    orNull(() => source.unlink(markerPath(record.groupId, record.id)));
+    orNull(() => source.removeDirectory(archiveDirectory));
+    orNull(() => {
       if (source.list(PRIVATE_DIRECTORY).length === 1) source.unlink(GIT_EXCLUSION);
     });
-    attempt(() => source.removeDirectory(PRIVATE_DIRECTORY));
+    orNull(() => source.removeDirectory(PRIVATE_DIRECTORY));
     source.release();
     // Inside the folder, the empty directory would be published.
-    if (pathWithin(record.path, source.root) !== null) attempt(() => rmdirSync(source.root));
+    if (pathWithin(record.path, source.root) !== null) orNull(() => rmdirSync(source.root));
   }
 
   /** @returns the new stamps by name. */
@@ -202,14 +203,6 @@ export class Relocation {
 
   /** A directory that still has the user's files stays. */
   #removeDirectories(): void {
-    for (const path of this.#mover.directories.toReversed()) attempt(() => this.#source.removeDirectory(path));
-  }
-}
-
-function attempt(work: () => void): void {
-  try {
-    work();
-  } catch {
-    // It stays.
+    for (const path of this.#mover.directories.toReversed()) orNull(() => this.#source.removeDirectory(path));
   }
 }
