@@ -5,6 +5,7 @@ import { TREE_DEPTH_MAX, TREE_PATH_BYTES_MAX } from './limits.ts';
 
 /** U+2215 stands for `/` in a file name. */
 const SEPARATOR = '\u2215';
+const ASCII = /^[ -~]*$/;
 const encoder = new TextEncoder();
 
 /** `notes/plan.txt` is `notes∕plan.txt`. */
@@ -42,6 +43,19 @@ export const groupPathSchema = v.pipe(
 /** '' for a top-level path. */
 export function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
+}
+
+export function lastName(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}
+
+/** `directory` is '' for the root. */
+export function join(directory: string, name: string): string {
+  return directory === '' ? name : `${directory}/${name}`;
+}
+
+export function isAscii(text: string): boolean {
+  return ASCII.test(text);
 }
 
 export function isBelow(path: string, directory: string): boolean {

@@ -2,6 +2,7 @@
 import { parser } from 'sax';
 import { type TreeNode, versionTagOf } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
+import { lastName } from '../group-path.ts';
 import { decodeText } from '../text/typed-text.ts';
 import { declaredTypeOf } from './file-types.ts';
 import { httpDate } from './send-file.ts';
@@ -33,7 +34,7 @@ const PREFIXES = new Map([
 /** The properties by their prefixed names, as XML; null if a node lacks one. */
 const PROPERTIES = new Map<string, (node: TreeNode) => string | null>([
   ['D:resourcetype', ({ kind }) => (kind === 'directory' ? '<D:collection/>' : '')],
-  ['D:displayname', ({ path }) => escapeXml(path.slice(path.lastIndexOf('/') + 1))],
+  ['D:displayname', ({ path }) => escapeXml(lastName(path))],
   ['D:getlastmodified', ({ changed_at }) => httpDate(changed_at)],
   ['D:getcontentlength', (node) => (node.kind === 'file' ? String(node.size) : null)],
   ['D:getcontenttype', ({ kind, path }) => (kind === 'file' ? declaredTypeOf(path) : null)],

@@ -13,6 +13,7 @@ import {
   versionTagOf,
 } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
+import { lastName } from '../group-path.ts';
 import { maskBidi } from '../text/bidi.ts';
 import { inOwnTurn } from '../turns.ts';
 import type { Servable } from './send-file.ts';
@@ -206,7 +207,7 @@ async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSi
         if (++visitCount >= ZIP_ENTRIES_MAX) throw tooMany();
         if (visitCount % ENTRIES_PER_TURN_CHECK === 0) await inOwnTurn(() => {});
         if (!isIncluded(child, visitCount)) continue;
-        const name = prefix + withoutBidi(child.path.slice(child.path.lastIndexOf('/') + 1));
+        const name = prefix + withoutBidi(lastName(child.path));
         if (child.kind === 'file') yield entryOf(child, name);
         else yield* walk(child, `${name}/`);
       }

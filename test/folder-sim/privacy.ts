@@ -1,5 +1,6 @@
 // What users keep to themselves while directories are renamed, rules change and the trackers go back in time, with the oracles for it.
-import { lastName } from '../../daemon/folder/core/paths.ts';
+
+import { lastName } from '../../codec/group-path.ts';
 import type { Computer } from './computer.ts';
 import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';

@@ -1,7 +1,7 @@
 // Reads and changes the table `entries`. While a command is applied, each row is one object, and changes are collected and written when a
 // query needs them or the command ends, so the several changes that publish a file cost one INSERT. It keeps the quotas, the tallies and
 // the content index in step, and knows no rule of the product.
-import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
+import { lastName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf } from '../base/limits.ts';
 import { compareText } from '../base/ordered.ts';
 import { LIMIT, type Parameter, StateDamageError, storedName } from '../storage/database.ts';
@@ -60,11 +60,11 @@ export class Entries {
   /** Undefined if nothing is stored in the path's directory. */
   place(group: Group, path: string): Place | undefined {
     const dir = this.#state.directories.find(group, parentOf(path));
-    return dir && { dir, leaf: leafOf(path) };
+    return dir && { dir, leaf: lastName(path) };
   }
 
   ensurePlace(group: Group, path: string): Place {
-    return { dir: this.#state.directories.ensure(group, parentOf(path)), leaf: leafOf(path) };
+    return { dir: this.#state.directories.ensure(group, parentOf(path)), leaf: lastName(path) };
   }
 
   /** The directory was just created, so its places need no query. */
@@ -367,10 +367,6 @@ export class Entries {
     if (this.#state.isApplying) this.#byRowid.set(row.rowid, entry);
     return entry;
   }
-}
-
-export function leafOf(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1);
 }
 
 /** The least text that sorts behind a name, which has no control characters. */

@@ -1,11 +1,10 @@
 // Reads of one path or directory at a revision, in the shapes of codec/tracker/path-rpc.ts. Each checks who asks and changes nothing.
 
-import { fileNameOfPath, parentOf } from '../../../codec/group-path.ts';
+import { fileNameOfPath, lastName, parentOf } from '../../../codec/group-path.ts';
 import { HOLDERS_TOLD_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
-import { leafOf } from '../model/entries.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { followMoves } from '../tree/follow-moves.ts';
@@ -91,7 +90,7 @@ export function directoryIn(
   let bytes = 0;
   const window = { since: revision, until: revision };
   const scope = narrow(state, wholeTree(state, group), params.path, window);
-  for (const records of childrenOf(state, scope, window, leafOf(params.from ?? ''))) {
+  for (const records of childrenOf(state, scope, window, lastName(params.from ?? ''))) {
     if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
     const row = rowAt(state, group, records, revision, details);
     if (row) entries.push(row);

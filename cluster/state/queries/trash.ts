@@ -1,11 +1,11 @@
 // Reads of what was deleted and can be restored. A deleted entry stays in its directory, so it follows that directory's moves.
 
-import { fileNameOfPath, parentOf, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
+import { fileNameOfPath, lastName, parentOf, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
 import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
 import { hasOldRules } from '../base/limits.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
-import { behind, leafOf } from '../model/entries.ts';
+import { behind } from '../model/entries.ts';
 import { ENTRY_KINDS, type Entry, type File, isReachable } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
@@ -113,7 +113,7 @@ function laterPathsOf(state: State, group: Group, path: string): string[] {
   const latestFirst = (former: string) => [...staysAt(former)].sort((a, b) => b.until - a.until);
   const paths = [
     ...latestFirst(path).map(({ dir }) => dir.prefix.slice(0, -1)),
-    ...latestFirst(parentOf(path)).map(({ dir }) => dir.prefix + leafOf(path)),
+    ...latestFirst(parentOf(path)).map(({ dir }) => dir.prefix + lastName(path)),
   ];
   return [...new Set(paths)].filter((later) => later !== path && pathProblem(later) === null).slice(0, LATER_PATHS_MAX);
 }
@@ -174,7 +174,7 @@ export function* deletedAt(state: State, group: Group, path: string, from: strin
   let [parents, dirs] = [[] as Directory[], [state.directories.topOf(group)]];
   for (const leaf of path === '' ? [] : path.split('/'))
     [parents, dirs] = [dirs, dirs.flatMap((dir) => state.directories.allNamed(dir, leaf))];
-  const [own] = source.items(parents, name.slice(0, name.length - leafOf(path).length), leafOf(path));
+  const [own] = source.items(parents, name.slice(0, name.length - lastName(path).length), lastName(path));
   if (own?.name === name && name >= from) yield own;
   yield* walk(source, dirs, path === '' ? '' : `${name}\u2215`, from);
 }

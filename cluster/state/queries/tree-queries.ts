@@ -1,6 +1,6 @@
 // The reads of a synced folder, in the shapes of codec/tracker/tree-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
 
-import { parentOf } from '../../../codec/group-path.ts';
+import { lastName, parentOf } from '../../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { Cursor, GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { requireMember, requireSession, requireTreeRules } from '../access/guards.ts';
@@ -8,7 +8,6 @@ import { toHex } from '../base/bytes.ts';
 import { hasOldRules } from '../base/limits.ts';
 import { hasPast, NO_CONTENT } from '../base/past-contents.ts';
 import type { Actor } from '../log/types.ts';
-import { leafOf } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { type Group, keyOfDaemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
@@ -68,7 +67,7 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
     const parent = parentOf(path);
     if (!scopes.has(parent)) scopes.set(parent, narrow(state, wholeTree(state, group), parent, since(0)));
     return directoriesOf(scopes.get(parent)!.stays).some((dir) => {
-      const place = { dir, leaf: leafOf(path) };
+      const place = { dir, leaf: lastName(path) };
       const entry = state.entries.current(place);
       // The content returned to the path after this entry was made, in commits that the trackers have lost.
       if (superseded > 0 && entry?.path === path && entry.revision <= superseded) return false;

@@ -4,9 +4,9 @@
  *
  *   mv p q at r7:      directory 12 is `p` during [0, 7) and `q` during [7, ∞)
  */
-import { parentOf, pathProblem } from '../../../codec/group-path.ts';
+import { lastName, parentOf, pathProblem } from '../../../codec/group-path.ts';
 import type { Directory, Move } from '../model/directories.ts';
-import { behind, leafOf } from '../model/entries.ts';
+import { behind } from '../model/entries.ts';
 import { ENTRY_KINDS, type Entry, type EntryKind, NO_STAMP, type Stamp, unpackTime } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
@@ -149,7 +149,7 @@ function staysOf(state: State, parents: readonly Stay[], child: Directory | Move
 /** @param path below the scope's. */
 export function recordsAt(state: State, scope: Scope, path: string, window: Window): PathRecords {
   const { stays } = narrow(state, scope, parentOf(path), window);
-  const leaf = leafOf(path);
+  const leaf = lastName(path);
   const rows = directoriesOf(stays).flatMap((dir): (Span | Entry)[] => {
     const entry = state.entries.live({ dir, leaf });
     const spans = state.spans.table.select('place', SPANS_AT, dir.id, storedName(leaf), window.since, window.until);

@@ -18,6 +18,7 @@ import {
 import { basename } from 'node:path';
 import { parentPort } from 'node:worker_threads';
 import { closing } from '../../../codec/closing.ts';
+import { join } from '../../../codec/group-path.ts';
 import { openDescriptor } from '../../../codec/system/descriptor.ts';
 import { ownUid } from '../../../codec/system/users.ts';
 import { Descent } from '../../system/directory-handle.ts';
@@ -70,11 +71,11 @@ function run(job: TreeJob, descent: Descent): TreeAnswer {
         const directory = descent.directory(job.directory);
         const names = readdirSync(directory, { encoding: 'buffer' }).map((raw) => {
           const name = raw.toString('utf8');
-          path = below(job.directory, name);
+          path = join(job.directory, name);
           if (!Buffer.from(name).equals(raw)) throw new Failed('NOT_UTF8');
           return name;
         });
-        const paths = names.map((name) => below(job.directory, name));
+        const paths = names.map((name) => join(job.directory, name));
         return { names, ...statPaths(paths, each, statSync(directory, { bigint: true })) };
       }
       case 'remove':
@@ -166,7 +167,7 @@ function remove(directory: string, descent: Descent, since: bigint | null): bool
   if ((statSync(held).mode & WRITABLE) !== WRITABLE) chmodSync(held, WRITABLE);
   let isLeft = false;
   for (const entry of readdirSync(held, { withFileTypes: true })) {
-    const path = below(directory, entry.name);
+    const path = join(directory, entry.name);
     if (entry.isDirectory()) isLeft = remove(path, descent, since) || isLeft;
     else if (since !== null && isNewer(descent.at(path), since)) isLeft = true;
     else unlinkSync(descent.at(path));
@@ -178,10 +179,6 @@ function remove(directory: string, descent: Descent, since: bigint | null): bool
 function isNewer(path: string, since: bigint): boolean {
   const { ctimeNs, nlink } = lstatSync(path, { bigint: true });
   return ctimeNs > since && nlink === 1n && !SYSTEM_FILES.has(basename(path));
-}
-
-function below(directory: string, name: string): string {
-  return directory === '' ? name : `${directory}/${name}`;
 }
 
 function readFully(fd: number, into: Uint8Array, position: number): void {

@@ -5,9 +5,8 @@ import * as fs from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { MtError } from '../../../codec/errors.ts';
-import { parentOf } from '../../../codec/group-path.ts';
+import { join, parentOf } from '../../../codec/group-path.ts';
 import { mtimeMsOf } from '../core/entries.ts';
-import { join } from '../core/paths.ts';
 import { errnoOf, hasStamp, type Stat } from '../ports/disk.ts';
 import type { RealDisk } from './real-disk.ts';
 

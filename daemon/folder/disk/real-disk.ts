@@ -9,7 +9,7 @@ import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
-import { parentOf } from '../../../codec/group-path.ts';
+import { join, lastName, parentOf } from '../../../codec/group-path.ts';
 import { modeOfNewFileIn } from '../../../codec/system/default-acl.ts';
 import { blockBytesOf, freeBytes } from '../../../codec/system/disks.ts';
 import {
@@ -34,7 +34,6 @@ import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../system/d
 import { isDiskFull } from '../../system/disk-error.ts';
 import { isLocal, mayRenumberInodes } from '../../system/local-disks.ts';
 import { mayBePlanted, planted } from '../../system/other-users.ts';
-import { join, lastName } from '../core/paths.ts';
 import type { Mode } from '../core/steps.ts';
 import type { DiskSpace, OpenHandles } from '../ports/disk.ts';
 import { type Attributes, type Disk, errnoOf, RootChanged, type Stat } from '../ports/disk.ts';

@@ -3,9 +3,8 @@
 
 import { type FSWatcher, watch } from 'node:fs';
 import { basename, sep } from 'node:path';
-import { isBelow } from '../../../codec/group-path.ts';
+import { isBelow, join } from '../../../codec/group-path.ts';
 import { HAS_RECURSIVE_WATCH } from '../../../codec/system/folders.ts';
-import { join } from '../core/paths.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 

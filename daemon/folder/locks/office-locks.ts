@@ -3,11 +3,11 @@
 
 import type { Logger } from 'pino';
 import { nullOn } from '../../../codec/errors.ts';
+import { lastName } from '../../../codec/group-path.ts';
 import { HOUR_MS, LOCK_HOURS_DEFAULT } from '../../../codec/tracker/lock-api.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { mtimeMsOf } from '../core/entries.ts';
 import { isLockFile } from '../core/office-names.ts';
-import { lastName } from '../core/paths.ts';
 import type { Engine, OfficeDocument } from '../engine/engine.ts';
 import { fileEntry, type Stat } from '../ports/disk.ts';
 import { publishFile } from './sync-file.ts';

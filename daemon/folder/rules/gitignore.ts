@@ -1,9 +1,8 @@
 // The rules of a folder's `.gitignore` files. As in git, each applies below its own directory, and a deeper file overrides a higher one.
 
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
-import { parentOf } from '../../../codec/group-path.ts';
+import { join, parentOf } from '../../../codec/group-path.ts';
 import { decodeText, LINE_BREAK, withoutMark } from '../../../codec/text/typed-text.ts';
-import { join } from '../core/paths.ts';
 import { Matcher } from './matcher.ts';
 
 export const GITIGNORE = '.gitignore';

@@ -1,10 +1,9 @@
 // Ignore rules: the fixed ones, the defaults, those of .gitignore files, the group's and this computer's. docs/folders.md says which
 // overrides which.
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
-import { isBelow } from '../../../codec/group-path.ts';
+import { isBelow, lastName } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { MESSAGES } from '../core/messages.ts';
-import { lastName } from '../core/paths.ts';
 import type { Mode } from '../core/steps.ts';
 import { type GitignoreLookup, gitignoreRuleOf } from './gitignore.ts';
 import { type KeptRules, patternsOf } from './kept-rules.ts';

@@ -1,10 +1,9 @@
 // Combines a folder's settings with its group's into the policy by which the reconciler decides.
 
-import { parentOf } from '../../../codec/group-path.ts';
+import { lastName, parentOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/names.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { isLitter, isSame, type Remote, type Row } from '../core/entries.ts';
-import { lastName } from '../core/paths.ts';
 import { isSelected } from '../core/selection.ts';
 import type { Policy } from '../core/steps.ts';
 import { GITIGNORE } from './gitignore.ts';

@@ -6,6 +6,7 @@
 //
 // A file that cannot be deleted at once, because it is large or in use, stays in the archive until a collection gets new proof for it.
 
+import { lastName } from '../../../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Need, NoProof, Proof } from '../../../proof/gather.ts';
 import { gatherProof } from '../../../proof/gather.ts';
@@ -13,7 +14,6 @@ import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIdentical } from '../../core/entries.ts';
 import { MESSAGES, STAYS } from '../../core/messages.ts';
-import { lastName } from '../../core/paths.ts';
 import type { Standing } from '../../core/retention.ts';
 import { UNDER_WAY } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';

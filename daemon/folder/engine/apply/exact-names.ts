@@ -2,10 +2,9 @@
 // for a change of case and do nothing. The next scan would publish either as a user's rename.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { parentOf, pathProblem } from '../../../../codec/group-path.ts';
+import { join, lastName, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { MESSAGES } from '../../core/messages.ts';
-import { join, lastName } from '../../core/paths.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { TEMPORARY_PREFIX } from '../../rules/ignore.ts';
 import { resolveNames } from '../scan/names.ts';

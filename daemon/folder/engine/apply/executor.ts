@@ -2,7 +2,7 @@
 // name that it has not archived, and records the result in the trees.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { isBelow, isInsideSymlink, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, isInsideSymlink, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import {
   hasContent,
   isIdentical,
@@ -14,7 +14,6 @@ import {
   stopStamp,
 } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
-import { join, lastName } from '../../core/paths.ts';
 import type { Displace, LocalStep } from '../../core/steps.ts';
 import { directoryEntry, errnoOf, fileEntry, StaleScan, type Stat, symlinkEntry } from '../../ports/disk.ts';
 import { type Archive, freeConflictName, newName } from '../archive/archive.ts';

@@ -3,7 +3,7 @@
 
 import { decodeTree } from '../../../../codec/content/tree.ts';
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
-import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import { fileNameOfPath, join } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { hashBytes } from '../../../disk/hash-bytes.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
@@ -11,7 +11,6 @@ import { PART_SUFFIX } from '../../../fetch/staged/staging-files.ts';
 import { fileError, isDiskFull, isErrno } from '../../../system/disk-error.ts';
 import type { FetchedContent, StagedContent, StagingRequest, WantedContent } from '../../../transfer/folder-ports.ts';
 import { hasContent, isSame, type Local, type Problem, type Remote, type Row } from '../../core/entries.ts';
-import { join } from '../../core/paths.ts';
 import { UNDER_WAY } from '../../core/states.ts';
 import type { Attributes } from '../../ports/disk.ts';
 import { fixedRuleOf } from '../../rules/ignore.ts';

@@ -1,9 +1,8 @@
 // Checks, immediately before a step, that the disk is still as the reconciler saw it.
 
-import { isBelow, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
-import { lastName } from '../../core/paths.ts';
 import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
 import { isSameTarget, needsListing, resolveNames } from '../scan/names.ts';
 import { extrasIn } from '../workspace/bundle-contents.ts';

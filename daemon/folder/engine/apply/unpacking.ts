@@ -2,12 +2,11 @@
 // folder could not publish would leave the group with the bundle, so the bundle stays whole until every file can follow. An ignored or
 // deselected file follows only with the bytes that the bundle has, which the group knows already.
 
-import { parentOf } from '../../../../codec/group-path.ts';
+import { join, parentOf } from '../../../../codec/group-path.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import { isSame, NO_LOCAL, type Row, UNCONFIRMED } from '../../core/entries.ts';
 import { isUnsettled } from '../../core/guard.ts';
 import { STAYS_WHOLE } from '../../core/messages.ts';
-import { join } from '../../core/paths.ts';
 import { problem, rest, type Step } from '../../core/steps.ts';
 import { baseOfMember } from '../scan/bundles.ts';
 import type { Scanner } from '../scan/scanner.ts';

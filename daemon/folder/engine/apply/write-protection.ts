@@ -1,9 +1,8 @@
 // Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded durably before its write
 // bits are cleared, and forgotten only after they are back, so a crash leaves no file read-only.
-import { parentOf } from '../../../../codec/group-path.ts';
+import { lastName, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isIdentical } from '../../core/entries.ts';
-import { lastName } from '../../core/paths.ts';
 import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
 import { needsListing } from '../scan/names.ts';
 import type { ProtectedFile } from '../store/folder-db.ts';

@@ -3,10 +3,9 @@
 
 import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { parentOf } from '../../../../codec/group-path.ts';
+import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
 import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
-import { join, lastName } from '../../core/paths.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Stat } from '../../ports/disk.ts';
 import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';

@@ -3,12 +3,12 @@
 // the folder's file still equals it, it is needless.
 
 import { isMtError } from '../../../../codec/errors.ts';
+import { join } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { hashBytes, hashedFrom } from '../../../disk/hash-bytes.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { type Local, mtimeMsOf } from '../../core/entries.ts';
-import { join } from '../../core/paths.ts';
 import { ARCHIVE_SHARE_DEFAULT, reserveOf } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Hasher } from '../scan/hasher.ts';

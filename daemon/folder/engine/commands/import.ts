@@ -4,13 +4,12 @@
 // The folder's database is written first, and the registry forgets the share afterwards. No round runs between the two, so after a crash
 // the same shares are imported again. The trackers hear nothing: the same daemon still holds the same content.
 
-import { parentOf, pathOfFileName } from '../../../../codec/group-path.ts';
+import { lastName, parentOf, pathOfFileName } from '../../../../codec/group-path.ts';
 import type { Shares } from '../../../shares/registry.ts';
 import type { EarlierCopy } from '../../../store/earlier-store.ts';
 import type { ShareRecord } from '../../../store/share-store.ts';
 import { hexOf } from '../../../system/hex.ts';
 import { assumedRemote, IMPORTED, isSame, type Local, type Marks, NO_LOCAL, stopStamp } from '../../core/entries.ts';
-import { lastName } from '../../core/paths.ts';
 import { diskPathWithin } from '../../disk/root.ts';
 import { RootChanged } from '../../ports/disk.ts';
 import type { Rules } from '../../rules/ignore.ts';

@@ -6,12 +6,11 @@
 import { rmdirSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
-import { parentOf } from '../../../../codec/group-path.ts';
+import { join, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { shellWord } from '../../../../codec/system/shell-word.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
 import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from '../../core/entries.ts';
-import { join } from '../../core/paths.ts';
 import { Mover } from '../../disk/mover.ts';
 import type { RealDisk } from '../../disk/real-disk.ts';
 import { hasFilesApartFrom, hasMarker, pathWithin } from '../../disk/root.ts';

@@ -1,11 +1,11 @@
 // Downloads versions straight into the archive: retired ones, and current ones that cannot take their name.
 
 import { MtError, toMtError } from '../../../../codec/errors.ts';
+import { join } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { hashBytes } from '../../../disk/hash-bytes.ts';
 import type { FetchedContent, StagedContent, WantedContent } from '../../../transfer/folder-ports.ts';
 import { NO_LOCAL } from '../../core/entries.ts';
-import { join } from '../../core/paths.ts';
 import { fileEntry } from '../../ports/disk.ts';
 import { explainFailure } from '../../rules/failures.ts';
 import type { Archive } from '../archive/archive.ts';

@@ -1,8 +1,7 @@
 // Deletes purged contents from the archive and the staging area. The reconciler first archives a visible file, as it does any removed one.
 // Each file is deleted right after the trackers were asked about it, so a content that was published again meanwhile stays.
-import { pathProblem } from '../../../../codec/group-path.ts';
+import { join, pathProblem } from '../../../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
-import { join } from '../../core/paths.ts';
 import { isPurged } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Archived } from '../store/archive-store.ts';

@@ -1,12 +1,12 @@
 // Gives the files of a bundle a base of their own. A bundle has one hash, so the folder hashes each of its files in the background
 // while it is unchanged. When both sides have changed the bundle, those hashes tell whose change each difference is.
 
+import { join } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { hashBytes, hashedFrom } from '../../../disk/hash-bytes.ts';
 import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
 import type { Base, Local, Row } from '../../core/entries.ts';
 import { assumedRemote, BUNDLED, IMPORTED, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
-import { join } from '../../core/paths.ts';
 import type { Member } from '../store/contents.ts';
 import { extrasIn, extrasTest } from '../workspace/bundle-contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';

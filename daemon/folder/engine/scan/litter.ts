@@ -1,7 +1,8 @@
 // Deletes what file managers have left in a directory that is being removed, such as `.DS_Store`. It describes only that directory.
+
+import { lastName } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isLitter } from '../../core/entries.ts';
-import { lastName } from '../../core/paths.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** RFC 1740, appendix B. */

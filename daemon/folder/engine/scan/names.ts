@@ -1,7 +1,6 @@
 // Maps the names in a directory to the names of the trees, which are NFC and case-sensitive whatever the disk is.
-import { parentOf } from '../../../../codec/group-path.ts';
+import { isAscii, join, parentOf } from '../../../../codec/group-path.ts';
 import type { TreeView } from '../../core/entries.ts';
-import { isAscii, join } from '../../core/paths.ts';
 import type { Disk } from '../../ports/disk.ts';
 
 /** FAT, NTFS and SMB drop dots and spaces at an end, have short names such as `LONGNA~1`, and name a stream after a colon. */

@@ -1,13 +1,12 @@
 // Turns what the disk has at one path into a local entry. It reads only; scanner.ts stores the result.
 
 import { isMtError } from '../../../../codec/errors.ts';
-import { isInsideSymlink, pathProblem } from '../../../../codec/group-path.ts';
+import { isInsideSymlink, lastName, pathProblem } from '../../../../codec/group-path.ts';
 import { FILE_SIZE_MAX } from '../../../pieces/geometry.ts';
 import { dataFiles } from '../../../process/paths.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isSame, LITTER, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
-import { lastName } from '../../core/paths.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, type Stat, symlinkEntry } from '../../ports/disk.ts';
 import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';

@@ -1,11 +1,10 @@
 // Keeps the local tree equal to the disk. Events and other parts of the engine request paths; `scan` reads them and marks the rows that
 // changed dirty. A request for the whole folder is served in steps, one for each round. It changes nothing on the disk and publishes nothing.
 
-import { parentOf } from '../../../../codec/group-path.ts';
+import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { entryMarks, isIdentical, isSame, type Local, type Marks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { isReplaced } from '../../core/moves.ts';
-import { join, lastName } from '../../core/paths.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';

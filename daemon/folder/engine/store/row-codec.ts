@@ -1,6 +1,6 @@
 // How a row of the three trees is stored. A synced row stores its local and remote entries once, in the base.
 
-import { parentOf } from '../../../../codec/group-path.ts';
+import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { originalOf } from '../../../system/conflict-name.ts';
 import { heldBy, wantedBy, withheldBy } from '../../core/copies.ts';
 import {
@@ -76,7 +76,7 @@ function unpackRemote(tuple: RemoteTuple): Remote {
 }
 
 export function keyOf(path: string): [parent: string, name: string] {
-  return [parentOf(path), path.slice(path.lastIndexOf('/') + 1)];
+  return [parentOf(path), lastName(path)];
 }
 
 export function decodeRow([parent, name, state, baseText, local, remote, marks, problem]: Stored): Row {
@@ -86,7 +86,7 @@ export function decodeRow([parent, name, state, baseText, local, remote, marks, 
     base = { local: unpackLocal(pair[0]), remote: unpackRemote(pair[1]) };
   }
   return {
-    path: parent === '' ? name : `${parent}/${name}`,
+    path: join(parent, name),
     base,
     local: local === AS_IN_BASE ? base!.local : local ? unpackLocal(JSON.parse(local)) : null,
     remote: remote === AS_IN_BASE ? base!.remote : remote ? unpackRemote(JSON.parse(remote)) : null,

@@ -1,9 +1,8 @@
 // The tables of a folder's database, and the migrations between its versions. A new database runs all of them too.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { parentOf } from '../../../../codec/group-path.ts';
+import { lastName, parentOf } from '../../../../codec/group-path.ts';
 import type { Sqlite } from '../../../store/store.ts';
-import { lastName } from '../../core/paths.ts';
 
 /** Files of the group whose local entry differs from its base. */
 export const CHANGED_HERE = `size IS NOT NULL AND base IS NOT NULL AND local IS NOT '='`;

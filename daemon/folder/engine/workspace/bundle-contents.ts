@@ -1,10 +1,9 @@
 // Compares a bundle with its directory in a folder. An ignored entry that is no part of the bundle, such as an editor's swap file, is no
 // change of it.
 import { decodeTree } from '../../../../codec/content/tree.ts';
-import { isBelow } from '../../../../codec/group-path.ts';
+import { isBelow, join, lastName } from '../../../../codec/group-path.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import type { Local, Row } from '../../core/entries.ts';
-import { join, lastName } from '../../core/paths.ts';
 import { isJunkName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Member } from '../store/contents.ts';
 import { bundleStamp, type StampOptions } from './bundle-stamp.ts';

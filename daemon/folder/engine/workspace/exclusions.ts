@@ -4,12 +4,11 @@
 // is absent: editors save by deleting and renaming, and a directory may return from another disk or a backup.
 
 import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
-import { isBelow, isInsideSymlink, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, isInsideSymlink, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, isSameFile, type Local, type Row, type Unapplied } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
-import { join, lastName } from '../../core/paths.ts';
 import { describeFlaw, flawOf, GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
 import { type IgnoreRules, isWithinDepth, type Rules } from '../../rules/ignore.ts';
 import { firstOfLevels, Matcher } from '../../rules/matcher.ts';

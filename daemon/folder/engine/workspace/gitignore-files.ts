@@ -1,10 +1,9 @@
 // The .gitignore files that a folder has read. A changed file keeps its former patterns for a while: after a change by the user until the
 // file is quiet, since an editor may empty it first; after any other change until a scan has found what they covered.
 
-import { isBelow, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, join, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isSame } from '../../core/entries.ts';
-import { join } from '../../core/paths.ts';
 import { errnoOf, hasStamp, type Stat } from '../../ports/disk.ts';
 import {
   flawOf,

@@ -1,11 +1,11 @@
 // Finds a content by its hash among a folder's files and in its archive.
 
+import { join } from '../../../../codec/group-path.ts';
 import type { Claim } from '../../../copies/holder.ts';
 import { heldBy } from '../../core/copies.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIntact, isSame, type Local } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
-import { join } from '../../core/paths.ts';
 import { hasStamp } from '../../ports/disk.ts';
 import { extrasIn } from './bundle-contents.ts';
 import type { Workspace } from './workspace.ts';

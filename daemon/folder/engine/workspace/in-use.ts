@@ -1,10 +1,9 @@
 // The one answer to "is this file in use?", from open handles, SQLite's sidecar files and office lock files.
-import { isBelow, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isSame, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { documentsOf, isLockFile, lockFilesOf } from '../../core/office-names.ts';
-import { join, lastName } from '../../core/paths.ts';
 import type { OpenHandles } from '../../ports/disk.ts';
 import type { FolderContext } from './folder-context.ts';
 

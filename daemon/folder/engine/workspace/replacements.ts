@@ -2,9 +2,9 @@
 // continues, so the trackers could not tell that from edits, and a link to `out` would show the files of `private`. The entry's id is stored
 // with the step that accepts the newcomer, and goes with the next commit, so it never arrives after any of the newcomer's content.
 
+import { lastName } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, type Row } from '../../core/entries.ts';
-import { lastName } from '../../core/paths.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';

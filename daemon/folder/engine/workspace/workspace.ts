@@ -1,10 +1,9 @@
 // The state that the parts of one folder's engine share: the stores, the disk, the clock and the current policy.
 
 import type { MtError } from '../../../../codec/errors.ts';
-import { parentOf } from '../../../../codec/group-path.ts';
+import { isAscii, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import type { ConflictAuthor } from '../../../system/conflict-name.ts';
 import { localDate } from '../../../system/local-date.ts';
-import { isAscii, join, lastName } from '../../core/paths.ts';
 import type { Policy } from '../../core/steps.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Disk } from '../../ports/disk.ts';
