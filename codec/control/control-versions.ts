@@ -1,7 +1,7 @@
 // The control API for a group's files, their versions and its history. Part of control-api.ts.
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha1Schema } from '../ids.ts';
-import { historyTypeSchema } from '../tracker/file-reads.ts';
+import { historyEventEntries } from '../tracker/file-reads.ts';
 import { ofFile, ofGroup } from '../tracker/logged-commands.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { type Columns, columnsSchema, type Row, toColumns, toRows } from '../wire/columns.ts';
@@ -99,13 +99,7 @@ export const versionMethods = {
     v.strictObject({
       events: v.array(
         v.strictObject({
-          at: countSchema,
-          type: historyTypeSchema,
-          user_id: idSchema,
-          file_name: v.nullable(fileNameSchema),
-          version: v.nullable(countSchema),
-          /** Of a fetch that names no file: how many files it stands for. */
-          files: v.optional(countSchema),
+          ...historyEventEntries,
           /** With `revisions` (protocol 4): the index of the log entry that caused it. */
           revision: v.optional(countSchema),
         }),

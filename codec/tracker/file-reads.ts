@@ -58,7 +58,7 @@ export const HISTORY_LATEST_EVENTS = 32_768;
 /** The key before all events. */
 export const HISTORY_START = '0.0';
 
-export const historyTypeSchema = v.picklist([
+const historyTypeSchema = v.picklist([
   'published',
   'replaced',
   'restored',
@@ -74,6 +74,16 @@ export const historyTypeSchema = v.picklist([
   'purged',
   'lost',
 ]);
+
+export const historyEventEntries = {
+  at: countSchema,
+  type: historyTypeSchema,
+  user_id: idSchema,
+  file_name: v.nullable(fileNameSchema),
+  version: v.nullable(countSchema),
+  /** Of a fetch that names no file: how many files it stands for. */
+  files: v.optional(countSchema),
+};
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
 
 /** One content of a group, as listed for keepers. */
@@ -163,18 +173,7 @@ export const versionReads = {
   history: listing(
     { ...ofGroup, file_name: v.nullable(fileNameSchema) },
     {
-      events: v.array(
-        v.strictObject({
-          key: v.string(),
-          at: countSchema,
-          type: historyTypeSchema,
-          user_id: idSchema,
-          file_name: v.nullable(fileNameSchema),
-          version: v.nullable(countSchema),
-          /** Of a fetch that names no file: how many files it stands for. */
-          files: v.optional(countSchema),
-        }),
-      ),
+      events: v.array(v.strictObject({ key: v.string(), ...historyEventEntries })),
       history_since: historySinceSchema,
     },
   ),

@@ -1,6 +1,7 @@
 // Sends members' content: a file, a directory as a ZIP archive, or a preview. It is always an attachment or in a sandbox, so that it never
 // runs in the gateway's origin.
 
+import { LRUCache } from 'lru-cache';
 import {
   type ByteSink,
   type FileNode,
@@ -58,7 +59,7 @@ export class Downloads {
   readonly #resumed = new Slots(AT_ONCE.resumedArchives);
   readonly #running = new Map<Exchange, { readonly by: Downloader; readonly ended: Promise<unknown> }>();
   /** Whether each version may have scripts. */
-  readonly #pdfs = new Map<string, boolean>();
+  readonly #pdfs = new LRUCache<string, boolean>({ max: CHECKED_PDFS_MAX });
   #pdfTurn: Promise<unknown> = Promise.resolve();
 
   constructor(reader: Reader, bundles: Bundles, spool: Spool) {
@@ -122,9 +123,7 @@ export class Downloads {
     if (!this.#pdfs.has(tag)) {
       const checking = this.#pdfTurn.then(async () => this.#pdfs.get(tag) ?? (await check()));
       this.#pdfTurn = checking.catch(() => {});
-      const verdict = await checking;
-      if (this.#pdfs.size >= CHECKED_PDFS_MAX) this.#pdfs.clear();
-      this.#pdfs.set(tag, verdict);
+      this.#pdfs.set(tag, await checking);
     }
     if (this.#pdfs.get(tag) === false) return;
     throw activePdfError(limit.advice);
