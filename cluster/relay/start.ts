@@ -1,5 +1,6 @@
 // Starts a relay and offers it to the trackers: as a process of its own (`mt trackerd relay`), or inside a tracker (`--relay`).
 import type { Logger } from 'pino';
+import { isWildcard } from '../../codec/auth/tracker-info.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
@@ -88,8 +89,4 @@ export function offerTrackerRelay(
 /** The addresses of a tracker file, by tracker number. */
 export function byNumber(addresses: readonly Address[]): Map<number, Address> {
   return new Map(addresses.map((address, at) => [at + 1, address]));
-}
-
-function isWildcard(host: string): boolean {
-  return host === '0.0.0.0' || host === '::';
 }

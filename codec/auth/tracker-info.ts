@@ -89,6 +89,10 @@ export function parseListen(text: string): Address | null {
   return address && /[:\s]0$/.test(text) ? { host: address.host, port: 0 } : address;
 }
 
+export function isWildcard(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}
+
 function toAddress(host: string, port: string): Address | null {
   if (!/^\d{1,5}$/.test(port)) return null;
   const address = { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };

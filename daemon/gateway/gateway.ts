@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { certificateProblems } from '../../codec/auth/certificate-problems.ts';
-import { isLoopback } from '../../codec/auth/tracker-info.ts';
+import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { GATEWAY_PEER_PORT_DEFAULT, GATEWAY_PORT_DEFAULT } from '../../codec/control/gateway-options.ts';
 import { toMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
@@ -134,7 +134,7 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
 /** The host in the gateway's address. */
 function publicHostOf({ url, listen }: GatewayArguments): string {
   if (url !== null) return new URL(url).hostname.replace(/^\[|\]$/g, '');
-  const isEvery = listen === null || listen.host === '0.0.0.0' || listen.host === '::';
+  const isEvery = listen === null || isWildcard(listen.host);
   return isEvery ? (ownHosts()[0] ?? '127.0.0.1') : listen.host;
 }
 

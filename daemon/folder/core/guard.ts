@@ -12,7 +12,7 @@ import {
   type Row,
   type TreeView,
 } from './entries.ts';
-import { isRenamed } from './moves.ts';
+import { isRenamed, isUnsettled } from './moves.ts';
 import { reconcile, unconfirmed } from './reconcile.ts';
 import type { Policy, Step } from './steps.ts';
 
@@ -102,11 +102,6 @@ export function undone(row: Row, view: TreeView, policy: Policy): Pick<Row, 'bas
     (step.op === 'problem' && !isRefused) || step.op === 'ignore' || (step.op === 'rest' && step.state === 'ignored');
   if (isExcluded || isSame(local, base?.local) || isSame(local, remote)) return null;
   return { base: { local, remote: assumedRemote(local) }, marks: { ...lastingMarks(marks), outdated: true } };
-}
-
-/** Being debounced or hashed. A file that has kept changing for long has a note, and is a problem instead. */
-export function isUnsettled({ local }: Row): boolean {
-  return local?.kind === 'unsettled' && local.note === '';
 }
 
 /** Other rows whose local entry has the inode of this row's base. */

@@ -40,6 +40,7 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
 }
 
+/** Being debounced or hashed. A file that has kept changing for long has a note, and is a problem instead. */
 export function isUnsettled({ local }: Row): boolean {
   return local?.kind === 'unsettled' && local.note === '';
 }

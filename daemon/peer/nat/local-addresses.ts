@@ -2,7 +2,7 @@
 // configured one. It polls once a second, since no operating system reports every change, and notifies its owner.
 
 import { isIP } from 'node:net';
-import { isLoopback } from '../../../codec/auth/tracker-info.ts';
+import { isLoopback, isWildcard } from '../../../codec/auth/tracker-info.ts';
 import { type Address, formatAddress, plainHost } from '../../../codec/ids.ts';
 import { OTHER_ADDRESSES_MAX } from '../../../codec/limits.ts';
 import { PORT_DEFAULT } from '../../system/listen-defaults.ts';
@@ -71,7 +71,7 @@ export class LocalAddresses {
   /** Whether the user chose one IP address to listen on, and the machine does not have it now. */
   get hasLostListenAddress(): boolean {
     const host = this.#options.listen?.host;
-    return host !== undefined && !isEvery(host) && isIP(host) !== 0 && !this.has(plainHost(host));
+    return host !== undefined && !isWildcard(host) && isIP(host) !== 0 && !this.has(plainHost(host));
   }
 
   /** Whether the machine has this address now. */
@@ -118,7 +118,7 @@ export class LocalAddresses {
     const port = listenPort()?.port;
     if (port === undefined) return [];
     const hosts = new Set<string>();
-    if (listen && !isEvery(listen.host)) {
+    if (listen && !isWildcard(listen.host)) {
       if (this.has(plainHost(listen.host)) || isIP(listen.host) === 0) hosts.add(listen.host);
     } else {
       const facing = hostTowardsTrackers();
@@ -139,16 +139,11 @@ export class LocalAddresses {
   #fallback(): Address {
     const { announce, listen, listenPort } = this.#options;
     if (announce) return announce;
-    const host = listen && !isEvery(listen.host) ? listen.host : '127.0.0.1';
+    const host = listen && !isWildcard(listen.host) ? listen.host : '127.0.0.1';
     return { host, port: listenPort()?.port ?? (listen?.port || PORT_DEFAULT) };
   }
 }
 
 function isSame(one: Address, other: Address): boolean {
   return one.host === other.host && one.port === other.port;
-}
-
-/** Whether it is a wildcard address. */
-function isEvery(host: string): boolean {
-  return host === '::' || host === '0.0.0.0';
 }

@@ -5,8 +5,8 @@
 import { join, parentOf } from '../../../../codec/group-path.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import { isSame, NO_LOCAL, type Row, UNCONFIRMED } from '../../core/entries.ts';
-import { isUnsettled } from '../../core/guard.ts';
 import { STAYS_WHOLE } from '../../core/messages.ts';
+import { isUnsettled } from '../../core/moves.ts';
 import { problem, rest, type Step } from '../../core/steps.ts';
 import { baseOfMember } from '../scan/bundles.ts';
 import type { Scanner } from '../scan/scanner.ts';

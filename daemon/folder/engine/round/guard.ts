@@ -14,12 +14,11 @@ import {
   destroys,
   isAddition,
   isMass,
-  isUnsettled,
   undone,
   type Verdict,
   verdictOf,
 } from '../../core/guard.ts';
-import { localMove, successorsOf } from '../../core/moves.ts';
+import { isUnsettled, localMove, successorsOf } from '../../core/moves.ts';
 import type { RowState } from '../../core/states.ts';
 import { UNPUBLISHED } from '../../core/states.ts';
 import type { Step } from '../../core/steps.ts';
