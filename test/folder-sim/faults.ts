@@ -247,7 +247,6 @@ export const FAULTS = {
 /** Ends every condition that would keep the folders from becoming equal. Every computer must be running and idle. */
 export function heal(sim: Sim): void {
   const { trackers, ledger } = sim;
-  ledger.secrets.clear();
   ledger.misnamed.clear();
   sim.privacy.release();
   sim.gitignores.release();
@@ -271,4 +270,6 @@ export function heal(sim: Sim): void {
     const plain = { selection, isPaused, localRules, keep };
     if (!isDeepStrictEqual(record, { ...record, ...plain })) computer.configure(plain);
   }
+  // Last, because a stopped file may have been edited under a rule that ends here.
+  ledger.secrets.clear();
 }
