@@ -23,6 +23,23 @@ function limit({ computer: { fs } }: Desk, files: number): void {
   fs.sizeBytes = fs.capacity * BLOCK_BYTES;
 }
 
+play('a disk that is unmounted just after it got its marker is missed', { a: 'a' }, async ({ sim, bob }) => {
+  const { computer } = bob;
+  computer.setRoot(computer.fs.newNode('directory', ''));
+  await sim.rest();
+  const unmount = () => {
+    if (computer.fs.find('d') && sim.onStep.delete(unmount)) computer.setRoot(computer.fs.newNode('directory', ''));
+  };
+  computer.kill();
+  sim.computers[0]!.fs.add('d', sim.computers[0]!.fs.newNode('directory', ''));
+  computer.start();
+  await sim.rest();
+  sim.onStep.add(unmount);
+  computer.configure({}, true);
+  await sim.rest();
+  assert.equal([computer.isMissing, computer.fs.entries()], [true, []]);
+});
+
 const ALTERED = [
   { stored: (name: string) => name.replace(/[. ]+$/, ''), names: ['Acme Inc.', 'note ', 'plan.'] },
   { stored: (name: string) => name.toLowerCase(), names: ['Acme', 'NOTE', 'Plan'] },

@@ -265,6 +265,8 @@ export class Loop {
       await marker.create(generation);
       db.progress.generation = generation;
       db.progress.archiveSinceMs = generation;
+      // Or a failure in this round would have the next one make a marker in whatever is there then, such as a bare mount point.
+      await this.space.checkpoint();
     }
     if (hasMarker) db.progress.root = this.#rootIdentity();
     if (db.progress.isWithdrawn) this.space.contents.claimAll();
