@@ -92,6 +92,17 @@ for (const [path, commands, live] of REPLACEMENTS) {
   }
 }
 
+play('a link ends if a lock refuses the rename that made room for another directory', async ({ sim, ann }) => {
+  const id = makeLink(sim, 'out', 'newest', true);
+  const lock = { group_id: 'g', path: 'out/a', life_ms: 86_400_000, automatic: false };
+  ok(sim.trackers.world.run('bob', 'lock', lock));
+  sim.trackers.onChanged();
+  await sim.rest();
+  sh(ann, 'mv out old; put out/new');
+  await sim.rest();
+  assert.is(standing(sim, id), 'suspended');
+});
+
 play(
   "a directory that gets the removed one's inode is another directory, even if only its file is reported",
   async ({ sim, ann }) => {

@@ -92,7 +92,8 @@ export class Links {
       for (const step of steps) {
         const path = step.op === 'move' ? step.to : step.path;
         if (step.op === 'remove' || !isBelow(path, root)) continue;
-        const isOwn = watch.own.has(step.op === 'put' ? toHex(step.manifest_hash) : path.slice(root.length));
+        const hash = step.op === 'put' && toHex(step.manifest_hash);
+        const isOwn = watch.own.has(hash && !this.#sim.bundles.has(hash) ? hash : path.slice(root.length));
         // A conflict copy is made in the group, of what the link has shown already.
         const isWithin = step.op === 'move' && isBelow(step.path, root);
         if (!isOwn && !isWithin)

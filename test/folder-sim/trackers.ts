@@ -135,6 +135,8 @@ export class Trackers {
    */
   recover(isFoundedAnew: boolean): boolean {
     if (!this.#backup) return false;
+    // A link that has ended since the backup works again, on whatever has its path.
+    this.#sim.links.observe();
     closeState(this.world.state);
     this.world.state = restoreFrom(this.#backup.image);
     this.world.index = this.#backup.index;
