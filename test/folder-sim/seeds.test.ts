@@ -48,6 +48,14 @@ test('so do the first seeds with .gitignore files', async () => {
     assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
 });
 
+// Faults that need one exact schedule.
+const FOUND = {
+  1202547: 'a row that has outlived its directory is not published',
+  10202564: 'a refused file below a .gitignore without a source reports one state',
+};
+for (const [seed, name] of Object.entries(FOUND))
+  test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));
+
 test('with readers and locks, no forbidden change is committed and no file stays read-only', async () => {
   let protectedCount = 0;
   const seeds = Array.from({ length: 100 }, (_, index) => SEEDS + 1 + index);

@@ -45,7 +45,11 @@ export class Preconditions {
   require(row: Row): Stat | null {
     const { disk } = this.#space;
     const { local, path } = row;
-    if (!this.#requireAncestors(path)) return null;
+    if (!this.#requireAncestors(path)) {
+      // The row may have outlived its directory's, which a split move took away without a scan.
+      if (local && this.#missing !== null && isBelow(path, this.#missing)) throw new StaleScan(path);
+      return null;
+    }
     const diskPath = this.#space.diskPath(path);
     const stat = disk.stat(diskPath);
     if (!local) {

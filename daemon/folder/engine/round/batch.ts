@@ -192,14 +192,15 @@ class Batch {
   }
 
   /** A new entry is published only once the .gitignore files above it are fetched and read. @throws StaleScan */
-  #awaitsRules({ path, local }: Row): boolean {
+  #awaitsRules({ path, local, problem }: Row): boolean {
     const { space, scanner } = this.#parts;
     for (const directory of space.exclusions.refreshAbove(path)) scanner.request(directory, true);
     if (space.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
       throw new StaleScan(path);
     const isWaiting = space.exclusions.awaitsGitignore(path);
     if (!isWaiting) return false;
-    space.trees.update(path, { state: 'waiting', problem: null });
+    // A refusal stands meanwhile, or each retry of the .gitignore would report two states to the trackers.
+    space.trees.update(path, problem?.retry === 'tracker' ? { state: 'problem' } : { state: 'waiting', problem: null });
     space.exclusions.reviewGitignores(parentOf(path));
     return true;
   }
