@@ -9,6 +9,8 @@ import { listLinkedFiles, listLinks } from '../../cluster/state/queries/link-lis
 import { linkContent, listLinkDirectory, requireLink, viewOf } from '../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
+import { checkWhole } from '../../daemon/control/link-survey.ts';
+import type { TrackerClient } from '../../daemon/trackers/client.ts';
 import { hashOf, TestFolder } from './folder.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, World } from './world.ts';
 
@@ -364,6 +366,27 @@ test('the files of a large link come in pages, each once', () => {
   const first = read(null);
   const second = read(first.next!);
   assert.equal([[...first.files, ...second.files].map(({ path }) => path).sort(), second.next], [paths.sort(), null]);
+});
+
+test('a daemon finishes the check of a link that has more files than one listing reads', async () => {
+  const { world, ann } = team();
+  const paths = Array.from({ length: 2_100 }, (_, n) => `big/f${n}`);
+  for (let at = 0; at < paths.length; at += 700)
+    ann.commit(paths.slice(at, at + 700).map((path) => ann.putAsPulled(path, 'x')));
+  ann.commit([ann.put('big/last', 'other')]);
+  ok(makeLink(world, 'bob', 's', { mode: 'fixed', path: 'big' }));
+  const actor = world.actor('bob');
+  // The heartbeats of the only holder say that these files were edited.
+  const check = async (isEdited: (name: string) => boolean) => {
+    const shortfallOf = (_session: string, _group: string, name: string) => (isEdited(name) ? 0 : null);
+    const { links } = listLinks(world.state, actor, { ...G, from: null, check: true }, shortfallOf);
+    const read = async (_method: string, params: Parameters<typeof listLinkedFiles>[2]) =>
+      listLinkedFiles(world.state, actor, params, shortfallOf);
+    const [link] = await checkWhole({ read } as unknown as TrackerClient, 'g', links, {});
+    return [links[0]!.partly_checked, link!.partly_checked, link!.state, link!.gone_files];
+  };
+  assert.equal(await check((name) => name.endsWith('last')), [true, undefined, 'active', 1]);
+  assert.equal(await check(() => true), [true, undefined, 'gone', 2_101]);
 });
 
 test.run();

@@ -31,10 +31,13 @@ export function linkAddressOf(path: string): LinkAddress {
   return { prefix: prefix as LinkAddress['prefix'], ...clean };
 }
 
-/** A name may really end in such a sign, so this is only for an address that leads nowhere. @returns null if it has none, or too many. */
+/**
+ * A name may really end in punctuation, so this is only for an address that leads nowhere. /d/ is left out: it would send another file's
+ * bytes, while a page shows the name and /f/ checks the version. @returns null if there is no other address to try.
+ */
 export function trimmedAddressOf(address: LinkAddress): LinkAddress | null {
   const rest = withoutPunctuation(address.rest);
-  return rest === address.rest || PUNCTUATION.test(rest) ? null : { ...address, rest };
+  return address.prefix === 'd' || rest === address.rest || PUNCTUATION.test(rest) ? null : { ...address, rest };
 }
 
 /** @throws MtError NO_SUCH_FILE */

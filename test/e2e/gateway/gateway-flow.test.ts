@@ -30,6 +30,7 @@ test(
     );
     assert.match((await visitor.send(`${all.page}).`)).text, `href="${version}"`);
     assert.is((await visitor.send(`${version}).`)).text, 'first');
+    assert.is(await visitor.status(`${all.bytes}/plan.txt!`), 404);
     assert.match((await visitor.send(`${all.bytes}/Trip`)).text, 'text 19');
     const listing = await visitor.send('/dav/lab/', {
       method: 'PROPFIND',
