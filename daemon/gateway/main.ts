@@ -1,3 +1,4 @@
+// Entry point of `mt gateway`: parses the command line, starts the gateway (gateway.ts), and stops it on a signal.
 import { exitOnUncaught, exitWith, stopOnSignal } from '../../codec/service/lifecycle.ts';
 import { createLog } from '../../codec/service/log.ts';
 import { notifySystemd } from '../../codec/service/notify.ts';

@@ -1,3 +1,4 @@
+// What the owner or an admin can do to a member: change the role, hand the group over, remove.
 import { plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
