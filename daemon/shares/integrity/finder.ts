@@ -26,7 +26,7 @@ import { type Candidate, isSearchDue, likeliest, type SearchState } from './sear
 /** The most candidate directories with matching names and sizes. Even two are rare. */
 const TREES_MAX = 4;
 /** The size of the cache of candidates that did not match. */
-const OTHERS_MAX = 10_000;
+const OTHERS = { maxSize: 10_000, sizeCalculation: () => 1 }; // `max` would allocate all slots at every start
 
 export interface FinderParts {
   readonly shares: Shares;
@@ -42,9 +42,9 @@ export class Finder {
   /** Moved directories by their old path. Their other files are probably at the same new location. */
   readonly #movedTo = new Map<string, string>();
   /** Files that were hashed and did not match. They are not read again while unchanged. */
-  readonly #others = new LRUCache<string, FileIdentity>({ max: OTHERS_MAX });
+  readonly #others = new LRUCache<string, FileIdentity>(OTHERS);
   /** The same for directories, by the hash of their index. */
-  readonly #otherTrees = new LRUCache<string, string>({ max: OTHERS_MAX });
+  readonly #otherTrees = new LRUCache<string, string>(OTHERS);
   /** Copies that were compared, or will be. */
   readonly #considered = new WeakSet<EarlierCopy>();
   readonly #closing = new AbortController();
