@@ -101,11 +101,13 @@ play('a later file of the same name keeps its versions', async ({ sim, ann, bob,
 
 play('a copy that a killed daemon has deleted is released at its next start', async ({ sim, bob }) => {
   const { fs } = bob.computer;
+  const isCounted = () => sim.trackers.holdersOf('other', hashOf('old')).includes(bob.computer);
   bob.computer.kill();
   fs.remove(fs.entries().find(([, { text }]) => text === 'old')![0]);
+  assert.ok(isCounted());
   bob.computer.start();
-  await sim.rest();
-  assert.not(sim.trackers.holdersOf('other', hashOf('old')).includes(bob.computer));
+  await sim.drain();
+  assert.not(isCounted());
 });
 
 test.run();
