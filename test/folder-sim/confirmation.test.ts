@@ -203,6 +203,23 @@ for (const [what, act] of Object.entries(AFTERWARDS)) {
   });
 }
 
+for (const isOffline of [false, true]) {
+  playGitignore(`nor does a conflict with another member's file (offline: ${isOffline})`, async (script) => {
+    const { sim, ann, bob } = script;
+    bob.write({ 'p/.gitignore': APPENDED });
+    await sim.rest();
+    if (isOffline) bob.computer.kill();
+    bob.write({ 'p/.env': 'secret' });
+    await sim.rest();
+    for (const content of [{ 'p/.gitignore': '*.log\n' }, { 'p/.env': 'of ann' }] as Record<string, string>[]) {
+      ann.write(content);
+      await sim.rest();
+    }
+    await restart(script);
+    assert.equal([published(script), named(bob)], [['p/.env', 'p/.gitignore', 'p/main'], ['p/.env (bob 2023-11-14)']]);
+  });
+}
+
 playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
   const { sim, ann, bob } = script;
   bob.write({ 'p/.gitignore': APPENDED });

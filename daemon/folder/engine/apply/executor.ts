@@ -282,10 +282,12 @@ export class Executor {
   #makeConflictCopy(row: Row, isUnshared: boolean): void {
     const { trees } = this.#space;
     const path = freeConflictName(this.#space, row.path);
-    const { deselected, lost, preexisting } = row.marks;
+    const { deselected, lost, preexisting, unapplied } = row.marks;
     const stopped = row.marks.stopped && isIntact(row) ? stopStamp(row.local!) : undefined;
     this.#move(row, path, false);
-    trees.update(path, { marks: { deselected, lost, preexisting, stopped, ...(isUnshared && { unshared: true }) } });
+    trees.update(path, {
+      marks: { deselected, lost, preexisting, stopped, unapplied, ...(isUnshared && { unshared: true }) },
+    });
   }
 
   #move(source: Row, path: string, keepsBase: boolean): void {
