@@ -40,6 +40,23 @@ test('a move is told whole on request, and otherwise as a removal and a row for 
   );
 });
 
+test('a removal before a move is told, although its name is used again between two pages', () => {
+  for (let pageCount = 1; pageCount <= 8; pageCount++) {
+    const { world, alice } = setUp();
+    const { revision: since } = alice.commit(['p/a', 'p/b', 'p/c', 'p/d'].map((path) => alice.put(path)));
+    alice.commit([alice.move('p/a', 'a')]);
+    alice.commit([alice.move('p', 'q')]);
+    const told: string[] = [];
+    for (let [after, page] = [null as string | null, 1]; page === 1 || after !== null; page++) {
+      const answer = changes(world.state, world.actor('bob'), { ...G, since, after }, 1);
+      told.push(...answer.changes.map(({ path, kind }) => `${path} ${kind}`));
+      after = answer.next;
+      if (page === pageCount) alice.commit([alice.put('q/a', 'another')]);
+    }
+    assert.ok(told.includes('p/a removed'), `after ${pageCount} pages: ${told}`);
+  }
+});
+
 test('a step that was made before a move and its reversal is stale', () => {
   const { alice } = setUp();
   alice.commit([alice.put('p/sub/a')]);

@@ -19,7 +19,7 @@ import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { paged } from '../storage/sequences.ts';
+import { grouped, paged } from '../storage/sequences.ts';
 
 /** With the longest ignore rules (192 KiB), a page still fits a frame. */
 const PAGE_BYTES_MAX = 272 * 1024;
@@ -45,9 +45,8 @@ interface Page {
 const positionSchema = v.strictObject({
   /** Moves up to this revision need no expansion: the reader has them, or began after them. */
   floor: countSchema,
-  /** The last row that was read: its directory, stage and name. During an expansion, `dirs` leads to it from the directory that moved. */
+  /** The last row that was read: its directory and name. During an expansion, `dirs` leads to it from the directory that moved. */
   dirs: v.pipe(v.array(countSchema), v.minLength(1)),
-  stage: countSchema,
   name: v.string(),
   phase: v.picklist(['rows', 'old paths', 'new paths']),
 });
@@ -92,7 +91,7 @@ function pageFrom(state: State, group: Group, start: Position, rowsMax: number):
 }
 
 function positionOf({ tree }: Group, { since, after }: FeedRequest): Position {
-  const first = { floor: since, dirs: [0], stage: 0, name: '', phase: 'rows' as const };
+  const first = { floor: since, dirs: [0], name: '', phase: 'rows' as const };
   if (after === null) return { ...first, floor: since || (tree?.revision ?? 0), revision: since + 1 };
   const revision = Math.min(Number.parseInt(after, 10) || 0, Number.MAX_SAFE_INTEGER);
   try {
@@ -113,7 +112,7 @@ function* rowsFrom(state: State, { number }: Group, start: Position): Generator<
     return state.entries.select('feed', ROWS, number, ...key, limit);
   });
   for (const entry of entries) {
-    yield [{ floor, revision: entry.revision, phase: 'rows', dirs: [entry.dir.id], stage: 0, name: entry.leaf }, entry];
+    yield [{ floor, revision: entry.revision, phase: 'rows', dirs: [entry.dir.id], name: entry.leaf }, entry];
   }
 }
 
@@ -143,7 +142,7 @@ function* expand(state: State, move: Move, start: Position): Generator<Item> {
   const moved = state.directories.get(move.dir);
   const resumed = start.phase !== 'rows' && start.revision === revision && start.dirs[0] === move.dir ? start : null;
   if (resumed?.phase !== 'new paths') {
-    const at: Position = { floor, revision, phase: 'old paths', dirs: [moved.id], stage: 0, name: '' };
+    const at: Position = { floor, revision, phase: 'old paths', dirs: [moved.id], name: '' };
     const childName = (child: Directory, parent: Directory): string | null => {
       const place = placeBefore(state, child, revision);
       return place.parent === parent.id ? place.name : null;
@@ -155,7 +154,7 @@ function* expand(state: State, move: Move, start: Position): Generator<Item> {
     yield* subtree(state, { childName, changeOf: removal }, moved, prefixBefore(state, moved, revision), at, resumed);
   }
   if (moved.lastMove !== revision) return;
-  const at: Position = { floor, revision, phase: 'new paths', dirs: [moved.id], stage: 0, name: '' };
+  const at: Position = { floor, revision, phase: 'new paths', dirs: [moved.id], name: '' };
   const childName = ({ row }: Directory, parent: Directory): string | null =>
     row!.parent === parent.id && row!.displaced === 0 && row!.moved < revision ? row!.name : null;
   const arrival = (entry: Entry): Change | null =>
@@ -188,15 +187,15 @@ function* subtree(
   const resumedChild = resumed?.dirs[at.dirs.length];
   if (resumedChild === undefined) {
     if (resumed === null) yield [at, null];
-    const entries = paged<Entry>((last, limit) => {
-      const key = last
-        ? [Number(last.kind === 'removed'), storedName(last.leaf)]
-        : [resumed?.stage ?? 0, storedName(resumed?.name ?? '')];
-      return state.entries.select('place', IN_DIRECTORY, dir.id, ...key, limit);
-    });
-    for (const entry of entries) {
-      yield [{ ...at, stage: Number(entry.kind === 'removed'), name: entry.leaf }, expansion.changeOf(entry, prefix)];
-    }
+    // Listed entries and tombstones in one order, because a name may change from one to the other between two pages.
+    const stages = [0, 1].map((stage) =>
+      paged<Entry>((last, limit) => {
+        const after = storedName(last?.leaf ?? resumed?.name ?? '');
+        return state.entries.select('place', IN_DIRECTORY, dir.id, stage, after, limit);
+      }),
+    );
+    for (const [entry] of grouped(stages, ({ leaf }) => leaf))
+      yield [{ ...at, name: entry!.leaf }, expansion.changeOf(entry!, prefix)];
   }
   const nextChild = (from: number): number => state.storage.number(NEXT_CHILD, dir.id, from, dir.id, from);
   for (let id = nextChild(resumedChild ?? 0); id > 0; id = nextChild(id + 1)) {
@@ -266,6 +265,6 @@ function changeOf(entry: Entry): Change {
 
 const ROWS = `retired = 0 AND tree = ? AND (revision, dir, name) > (?, ?, ?) ORDER BY revision, dir, name ${LIMIT}`;
 const MOVES = `tree = ? AND (revision, dir) >= (?, ?) AND revision > ? ORDER BY revision, dir ${LIMIT}`;
-const IN_DIRECTORY = `dir = ? AND (stage, name) > (?, ?) AND stage < 2 ORDER BY stage, name ${LIMIT}`;
+const IN_DIRECTORY = `dir = ? AND stage = ? AND name > ? ORDER BY name ${LIMIT}`;
 const NEXT_CHILD = `SELECT min(id) FROM (SELECT min(id) AS id FROM directories INDEXED BY directories_child WHERE parent = ? AND id >= ?
   UNION ALL SELECT min(dir) FROM moves INDEXED BY moves_child WHERE old_parent = ? AND dir >= ?)`;
