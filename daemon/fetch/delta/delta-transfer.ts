@@ -7,6 +7,7 @@ import type { PieceFile } from '../../disk/piece-file.ts';
 import { fileError } from '../../system/disk-error.ts';
 import type { LocatedFile, PeerPorts } from '../../transfer/ports.ts';
 import type { OpenContext, SwarmRequest, Target } from '../context.ts';
+import { hasPeers } from '../locating.ts';
 import { fetchInto } from '../piece-fetch.ts';
 import { Basis, type BasisFile } from './basis.ts';
 import { BasisReferences } from './basis-references.ts';
@@ -78,6 +79,9 @@ async function reuseOne(
   // Peers are dialled while the basis is searched.
   const links = new DeltaLinks(context, wanted, located);
   const giveUp = () => links.giveUp();
+  // What a damaged copy lacks may be in the next one, so it does not wait for a peer that nobody has listed.
+  const isAlone = located !== null && !hasPeers(located, context.ports.identity);
+  if (isAlone && Buffer.compare(share.manifest, request.manifest) === 0) giveUp();
   signal.addEventListener('abort', giveUp, { once: true });
   const patcher = new Patcher({ links, old, file, disk, pool, signal });
   let bytesFetched = 0;
