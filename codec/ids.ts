@@ -42,6 +42,11 @@ export interface FileRef {
   readonly fileName: string;
 }
 
+/** The map key of a user's share or download. */
+export function userFileKey(userId: string, { groupId, fileName }: FileRef): string {
+  return `${userId}/${groupId}/${fileName}`;
+}
+
 /** A single name, or a path of a group's tree with U+2215 for each `/` (codec/group-path.ts). */
 function isValidFlatName(name: string): boolean {
   if (isValidFileName(name)) return true;

@@ -5,7 +5,7 @@ import { basename, dirname } from 'node:path';
 import { decodeManifest } from '../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { MtError, notLoggedIn } from '../../codec/errors.ts';
-import type { FileRef } from '../../codec/ids.ts';
+import { type FileRef, userFileKey } from '../../codec/ids.ts';
 import { verifiedBytes } from '../disk/resume.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { requireFree } from '../disk/unpack.ts';
@@ -61,7 +61,7 @@ export class DownloadManager implements Managed {
       const bytes = isDone
         ? 0
         : verifiedBytes(context.mapPath(record), decodeManifest(record.manifest), record.manifestHash);
-      this.#downloads.set(keyOf(record.userId, record), new Download(context, record, bytes, null));
+      this.#downloads.set(userFileKey(record.userId, record), new Download(context, record, bytes, null));
     }
   }
 
@@ -93,7 +93,7 @@ export class DownloadManager implements Managed {
 
   /** Whether the logged-in user has an unfinished download of this file. */
   isFetching(file: FileRef): boolean {
-    return this.#downloads.get(keyOf(this.#userId ?? '', file))?.isActive === true;
+    return this.#downloads.get(userFileKey(this.#userId ?? '', file))?.isActive === true;
   }
 
   pieces(file: FileRef): PieceMap {
@@ -168,7 +168,7 @@ export class DownloadManager implements Managed {
         ? [...this.#downloads.values()].find(
             ({ record }) => record.groupId === file.groupId && record.fileName === file.fileName,
           )
-        : this.#downloads.get(keyOf(this.#userId, file));
+        : this.#downloads.get(userFileKey(this.#userId, file));
     if (found) return found;
     throw new MtError(
       'NO_SUCH_DOWNLOAD',
@@ -181,13 +181,13 @@ export class DownloadManager implements Managed {
     await download.cancel();
     const { record } = download;
     this.#context.store.delete(record);
-    this.#downloads.delete(keyOf(record.userId, record));
+    this.#downloads.delete(userFileKey(record.userId, record));
   }
 
   async #startOnce(request: DownloadRequest): Promise<Download> {
     const userId = this.#context.ports.identity.userId();
     if (userId === null) throw notLoggedIn();
-    const key = keyOf(userId, { groupId: request.group_id, fileName: request.file_name });
+    const key = userFileKey(userId, { groupId: request.group_id, fileName: request.file_name });
     while (this.#starting.has(key)) await this.#starting.get(key)?.catch(() => {});
     const starting = this.#start(key, userId, request);
     this.#starting.set(key, starting);
@@ -249,7 +249,7 @@ export class DownloadManager implements Managed {
       createdAt: Date.now(),
     });
     const download = new Download(this.#context, record, 0, located);
-    this.#downloads.set(keyOf(record.userId, record), download);
+    this.#downloads.set(userFileKey(record.userId, record), download);
     // Ids are never reused, but a crash may have left a map under this one.
     await rm(this.#context.mapPath(record), { force: true });
     download.start();
@@ -339,8 +339,4 @@ export class DownloadManager implements Managed {
       else if (phase === 'failed') settle({ error: storedError(reasonCode, reason) });
     });
   }
-}
-
-function keyOf(userId: string, { groupId, fileName }: FileRef): string {
-  return `${userId}/${groupId}/${fileName}`;
 }

@@ -3,7 +3,7 @@
 
 import { decodeManifest } from '../../codec/content/manifest.ts';
 import type { ShareRow } from '../../codec/control/control-api.ts';
-import type { FileRef } from '../../codec/ids.ts';
+import { userFileKey } from '../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { getOrInsert } from '../../codec/maps.ts';
 import { fileArgument, shellWord } from '../../codec/system/shell-word.ts';
@@ -16,11 +16,6 @@ export type Problem = 'missing' | 'changed';
 
 /** A missing file is usually found again within this time, and is not reported to the trackers before that. */
 const REPORT_DELAY_MS = 2_000;
-
-/** The map key of a user's share. */
-export function keyOf(userId: string, { groupId, fileName }: FileRef): string {
-  return `${userId}/${groupId}/${fileName}`;
-}
 
 export class ShareFiles {
   readonly #problems = new Map<string, Problem>();
@@ -42,7 +37,7 @@ export class ShareFiles {
 
   /** Stats the file. `isCurrent` is called afterwards to confirm that the record is still valid. */
   async checkFile(record: ShareRecord, isCurrent: () => boolean): Promise<Problem | null> {
-    const key = keyOf(record.userId, record);
+    const key = userFileKey(record.userId, record);
     const found = await compareShare(record);
     if (this.#held.has(key) || !isCurrent()) return null;
     this.#setProblem(key, found === 'intact' ? null : found);
@@ -53,11 +48,11 @@ export class ShareFiles {
   problemOf(record: ShareRecord): Problem | null {
     // A fast path: this is called for 100,000 shares at once, and there is rarely a problem.
     if (this.#problems.size === 0) return null;
-    return this.#problems.get(keyOf(record.userId, record)) ?? null;
+    return this.#problems.get(userFileKey(record.userId, record)) ?? null;
   }
 
   setProblem(record: ShareRecord, problem: Problem): void {
-    this.#setProblem(keyOf(record.userId, record), problem);
+    this.#setProblem(userFileKey(record.userId, record), problem);
   }
 
   #setProblem(key: string, problem: Problem | null): void {
@@ -70,32 +65,32 @@ export class ShareFiles {
   /** Whether any of it may be served now. */
   isServable(record: ShareRecord): boolean {
     if (this.#problems.size + this.#held.size === 0) return true;
-    const key = keyOf(record.userId, record);
+    const key = userFileKey(record.userId, record);
     return !this.#problems.has(key) && !this.#held.has(key);
   }
 
   /** Stops serving the share until `release`, while a repair writes to it. */
   hold(record: ShareRecord): void {
-    this.#held.add(keyOf(record.userId, record));
+    this.#held.add(userFileKey(record.userId, record));
   }
 
   release(record: ShareRecord): void {
-    this.#held.delete(keyOf(record.userId, record));
+    this.#held.delete(userFileKey(record.userId, record));
   }
 
   note(record: ShareRecord, note: string | null): void {
-    const key = keyOf(record.userId, record);
+    const key = userFileKey(record.userId, record);
     if (note === null) this.#notes.delete(key);
     else this.#notes.set(key, note);
   }
 
   /** Sets the note that is shown while the share is intact. */
   noteRepair(record: ShareRecord, note: string): void {
-    this.#repairs.set(keyOf(record.userId, record), note);
+    this.#repairs.set(userFileKey(record.userId, record), note);
   }
 
   forget(record: ShareRecord): void {
-    const key = keyOf(record.userId, record);
+    const key = userFileKey(record.userId, record);
     this.#setProblem(key, null);
     this.#notes.delete(key);
     this.#repairs.delete(key);
@@ -115,7 +110,7 @@ export class ShareFiles {
 
   /** How many pieces this daemon can serve; null if all. */
   shortfallOf(record: ShareRecord): number | null {
-    if (this.#problems.has(keyOf(record.userId, record))) return 0;
+    if (this.#problems.has(userFileKey(record.userId, record))) return 0;
     const corrupt = this.corruptPiecesOf(record);
     return corrupt && corrupt.count > 0 ? corrupt.size - corrupt.count : null;
   }
@@ -127,7 +122,7 @@ export class ShareFiles {
     const suspects = new Set([...this.#problems.keys()].map((key) => key.slice(key.lastIndexOf('/') + 1)));
     for (const record of suspects.size === 0 ? damagedAmong(records) : records) {
       if (!record.corrupt && !suspects.has(record.fileName)) continue;
-      const goneAtMs = this.#goneAtMs.get(keyOf(record.userId, record)) ?? 0;
+      const goneAtMs = this.#goneAtMs.get(userFileKey(record.userId, record)) ?? 0;
       if (goneAtMs > 0 && performance.now() - goneAtMs < REPORT_DELAY_MS) continue;
       const pieces = this.shortfallOf(record);
       if (pieces !== null) rows.push({ group_id: record.groupId, file_name: record.fileName, pieces });
@@ -142,9 +137,9 @@ export class ShareFiles {
     const problem = this.problemOf(record);
     const corrupt = this.corruptPiecesOf(record);
     const row = { group_id, file_name, path };
-    const doing = this.#notes.get(keyOf(record.userId, record));
+    const doing = this.#notes.get(userFileKey(record.userId, record));
     if (problem) return { ...row, state: problem, note: doing ?? adviceFor(problem, record) };
-    const repair = this.#repairs.get(keyOf(record.userId, record));
+    const repair = this.#repairs.get(userFileKey(record.userId, record));
     if (!corrupt || corrupt.count === 0) return { ...row, state: usual, ...(repair && { note: repair }) };
     const count = `${corrupt.count} of ${corrupt.size} pieces ${corrupt.count === 1 ? 'is' : 'are'} damaged on the disk and not shared`;
     return { ...row, state: 'damaged', note: doing === undefined ? count : `${count}. ${doing}` };

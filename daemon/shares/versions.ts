@@ -2,7 +2,7 @@
 // to ticket holders, so that an earlier version can be fetched and a removed file restored. `mt show_shares` does not
 // list them.
 import { isMtError } from '../../codec/errors.ts';
-import type { FileRef } from '../../codec/ids.ts';
+import { type FileRef, userFileKey } from '../../codec/ids.ts';
 import { RETIRED_MS } from '../../codec/limits.ts';
 import type { EarlierCopy, EarlierStore } from '../store/earlier-store.ts';
 import type { StoredSession } from '../store/settings-store.ts';
@@ -10,7 +10,6 @@ import type { ServableShare, ShareRecord } from '../store/share-store.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import { type CopyState, copyStateOf } from './copy-state.ts';
-import { keyOf } from './files.ts';
 
 /** The part of the share registry that this file uses. */
 export interface VersionsOwner {
@@ -62,14 +61,14 @@ export class ShareVersions {
     if (copy) this.#owner.becomeVersion(copy, session.token);
     const record = this.#owner.record(file);
     if (!record || sameBytes(record.manifestHash, manifestHash)) this.forget(session.userId, file);
-    else this.#newer.set(keyOf(session.userId, file), version);
+    else this.#newer.set(userFileKey(session.userId, file), version);
   }
 
   /** The group's newest version, when the one that is shared from here is an earlier one. */
   newer(file: FileRef): number | null {
     if (this.#newer.size === 0) return null;
     const user = this.#owner.session?.userId;
-    return (user !== undefined && this.#newer.get(keyOf(user, file))) || null;
+    return (user !== undefined && this.#newer.get(userFileKey(user, file))) || null;
   }
 
   /** Records that a version published from here replaces this one. */
@@ -88,7 +87,7 @@ export class ShareVersions {
 
   /** Clears the record of a newer version, because the share is now current or has ended. */
   forget(userId: string, file: FileRef): void {
-    this.#newer.delete(keyOf(userId, file));
+    this.#newer.delete(userFileKey(userId, file));
   }
 
   find(file: FileRef, manifestHash: Uint8Array): ServableShare | null {
@@ -192,8 +191,8 @@ export class ShareVersions {
   shortfalls(): { group_id: string; file_name: string; pieces: number }[] {
     if (this.#unreadable.size === 0) return [];
     const copies = this.#own().filter((copy) => !this.#owner.record(copy));
-    const readable = new Set(copies.filter((copy) => !this.#unreadable.has(copy)).map((copy) => keyOf('', copy)));
-    const lacking = new Map(copies.map((copy) => [keyOf('', copy), copy]));
+    const readable = new Set(copies.filter((copy) => !this.#unreadable.has(copy)).map((copy) => userFileKey('', copy)));
+    const lacking = new Map(copies.map((copy) => [userFileKey('', copy), copy]));
     return [...lacking]
       .filter(([key]) => !readable.has(key))
       .map(([, { groupId, fileName }]) => ({ group_id: groupId, file_name: fileName, pieces: 0 }));
@@ -211,7 +210,7 @@ export class ShareVersions {
 
   /** The versions of this file that were recorded at this path. */
   at(file: FileRef, path: string): ServableShare[] {
-    const copies = this.#own().filter((copy) => copy.path === path && keyOf('', copy) === keyOf('', file));
+    const copies = this.#own().filter((copy) => copy.path === path && userFileKey('', copy) === userFileKey('', file));
     return copies.flatMap((copy) => this.find(copy, copy.manifestHash) ?? []);
   }
 
@@ -259,5 +258,5 @@ export class ShareVersions {
 }
 
 function copyKey(userId: string, file: FileRef, manifestHash: Uint8Array): string {
-  return `${keyOf(userId, file)}/${Buffer.from(manifestHash).toString('hex')}`;
+  return `${userFileKey(userId, file)}/${Buffer.from(manifestHash).toString('hex')}`;
 }

@@ -9,6 +9,7 @@ import type { Logger } from 'pino';
 import { closing } from '../../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { toMtError } from '../../../codec/errors.ts';
+import { userFileKey } from '../../../codec/ids.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { likelyTree, piecesOf } from '../../disk/tree/same-tree.ts';
 import { compareShare, findChangedFile, readTreeIndex } from '../../disk/tree/tree-index.ts';
@@ -17,7 +18,6 @@ import type { EarlierCopy } from '../../store/earlier-store.ts';
 import type { ShareRecord } from '../../store/share-store.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
-import { keyOf } from '../files.ts';
 import type { Shares } from '../registry.ts';
 import type { PieceChecker } from './check-pieces.ts';
 import { nearbyFiles } from './nearby-files.ts';
@@ -57,12 +57,12 @@ export class Finder {
 
   /** Called when a share is no longer missing. */
   forget(record: ShareRecord): void {
-    this.#searches.delete(keyOf(record.userId, record));
+    this.#searches.delete(userFileKey(record.userId, record));
   }
 
   /** Searches for it, unless that was done recently. Resolves when the search ends. */
   async consider(record: ShareRecord, problem: 'missing' | 'changed', nowMs: number): Promise<void> {
-    const key = keyOf(record.userId, record);
+    const key = userFileKey(record.userId, record);
     const state = this.#searches.get(key);
     // With thousands of missing files, a search may still be queued when the next one is due.
     if (this.#waiting.has(key)) return;

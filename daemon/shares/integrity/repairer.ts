@@ -9,13 +9,13 @@ import type { Logger } from 'pino';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { decodeManifest, type Manifest } from '../../../codec/content/manifest.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
+import { userFileKey } from '../../../codec/ids.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../store/share-store.ts';
 import { every, type Ticker } from '../../system/ticks.ts';
 import type { DataPlane } from '../../transfer/ports.ts';
 import { notSharedHere } from '../errors.ts';
-import { keyOf } from '../files.ts';
 import { damagedAmong } from '../records.ts';
 import type { Shares } from '../registry.ts';
 import { type PieceChecker, sourceOf } from './check-pieces.ts';
@@ -66,7 +66,7 @@ export class Repairer {
   kick(): void {
     const { shares } = this.#parts;
     for (const record of damagedAmong(shares.records())) {
-      const key = keyOf(record.userId, record);
+      const key = userFileKey(record.userId, record);
       if (this.#closing.signal.aborted || this.#running.size >= REPAIRS_MAX) return;
       if (shares.files.problemOf(record) || this.#running.has(key)) continue;
       if (performance.now() < (this.#attempts.get(key)?.nextAtMs ?? 0)) continue;

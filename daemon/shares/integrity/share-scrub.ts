@@ -6,12 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
-import type { FileRef } from '../../../codec/ids.ts';
+import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../store/share-store.ts';
 import { sameFile } from '../../system/file-identity.ts';
-import { keyOf } from '../files.ts';
 import { findHiddenEdit } from '../hidden-edits.ts';
 import type { Shares } from '../registry.ts';
 import { type PieceChecker, sourceOf } from './check-pieces.ts';
@@ -68,7 +67,7 @@ export class ShareScrub implements ScrubSource {
   askForAll(): void {
     this.#ahead = [];
     this.#idle = null;
-    for (const record of this.#parts.shares.records()) this.#asked.add(keyOf(record.userId, record));
+    for (const record of this.#parts.shares.records()) this.#asked.add(userFileKey(record.userId, record));
     this.#parts.repairer.retry();
   }
 
@@ -96,7 +95,7 @@ export class ShareScrub implements ScrubSource {
   next(settings: ScrubSettings): DueFile | null {
     const record = this.#choose(settings, Date.now());
     if (!record) return null;
-    const key = keyOf(record.userId, record);
+    const key = userFileKey(record.userId, record);
     this.#asked.delete(key);
     const onCorrupt = () => this.#parts.repairer.kick();
     const scrub = (call: ScrubCall) =>
@@ -140,14 +139,14 @@ export class ShareScrub implements ScrubSource {
   }
 
   #isAsked(record: ShareRecord): boolean {
-    return this.#asked.size > 0 && this.#asked.has(keyOf(record.userId, record));
+    return this.#asked.size > 0 && this.#asked.has(userFileKey(record.userId, record));
   }
 
   /** Runs for up to 100,000 shares a second, so the most selective test comes first. */
   #mayRead(record: ShareRecord, settings: ScrubSettings, nowMs: number): boolean {
     if (!isDue(record, this.#isAsked(record), settings, nowMs)) return false;
     if (this.#parts.shares.files.problemOf(record)) return false;
-    return (this.#retryAtMs.get(keyOf(record.userId, record)) ?? 0) <= performance.now();
+    return (this.#retryAtMs.get(userFileKey(record.userId, record)) ?? 0) <= performance.now();
   }
 
   /** @returns null if the whole file was read, otherwise the piece at which it turned out to be missing or changed. */
