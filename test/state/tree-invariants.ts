@@ -142,13 +142,11 @@ function checkDirectory(
     below.some(({ id }) => used.has(id)),
     `"${directory.prefix}" is in use`,
   );
-  assert.equal(directory.row.depth, Math.max(...below.map(({ level }) => level - directory.level)));
+  const levelsDown = ({ prefix }: Directory) => prefix.split('/').length - directory.prefix.split('/').length;
+  assert.equal(directory.row.depth, Math.max(...below.map(levelsDown)));
   const lengthOf = ({ prefix }: Directory) => Buffer.byteLength(storedName(prefix));
   assert.equal(directory.row.bytes, Math.max(...below.map(lengthOf)) - lengthOf(directory));
-  assert.equal(
-    directory.row.climb,
-    Math.max(0, ...inside.map(({ row, dir }) => row!.climb - (dir.level - directory.level))),
-  );
+  assert.equal(directory.row.climb, Math.max(0, ...inside.map(({ row, dir }) => row!.climb - levelsDown(dir))));
 }
 
 function checkVersion(state: State, file: Entry): void {

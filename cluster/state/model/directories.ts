@@ -90,7 +90,7 @@ export class Directory {
   /** Null for the top of a group. */
   row: Stored<typeof DIRECTORIES> | null;
   readonly #owner: Directories;
-  #located = { moveCount: -1, prefix: '', flatPrefix: '', lastMove: 0, level: 0 };
+  #located = { moveCount: -1, prefix: '', flatPrefix: '', lastMove: 0 };
 
   constructor(owner: Directories, group: Group, parent: Directory | null, row: Directory['row']) {
     this.#owner = owner;
@@ -127,13 +127,12 @@ export class Directory {
     const { moveCount } = this.#owner;
     const { parent, row } = this;
     if (parent === null || this.#located.moveCount === moveCount) return this.#located;
-    const { prefix, flatPrefix, lastMove, level } = parent.#locate();
+    const { prefix, flatPrefix, lastMove } = parent.#locate();
     this.#located = {
       moveCount,
       prefix: `${prefix}${row!.name}/`,
       flatPrefix: `${flatPrefix}${row!.name}\u2215`,
       lastMove: Math.max(lastMove, row!.moved),
-      level: level + 1,
     };
     return this.#located;
   }
