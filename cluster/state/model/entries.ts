@@ -155,7 +155,7 @@ export class Entries {
 
   /**
    * As `withContent`, for questions about holders and snapshots. After the first TWINS_READ_MAX, it gives only the current and the earlier
-   * version with the least revision for each set of sharers. SQLite finds those some ten times as fast as all can be read.
+   * version with the least revision for each set of sharers. SQLite finds those some five times as fast as all can be read.
    */
   *samplesWith(group: Group, hash: string): Generator<File> {
     const given: File[] = [];
