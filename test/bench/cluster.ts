@@ -2,7 +2,7 @@
 // same loads run in turn against etcd, where it is installed, and the table says the ratios: absolute figures are the machine's.
 //
 //   npm run bench:cluster -- [--etcd] [--only writes,shares,reads,failover,restart,memory] [--callers 1,64,256] [--seconds 5]
-//                            [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000] [--profile DIR]
+//                            [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000] [--release 0.4.0] [--profile DIR]
 //
 // Says how often the term rose while a load ran (a false election), and what a slow run would be slow of: the slowest second, how
 // long the leader's commits took to be durable, how long its event loop stood still. --profile leaves a CPU profile of each tracker in DIR and shows
@@ -33,6 +33,7 @@ const { values: flags } = parseArgs({
     failovers: { type: 'string', default: '50' },
     commands: { type: 'string', default: '200000' },
     files: { type: 'string', default: '100000' },
+    release: { type: 'string' },
     profile: { type: 'string' },
   },
 });
@@ -65,6 +66,7 @@ async function compareSides(): Promise<void> {
     if (EtcdCluster.isInstalled()) sides.push(await EtcdSide.start());
     else console.log('etcd is not installed here (Debian: etcd-server): without it');
   }
+  if (flags.release) sides.push(await TrackerSide.start('', flags.release));
   for (const { part, operation, ours, theirs } of LOADS) {
     if (!parts.has(part)) continue;
     const compared = theirs === null ? sides.slice(0, 1) : sides;
@@ -119,7 +121,7 @@ async function measureLoad(compared: Side[], operation: LoadOperation, callers: 
     const first = middle(results[0]!.map((r) => r.operationsPerSecond));
     const row = [
       side.name.padEnd(12),
-      (names[i] ?? '').padEnd(20),
+      (names[side instanceof TrackerSide ? 0 : 1] ?? '').padEnd(20),
       `${String(callers).padStart(3)} callers`,
       `${String(rate).padStart(6)}/s`,
       `p50 ${median((r) => r.p50Ms).toFixed(1)} ms`.padStart(12),

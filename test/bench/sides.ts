@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDaemonIdentity } from '../../codec/auth/identity.ts';
 import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
+import { unpackRelease } from '../harness/release.ts';
 import { until } from '../harness/until.ts';
 import { World } from '../harness/world.ts';
 import { type LoadResult, type LoopOptions, pause, STARTED } from './closed-loop.ts';
@@ -42,12 +43,14 @@ const PROBE_CALLERS = 100;
 const WAIT_MS = 20_000;
 
 export class TrackerSide implements Side {
-  readonly name = 'mini-torrent';
+  name = 'mini-torrent';
   readonly nodes = [1, 2, 3];
   readonly world = new World({ startsMt: true });
 
-  static async start(nodeOptions = ''): Promise<TrackerSide> {
+  /** @param release an earlier one, instead of these sources. */
+  static async start(nodeOptions = '', release?: string): Promise<TrackerSide> {
     const side = new TrackerSide();
+    if (release) [side.name, side.world.bins] = [release, unpackRelease(release, side.world.dir)];
     if (nodeOptions) side.world.env.NODE_OPTIONS = nodeOptions;
     side.world.env.MT_TRACKERD_METRICS_PORT = '0';
     await side.world.startTrackers();
