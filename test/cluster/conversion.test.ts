@@ -1,5 +1,5 @@
 // Data that the released trackers wrote, with a snapshot and entries behind it: converted through crashes, and exchanged with those trackers.
-import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -16,8 +16,18 @@ const G = { group_id: 'g' };
 const SHARED = ['before the snapshot', 'behind the snapshot'];
 /** Enough for the conversion to save once on its way. */
 const FOLDER_FILES = 5_000;
+const SNAPSHOT_ENTRIES = 1_000;
 const WAIT_MS = 120_000;
 const test = suite('conversion of released data');
+
+/** The releases have no option for it, and their 25,000 entries would take most of a case's time. @returns the new interval. */
+function takeSnapshotsEarly(trackerd: string): number {
+  const bundle = join(trackerd, '../../../dist/cluster/main.js');
+  const parts = readFileSync(bundle, 'utf8').split(/everyEntries: ?25e3, ?entriesKept: ?1e4/);
+  assert.is(parts.length, 2);
+  writeFileSync(bundle, parts.join(`everyEntries:${SNAPSHOT_ENTRIES},entriesKept:${0.4 * SNAPSHOT_ENTRIES}`));
+  return SNAPSHOT_ENTRIES;
+}
 
 async function withRelease(
   version: string,
@@ -27,6 +37,8 @@ async function withRelease(
   const cluster = await TestCluster.make(count);
   try {
     const { trackerd } = unpackRelease(version, cluster.dir);
+    // A leader would send a short log from its memory, instead of the snapshot.
+    const entryCount = count === 1 ? takeSnapshotsEarly(trackerd) : SNAPSHOTS_DEFAULT.everyEntries;
     for (const tracker of cluster.trackers) {
       tracker.program = trackerd;
       cluster.spawn(tracker.number);
@@ -42,7 +54,7 @@ async function withRelease(
       await new Publisher(ann, 'g').publish(0, FOLDER_FILES);
     }
     // A refused command is an entry too.
-    for (const batch of batchesOf(0, SNAPSHOTS_DEFAULT.everyEntries, 500))
+    for (const batch of batchesOf(0, entryCount, 500))
       await Promise.all(batch.map(() => codeOf(ann.command('create_group', G))));
     await until('snapshots', () => cluster.trackers.every(({ stderr }) => stderr.includes('snapshot taken')), {
       timeoutMs: WAIT_MS,

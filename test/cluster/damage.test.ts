@@ -7,16 +7,20 @@ import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { DATABASE_FILE, Store } from '../../cluster/store/store.ts';
 import { encodeManifest } from '../../codec/content/manifest.ts';
 import { encodeCbor } from '../../codec/wire/cbor.ts';
-import { type TestClient, TestCluster, until } from './harness.ts';
+import { type TestClient, TestCluster, type TestTracker, until } from './harness.ts';
 
 const test = suite<{ cluster: TestCluster; ann: TestClient }>('damaged disks of real trackers');
-test.before.each(async (context) => {
+let groupCount = 20;
+// The cases share one cluster, and each leaves it whole. The last two do not.
+test.before(async (context) => {
   context.cluster = await TestCluster.make(3);
   await context.cluster.start();
-  context.ann = await (await context.cluster.client(1)).signUp('ann');
-  for (let i = 0; i < 20; i++) await context.ann.command('create_group', { group_id: `g${i}` });
+  context.ann = (await (await context.cluster.client(1)).signUp('ann')).staysOnline();
+  for (let i = 0; i < groupCount; i++) await context.ann.command('create_group', { group_id: `g${i}` });
 });
-test.after.each(({ cluster }) => cluster.stop());
+test.after(({ cluster }) => cluster.stop());
+
+const asideIn = ({ dataDir }: TestTracker) => readdirSync(dataDir).filter((name) => name.startsWith('damaged-'));
 
 /** Tracker 3 said so, is a voter again, and has everything. */
 async function isWholeAgain(cluster: TestCluster, ann: TestClient, said = /damaged data was set aside/): Promise<void> {
@@ -26,12 +30,17 @@ async function isWholeAgain(cluster: TestCluster, ann: TestClient, said = /damag
     const { trackers } = await ann.call('tracker_status', {});
     return trackers.length === 3 && trackers[2]!.role === 'follower' && trackers[2]!.lag === 0;
   });
-  assert.ok(readdirSync(third.dataDir).some((name) => name.startsWith('damaged-')));
+  assert.ok(asideIn(third).length > 0);
   await cluster.tracker(2).kill();
-  await ann.command('create_group', { group_id: 'after' });
+  await ann.command('create_group', { group_id: `after-${++groupCount}` });
   const client = await cluster.client(3, ann.identity);
   client.session = ann.session;
-  assert.is((await client.read('list_groups', {})).groups.length, 21);
+  assert.is((await client.read('list_groups', {})).groups.length, groupCount);
+  cluster.spawn(2);
+  await until('tracker 2 is back', async () =>
+    (await ann.call('tracker_status', {})).trackers.every(({ lag }) => lag === 0),
+  );
+  for (const name of asideIn(third)) rmSync(join(third.dataDir, name), { recursive: true });
 }
 
 test('a flipped byte in a log row is noticed at start; the tracker refills from the others', async ({
@@ -112,10 +121,7 @@ test('a refilling tracker says in tracker_status what it is about', async ({ clu
   });
   assert.is(row.role, 'learner');
   assert.match(row.note!, /refills after damage was found.*hard_state/);
-  assert.not.ok(
-    readdirSync(third.dataDir).some((name) => name.startsWith('damaged-')),
-    'no leader has answered yet',
-  );
+  assert.equal(asideIn(third), [], 'no leader has answered yet');
   cluster.spawn(2);
   await isWholeAgain(cluster, ann);
   assert.is((await cluster.client(1).then((c) => c.call('tracker_status', {}))).trackers[2]!.note, undefined);
