@@ -87,8 +87,10 @@ export class LastCopies {
 
   /** No unchanged file of a bundle leaves the group because the bundle is unpacked. */
   requireUnpacked(): void {
-    const { trackers } = this.#sim;
+    const { trackers, ledger } = this.#sim;
     for (const { computer, path, text } of this.#unpacked) {
+      // Another member's edit of that file was published first.
+      if (trackers.entryAt(path) && ledger.wasDestroyedByUser(hashOf(text))) continue;
       const isDone = computer.engine!.status(trackers.revision).status === 'up_to_date';
       if (isDone && computer.fs.find(path)?.text === text && !trackers.received.has(hashOf(text)))
         throw new Violation(`invariant 2: ${path} left the group when ${computer.name} unpacked its bundle`);

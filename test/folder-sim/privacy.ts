@@ -55,12 +55,15 @@ export class Privacy {
     this.#texts.clear();
   }
 
-  /** The users remove the rules that their folders have kept over a restore. */
-  removeKeptRules(): void {
+  /** The users remove the rules that their folders have kept over a restore. @returns whether there are any. */
+  removeKeptRules(): boolean {
+    let hasAny = false;
     for (const { engine } of this.#sim.computers) {
       const kept = engine?.view.progress.keptRules?.flat() ?? [];
       if (kept.length > 0) engine!.removeKeptRules(kept).catch(() => {});
+      hasAny ||= kept.length > 0;
     }
+    return hasAny;
   }
 
   onPublished({ name, record }: Computer, path: string, hash: string): void {

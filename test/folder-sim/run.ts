@@ -169,6 +169,8 @@ class Run {
     sim.trace('heal');
     heal(sim);
     await sim.settle();
+    // A computer that had no access has only now learned of a restore.
+    if (sim.privacy.removeKeptRules()) await sim.settle();
     // A folder that was paused has only now followed the rename of a stopped file.
     if (sim.computers.filter((computer) => editStopped(sim, computer)).length > 0) await sim.settle();
     let isRenamed = false;
