@@ -220,6 +220,22 @@ for (const isOffline of [false, true]) {
   });
 }
 
+for (const rules of ['.env\n', APPENDED]) {
+  playGitignore(`nor does a rename on a disk that renumbers inodes (flawed: ${rules === APPENDED})`, async (script) => {
+    const { sim, ann, bob } = script;
+    bob.write({ 'p/.gitignore': rules, 'p/.env': 'secret' });
+    await sim.rest();
+    ann.write({ 'p/.gitignore': '*.log\n' });
+    await sim.rest();
+    bob.computer.kill();
+    bob.computer.fs.mayRenumber = true;
+    for (const [, node] of bob.computer.fs.entries()) node.inode += 1_000;
+    bob.computer.fs.rename('p', 'q');
+    await restart(script);
+    assert.equal([published(script), named(bob)], [['q/.gitignore', 'q/main'], ['q/.env']]);
+  });
+}
+
 playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
   const { sim, ann, bob } = script;
   bob.write({ 'p/.gitignore': APPENDED });

@@ -51,6 +51,9 @@ export const BUNDLED = -2;
 /** `ctime` of a local entry that a single share described, and that no scan has seen yet. */
 export const IMPORTED = 'imported';
 
+/** `ctime` of a directory on a file system that has no birth times. */
+export const NO_BIRTH = '0';
+
 /** `content` of an ignored file that a file manager made about its directory, such as `.DS_Store`. It keeps no directory alive. */
 export const LITTER = 'litter';
 

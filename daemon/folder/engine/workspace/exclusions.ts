@@ -7,7 +7,7 @@ import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
 import { isBelow, isInsideSymlink, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isSame, isSameFile, type Local, type Row, type Unapplied } from '../../core/entries.ts';
+import { isSame, isSameFile, type Local, NO_BIRTH, type Row, type Unapplied } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { describeFlaw, flawOf, GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
 import { type IgnoreRules, isWithinDepth, type Rules } from '../../rules/ignore.ts';
@@ -49,6 +49,8 @@ export class Exclusions {
   /** A row may rest as ignored because of a former path, or of a former pattern of a .gitignore. */
   #hasInherited = false;
   #isRuleChanged = false;
+  /** The directories of the base, until the end of a full scan. */
+  #byBirth: Map<string, Row[]> | null = null;
 
   constructor(space: FolderContext) {
     this.#space = space;
@@ -106,7 +108,7 @@ export class Exclusions {
   }
 
   /** The scanner has found a directory that the row did not have. The user may have renamed it, or a run that crashed. */
-  onDirectoryFound({ path, remote }: Row, found: Local): void {
+  onDirectoryFound({ path, base, remote }: Row, found: Local): void {
     const { trees, policy } = this.#space;
     // A bundle has no birth time.
     const isIt = (local: Local | null | undefined): boolean =>
@@ -114,6 +116,7 @@ export class Exclusions {
     const sources = [
       ...trees.withInode(found.inode).filter(({ base, local }) => isIt(base?.local) || isIt(local)),
       ...(remote?.kind === 'directory' ? trees.withBaseId(remote.id) : []),
+      ...(base?.local.ctime === found.ctime ? [] : this.#bornWith(found)),
     ];
     for (const { path: from } of sources) {
       const isKnown = from === path || this.#formerPaths(path).some((former) => former.from === from);
@@ -182,6 +185,8 @@ export class Exclusions {
     if (!this.usesGitignore) return null;
     const { current, beforeAll } = this.gitignores;
     const paths = [path, ...this.#formerPaths(path).map(({ from }) => from)];
+    const earlier = paths.map((one) => this.#space.trees.get(one).marks.unapplied);
+    for (const mark of earlier.slice(1)) if (typeof mark === 'object') return mark;
     const flawed = paths.flatMap((one) =>
       directoriesAbove(one).flatMap((directory, level) => {
         const flaw = flawOf(current(directory)) ?? flawOf(beforeAll(directory));
@@ -230,6 +235,7 @@ export class Exclusions {
   /** Every requested scan has finished. @param isFull one of the whole folder. */
   onScanned(isFull: boolean): void {
     const { trees, isActive } = this.#space;
+    if (isFull) this.#byBirth = null;
     // An ended folder does not look at ignored entries.
     if (!isActive) return;
     const unread = this.#moves.all.size > 0 ? trees.withProblem().filter(isUnreadable) : [];
@@ -299,6 +305,18 @@ export class Exclusions {
 
   onRollback(): void {
     for (const records of [this.gitignores, this.#retained, this.#moves, this.#unread.records]) records.reload();
+  }
+
+  /** After the disk has renumbered its inodes, only a directory's birth time shows where it was. */
+  #bornWith({ ctime: birth }: Local): readonly Row[] {
+    const { db, trees } = this.#space;
+    if (db.progress.staleIdentities !== 'renumbered' || birth === NO_BIRTH) return [];
+    if (!this.#byBirth) {
+      const directories: Row[] = [];
+      for (const row of trees.below('')) if (row.base?.local.kind === 'directory') directories.push(row);
+      this.#byBirth = Map.groupBy(directories, ({ base }) => base!.local.ctime);
+    }
+    return this.#byBirth.get(birth) ?? [];
   }
 
   /** An ignored directory is not read, so its renames count until it is: a local rule may name an entry in it by a former path. */

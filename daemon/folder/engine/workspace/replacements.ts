@@ -4,14 +4,11 @@
 
 import { lastName } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isSameFile, type Local, type Row } from '../../core/entries.ts';
+import { isSameFile, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Workspace } from './workspace.ts';
-
-/** The birth time of a directory on a file system that has none. */
-const NO_BIRTH = '0';
 
 /** Call it before the row's local entry becomes its base. */
 export function noteIfReplaced(space: Workspace, row: Row): void {
