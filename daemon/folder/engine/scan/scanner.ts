@@ -135,7 +135,7 @@ export class Scanner {
   /** Before any other path, which their rules may cover. */
   #readGitignores(): void {
     const { exclusions, trees } = this.#space;
-    for (const path of [...exclusions.gitignores.debounce.due(), ...this.#requests.keys()]) {
+    for (const path of [...exclusions.gitignores.due(), ...this.#requests.keys()]) {
       const directory = lastName(path) === GITIGNORE ? parentOf(path) : null;
       if (directory === null) continue;
       const isScanned = directory === '' || trees.get(directory).local?.kind === 'directory';

@@ -58,6 +58,14 @@ export class GitignoreFiles {
     return this.#changed.size > 0;
   }
 
+  /** The files to read now: those whose debounce has ended, and the user's changes whose debounce was lost in a restart. */
+  due(): string[] {
+    const pending = new Set(this.debounce.paths);
+    const own = [...this.#changed].filter((directory) => this.records.all.get(directory)!.former!.isOwnChange);
+    const lost = own.map((directory) => join(directory, GITIGNORE)).filter((path) => !pending.has(path));
+    return [...this.debounce.due(), ...lost];
+  }
+
   reload(): void {
     this.records.reload();
     this.#changed.clear();
