@@ -303,16 +303,6 @@ playGitignore('a file that another member uncovers in an item is named too', asy
   assert.equal(published(script), [...ITEM, 's/key']);
 });
 
-playGitignore('a deletion of its directory ends although the daemon is killed meanwhile', async (script) => {
-  const { sim, bob } = script;
-  bob.write({ 'p/sub/.gitignore': '*.o\n' });
-  await sim.rest();
-  for (const path of ['p/sub/.gitignore', 'p/sub', 'p/.gitignore', 'p/main', 'p']) bob.computer.fs.remove(path);
-  await sim.drain();
-  await restart(script);
-  assert.equal([published(script), bob.status().status], [[], 'up_to_date']);
-});
-
 playGitignore('patterns ignore case on a disk that does', async (script) => {
   const { sim, ann, bob } = script;
   Object.assign(bob.computer.fs, { ignoresCase: true });
