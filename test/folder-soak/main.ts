@@ -114,7 +114,7 @@ async function soak(): Promise<string[]> {
   await Promise.all(
     everyone.map(({ member, group }) => member.mt('wait', group, '--timeout', String(SECRETS_WAIT_SECONDS))),
   );
-  for (const [index, one] of secrets.entries()) one.withdraw(trashOf(folders[index]!));
+  await Promise.all(secrets.map((one, index) => one.withdraw(trashOf(folders[index]!))));
   for (const folder of everyone) await removeRules(folder, folder === owner);
   await converge(everyone, 'the last sync');
 

@@ -36,11 +36,14 @@ export class Secrets {
   }
 
   /** Takes this member's secrets out of the folder, so that their rules can go. */
-  withdraw(trash: string): void {
-    const shared = this.#folder.path('shared');
+  async withdraw(trash: string): Promise<void> {
+    const [{ member }, shared] = [this.#folder, this.#folder.path('shared')];
+    // A running daemon could rename a directory between the listing and the move.
+    await member.program.kill();
     for (const path of readdirSync(shared, { recursive: true, encoding: 'utf8' }))
-      if (basename(path).startsWith(`${SECRET_PREFIX}${this.#folder.member.name}-`))
+      if (basename(path).startsWith(`${SECRET_PREFIX}${member.name}-`))
         renameSync(join(shared, path), join(trash, basename(path)));
+    await member.start();
   }
 
   async #ignores(ending: string): Promise<boolean> {
