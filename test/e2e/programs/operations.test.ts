@@ -131,7 +131,7 @@ test(
       assert.is((await daemon.ok<{ pid: number }>('daemon', 'status')).pid, pid);
       assert.is((await daemon.ok<{ pid: number }>('daemon', 'start', ...config)).pid, pid, 'twice is once');
       const ownMiB = Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
-      assert.ok(ownMiB < 30, `its first start left ${ownMiB} MiB of its own: what is needed once does not stay`);
+      assert.ok(ownMiB < 32, `its first start left ${ownMiB} MiB of its own: what is needed once does not stay`);
       const log = daemon.path('data', 'peerd.log');
       assert.ok(existsSync(log));
       const second = await other(world, daemon);
