@@ -14,6 +14,7 @@ import { RESTING, UNDER_WAY, WAITING } from '../../core/states.ts';
 import { FolderCloned, FolderMissing } from '../../rules/failures.ts';
 import { policyOf, rulesOf } from '../../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
+import { anchorSelection, followAnchors } from '../apply/anchors.ts';
 import { type Committer, NO_STEPS } from '../apply/committer.ts';
 import { resolveLost } from '../apply/lost-versions.ts';
 import { checkDiskIdentity } from '../workspace/replacements.ts';
@@ -35,6 +36,8 @@ export class Loop {
   #needsRestart = true;
   #wokenAt = -1;
   #probeCount = 0;
+  /** A freed file may have been renamed or deleted between the user's command and its turn. */
+  #hasUncheckedFreed = false;
 
   constructor(parts: Parts) {
     this.parts = parts;
@@ -216,6 +219,7 @@ export class Loop {
     const { trees, db } = this.space;
     const before = this.space.record.selection;
     db.progress.selection = after;
+    this.#hasUncheckedFreed = after.freed !== undefined;
     const isMissing = ({ local }: Row): boolean => !local || (local.kind === 'unsettled' && local.inode === '');
     for (const row of trees.below('')) {
       const { path, base, local, marks } = row;
@@ -397,6 +401,11 @@ export class Loop {
         if (!this.parts.holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
       contents.abandoned.clear();
       space.stale.clear();
+      if (this.#hasUncheckedFreed && !space.db.progress.anchors) {
+        this.#hasUncheckedFreed = false;
+        anchorSelection(space);
+        followAnchors(space);
+      }
       if (space.db.progress.staleIdentities && this.isSettled && !trees.has('unsettled'))
         delete space.db.progress.staleIdentities;
     }
