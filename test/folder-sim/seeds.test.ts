@@ -52,6 +52,7 @@ test('so do the first seeds with .gitignore files', async () => {
 const FOUND = {
   1202547: 'a row that has outlived its directory is not published',
   9204031: 'a file that is freed while its rename arrives leaves no mark at its old path',
+  9204051: 'stop_share marks no directory that has just taken the name',
   10203540: 'the deletion of a directory with a .gitignore ends although the daemon is killed meanwhile',
   10202564: 'a refused file below a .gitignore without a source reports one state',
 };

@@ -2,14 +2,15 @@
 
 import { hash as digest } from 'node:crypto';
 import type { Row } from '../../core/entries.ts';
-import { isIdentical, stopStamp } from '../../core/entries.ts';
+import { hasContent, isIdentical, stopStamp } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Parts } from '../round/parts.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export function stopSharing({ trees, contents }: Workspace, path: string): void {
   const { base, marks } = trees.get(path);
-  if (!base) return;
+  // A directory may have taken the file's name before this turn. No edit would ever end its mark.
+  if (!base || !hasContent(base.local)) return;
   trees.update(path, { marks: { ...marks, stopped: stopStamp(base.local) }, state: 'dirty' });
   // stop_share releases this name. A release by content would keep the entry in the group without a holder.
   contents.unclaim(base.local.content);
