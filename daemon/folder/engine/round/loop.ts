@@ -219,7 +219,7 @@ export class Loop {
     const { trees, db } = this.space;
     const before = this.space.record.selection;
     db.progress.selection = after;
-    this.#hasUncheckedFreed = after.freed !== undefined;
+    this.#hasUncheckedFreed = db.progress.selection.freed !== undefined;
     const isMissing = ({ local }: Row): boolean => !local || (local.kind === 'unsettled' && local.inode === '');
     for (const row of trees.below('')) {
       const { path, base, local, marks } = row;
