@@ -1,7 +1,6 @@
 // The log's clock between two commands: its value at the last one (cluster/state/model/clock.ts), plus the time since by this
-// tracker's monotonic clock. The wall clock is not used, so a wrong one has no effect.
+// tracker's monotonic clock. The wall clock is used only while nothing can be logged, so a wrong one has no lasting effect.
 import { elapsedAfter } from '../../state/lookups.ts';
-import type { Engine } from '../replication/engine.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import type { MedianClock } from './median-clock.ts';
 
@@ -10,12 +9,14 @@ const QUIET_MS_MAX = 30 * 60_000;
 /** More than a leader's wall clock and monotonic clock drift apart in that time. */
 const JUMP_MS_MAX = 10_000;
 
+type Engine = Pick<RaftEngine, 'state' | 'watch' | 'isStalled'>;
+
 export class LogClock {
-  readonly #engine: Engine & Pick<RaftEngine, 'state'>;
+  readonly #engine: Engine;
   readonly #medianClock: MedianClock;
   #appliedAtMs = performance.now();
 
-  constructor(engine: Engine & Pick<RaftEngine, 'state'>, medianClock: MedianClock) {
+  constructor(engine: Engine, medianClock: MedianClock) {
     this.#engine = engine;
     this.#medianClock = medianClock;
     engine.watch(() => {
@@ -25,7 +26,10 @@ export class LogClock {
 
   /** As `State.elapsed`. */
   get elapsedMs(): number {
-    return elapsedAfter(this.#engine.state, this.#quietMs);
+    const { state, isStalled } = this.#engine;
+    if (!isStalled) return elapsedAfter(state, this.#quietMs);
+    // Full disks may keep every tracker from leading for days, also across restarts, and links must expire meanwhile.
+    return state.elapsed + Math.floor(Math.max(this.#quietMs, this.#medianClock.nowMs() - state.now));
   }
 
   /**

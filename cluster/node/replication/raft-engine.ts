@@ -101,6 +101,11 @@ export class RaftEngine implements Engine, DriverHost {
     return this.driver.state;
   }
 
+  /** Whether no command can be applied here for now. */
+  get isStalled(): boolean {
+    return this.#leader === null || this.driver.isDiskFull;
+  }
+
   get isLeader(): boolean {
     return this.#role === 'leader';
   }
@@ -305,8 +310,7 @@ export class RaftEngine implements Engine, DriverHost {
     this.#options.channels.busySignals.tick();
     this.#ticks += ticks;
     this.#reads.retry();
-    if (this.#leader === null || this.driver.isDiskFull)
-      this.#leaderless.poll().catch((error: unknown) => this.driver.fail(error));
+    if (this.isStalled) this.#leaderless.poll().catch((error: unknown) => this.driver.fail(error));
     if (this.#ticks >= SWEEP_TICKS) {
       this.#ticks = 0;
       const nowMs = performance.now();
