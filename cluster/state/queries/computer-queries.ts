@@ -143,7 +143,7 @@ export function listLastCopies(
   const { user: caller } = requireSession(state, actor).daemon;
   const group = membersGroup(state, actor, group_id);
   const user = user_id === caller.id ? caller : requireManaged(group, caller, user_id).user;
-  const alone = lastCopiesOf(state, group, { user, fingerprint }, shortfallOf, damagedIn);
+  const alone = lastCopiesOf(state, group, { user, fingerprint }, shortfallOf, withReleased(state, damagedIn));
   const page = new FilePage<File>(actor, limit);
   for (const file of alone.files(after ? behind(after) : '')) {
     if (page.isFull) break;
@@ -167,10 +167,10 @@ export function lastCopiesOf(
     .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
   const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
   const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
-  return aloneIn(state, group, { own, absent }, shortfallOf, withReleased(state, damagedIn));
+  return aloneIn(state, group, { own, absent }, shortfallOf, damagedIn);
 }
 
-/** Adds the files that may list a holder who has given their content up. */
+/** Adds the files that may list a holder who has given their content up. There may be any number, so no command calls this. */
 function withReleased(state: State, damagedIn: DamagedIn): DamagedIn {
   return (groupId) => {
     const group = state.groups.get(groupId)!;
