@@ -85,7 +85,7 @@ test('the files that were missing when it was measured are left out, whoever com
   for (const [at, availability] of (['online', 'offline', 'offline', 'gone'] as const).entries())
     nodes[at]!.availability = availability;
   const archive = await archiveOf(nodes);
-  assert.equal(archive.missing, { count: 2, paths: ['f1', 'f3'], isGone: false });
+  assert.equal(archive.missing, { count: 2, paths: ['f1', 'f3'], isGone: false, hasUnknown: false });
   for (const node of nodes) node.availability = 'online';
   assert.ok((await bytesOf(archive)).equals(await bytesOf(await archiveOf([nodes[0]!, nodes[2]!]))));
 });
