@@ -7,7 +7,6 @@ const files = (...names: string[]): ReadonlySet<string> =>
 /** End-to-end tests that run every day: what protects people's data, then what they do most. All others are long ones: CI runs them too. */
 export const DAILY = files(
   'e2e/shares/flow',
-  'e2e/folders/folder-bases',
   'e2e/folders/folder-guard',
   'e2e/folders/folder-last-copies',
   'e2e/folders/folder-page',
@@ -15,7 +14,6 @@ export const DAILY = files(
   'e2e/folders/folder-sync',
   'e2e/gateway/gateway-flow',
   'e2e/cluster/own-cluster',
-  'e2e/transfers/transfer-resume',
 );
 /** Long proofs of what changes seldom. */
 export const LONG = files(
@@ -24,6 +22,7 @@ export const LONG = files(
   'cli/doctor',
   'cli/errors',
   'cli/man',
+  'cli/terminal',
   'cluster/admin',
   'cluster/backup-recover',
   'cluster/checkpoint',
@@ -45,10 +44,12 @@ export const LONG = files(
   'cluster/snapshot',
   'cluster/state-check',
   'cluster/tree',
+  'daemon/control/server',
   'daemon/data-plane',
   'daemon/data-plane-crowd',
   'daemon/download/lost-parts',
   'daemon/fetch/batch/batch-guards',
+  'daemon/fetch/batch/batches',
   'daemon/reader/reader',
   'daemon/trackers/client',
   'folder-sim/full-scan',
