@@ -44,6 +44,7 @@ export class Load {
         } catch (error) {
           if (!isMtError(error, 'CLOSED', 'OUTCOME_UNKNOWN', 'NO_QUORUM', 'TIMEOUT')) throw error;
           const running = this.#cluster.trackers.filter(({ process }) => process);
+          if (running.length === 0) return; // the test has failed, and reports why
           const port = running[turn++ % running.length]!.port;
           client = (await TestClient.connect(port, identity).catch(() => null)) ?? client;
         }
