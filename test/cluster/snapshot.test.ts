@@ -32,6 +32,15 @@ function firstIndex(dataDir: string): number {
   return first;
 }
 
+/** A Raft snapshot may come late, and the next one is then due only after more entries. */
+function writeUntilCut(owner, group_id: string, dataDirs: string[]): Promise<unknown> {
+  return until('the log begins later', async () => {
+    if (dataDirs.every((dataDir) => firstIndex(dataDir) > 100)) return true;
+    await owner.command('allow_edits', { group_id, everyone: false });
+    return false;
+  });
+}
+
 function manifest(fill: number): Uint8Array {
   const rows = Buffer.alloc(52, fill);
   return encodeManifest({ size: 60_000, pieceSize: 65_536, pieceCount: 1, sha1: Buffer.alloc(20, fill), rows });
@@ -48,7 +57,7 @@ test('a follower that was away too long gets a snapshot, with the manifests that
       await ann.command('share_file', { group_id: 'team', file_name: `file ${i}`, manifest: manifest(i) });
       for (let k = 0; k < 4; k++) await ann.command('create_group', { group_id: `g-${i}-${k}` });
     }
-    await until('the log begins later', () => firstIndex(cluster.dataDir(1)) > 100);
+    await writeUntilCut(ann, 'team', [cluster.dataDir(1)]);
     // A leader that has just started has nothing in memory: what is purged can only be sent as a snapshot.
     for (const number of [1, 2]) {
       await cluster.stopOne(number);
@@ -83,10 +92,7 @@ test('a follower refuses a corrupt checkpoint, and its leader then finds its own
     const ann = await (await cluster.client(1)).signUp('ann');
     await cluster.stopOne(3);
     for (let i = 0; i < 140; i++) await ann.command('create_group', { group_id: `g-${i}` });
-    await until(
-      'the log begins later',
-      () => firstIndex(cluster.dataDir(1)) > 100 && firstIndex(cluster.dataDir(2)) > 100,
-    );
+    await writeUntilCut(ann, 'g-0', [cluster.dataDir(1), cluster.dataDir(2)]);
     for (const number of [1, 2]) {
       await cluster.stopOne(number);
       await cluster.startOne(number);
