@@ -61,7 +61,80 @@ for (const rule of ['a', 'c']) {
   });
 }
 
-play('so does a keeper, which has no rules for such files', async ({ sim, bob }) => {
+play('they are in the commit that ends the item', async ({ sim, bob }) => {
+  await bob.configure({ localRules: ['c'] });
+  sh(bob, 'put s/b');
+  await sim.rest();
+  assert.match(sim.lines.find((line) => line.includes('commits [remove s,'))!, 'put s/c/a');
+});
+
+for (const parent of ['p', 'q']) {
+  play(`an ignored file follows when its rule ends while the item stays whole in ${parent}`, async (script) => {
+    const { sim, ann, bob, group } = script;
+    sh(ann, 'mv s p/s');
+    await bob.configure({ localRules: ['a'] });
+    const { fs } = bob.computer;
+    const blocker = fs.find('p/s/b')!;
+    sh(bob, 'put p/s/a');
+    await sim.rest();
+    fs.modify(blocker, { isUnreadable: true });
+    await sim.rest();
+    if (parent !== 'p') sh(bob, `mv p ${parent}`);
+    await sim.rest();
+    const content = bob.content();
+    await bob.configure({ localRules: [] });
+    assert.is(group(), `${parent}/s`);
+    fs.modify(blocker, { isUnreadable: false });
+    await sim.rest();
+    assert.equal([group(), ann.content(), bob.content()], [FILES.replaceAll('s', `${parent}/s`), content, content]);
+  });
+}
+
+for (const mode of ['two-way', 'receive'] as const) {
+  play(`a ${mode} folder hashes an item before it follows the group's unpacking`, async ({ sim, ann, bob }) => {
+    await bob.configure({ mode });
+    // The daemon stops before it has hashed the item's files.
+    bob.computer.kill();
+    bob.computer.database.exec('UPDATE manifests SET members = NULL');
+    sh(bob, `put s/${IGNORED_NAME}`);
+    sh(ann, 'rm s/c; put s/b');
+    await sim.rest();
+    bob.computer.start();
+    await sim.rest();
+    assert.equal([listing(ann), listing(bob), bob.content()['s/b']], ['s/a s/b', 's/# s/a s/b', 'ann s/b']);
+  });
+}
+
+const DOUBTS = {
+  rejoins: ({ sim }: Script) => {
+    sim.trackers.remove('bob');
+    sim.trackers.admit('bob');
+  },
+  'finds the trackers restored': ({ sim }: Script) => {
+    sim.trackers.takeBackup();
+    assert.ok(sim.trackers.recover(true));
+  },
+};
+for (const [name, happen] of Object.entries(DOUBTS)) {
+  play(`an item that was changed on both sides is merged by a folder that ${name}`, async (script) => {
+    const { sim, ann, bob, group } = script;
+    bob.computer.kill();
+    sh(bob, 'put s/a');
+    sh(ann, 'rm s/c; put s/b');
+    await sim.rest();
+    const content = { ...bob.content(), 's/b': 'ann s/b' };
+    happen(script);
+    bob.computer.start();
+    await sim.rest();
+    assert.equal(
+      [group(), ann.content(), bob.content()],
+      [FILES, content, content],
+      'an absent file may be a lost one',
+    );
+  });
+}
+
+play('a keeper, which has no rules for temporary files, tolerates one in an item', async ({ sim, bob }) => {
   await bob.configure({ mode: 'receive' });
   sh(bob, `put s/c/${IGNORED_NAME}`);
   await sim.rest();

@@ -290,6 +290,24 @@ function playGitignore(name: string, body: (script: Script) => Promise<void>): v
 }
 
 const isLeaked = (script: Script) => published(script).some((path) => path.endsWith('my.key'));
+
+playGitignore("a .gitignore that the daemon installed as it died is not the user's after a restore", async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.takeBackup();
+  const die = () => {
+    if (bob.computer.fs.find('p/src/.gitignore') && sim.onStep.delete(die)) bob.computer.diesIn = 1;
+  };
+  sim.onStep.add(die);
+  ann.write({ 'p/src/.gitignore': '!*.key\n' });
+  await sim.rest();
+  assert.is(bob.computer.engine, undefined);
+  ann.computer.kill();
+  assert.ok(sim.trackers.recover(true));
+  bob.computer.start();
+  await sim.rest();
+  assert.equal([isLeaked(script), troubles(bob)], [false, ['p/src/my.key']]);
+});
+
 const UNCOVERINGS: Record<string, (ann: Desk) => void> = {
   edits: (ann) => ann.write({ 'p/.gitignore': 'build/\n' }),
   deletes: (ann) => ann.computer.fs.remove('p/.gitignore'),

@@ -224,6 +224,30 @@ playKeeper(
   ({ sim }) => sim.trackers.setRole('bob', 'reader'),
 );
 
+for (const path of ['old', 'new']) {
+  for (const mode of ['receive', 'two-way'] as const) {
+    play(`a ${mode} folder gives back the ${path} file that it installed as it died`, { old: 'v1' }, async (script) => {
+      const { sim, ann, bob } = script;
+      await bob.configure({ mode });
+      sim.trackers.takeBackup();
+      const die = () => {
+        if (bob.content()[path] === 'v2' && sim.onStep.delete(die)) bob.computer.diesIn = 1;
+      };
+      sim.onStep.add(die);
+      await write(script, ann, { [path]: 'v2' });
+      assert.is(bob.computer.engine, undefined);
+      ann.computer.kill();
+      await restore(script);
+      await start(script, bob);
+      const content = { old: 'v1', [path]: 'v2' };
+      assert.equal(
+        [published(script), bob.content(), bob.status().status],
+        [Object.keys(content).sort(), content, 'up_to_date'],
+      );
+    });
+  }
+}
+
 play('a lost version that a keeper has only in its archive is named, and does not expire', {}, async (script) => {
   const { sim, ann, bob } = script;
   await bob.configure({ mode: 'receive' });

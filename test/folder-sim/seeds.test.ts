@@ -51,6 +51,9 @@ test('so do the first seeds with .gitignore files', async () => {
 // Faults that need one exact schedule.
 const FOUND = {
   1202547: 'a row that has outlived its directory is not published',
+  7205048: 'a keeper that dies after it installs a version recognises it after a restore',
+  8205017: "an item's ignored file is in the commit that unpacks it",
+  8230520: 'a keeper that rejoins replaces the files of an item that was unpacked meanwhile',
   9204031: 'a file that is freed while its rename arrives leaves no mark at its old path',
   9204051: 'stop_share marks no directory that has just taken the name',
   10203540: 'the deletion of a directory with a .gitignore ends although the daemon is killed meanwhile',

@@ -79,6 +79,12 @@ export interface Unapplied {
   readonly levels: readonly number[];
 }
 
+export interface FormerEntry {
+  readonly remote: Remote;
+  /** As in `Marks`. */
+  readonly listedAtMs?: number | undefined;
+}
+
 export interface Marks {
   /** The last name as the disk spells it, if that is not NFC. */
   readonly spelling?: string | undefined;
@@ -94,6 +100,8 @@ export interface Marks {
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */
   readonly incoming?: readonly Remote[] | undefined;
+  /** As `incoming`, for the entries from before the group may have lost some. Neither their ids nor their absence mean anything now. */
+  readonly formerIncoming?: readonly FormerEntry[] | undefined;
   /** The bundle that was staged for this path. A run that crashed may have installed it, and only this stamp tells it from a user's directory. */
   readonly staged?: Local | undefined;
   /** A conflict copy that stays on this computer. */
@@ -162,11 +170,12 @@ export function lastingMarks({ spelling, deselected, replacedWhileOpen }: Marks)
 }
 
 /** The marks that describe the entry and not its path. They stay with its base while it is missing, and follow it to a new path. */
-export function entryMarks({ stopped, deselected, replacedWhileOpen }: Marks): Marks {
+export function entryMarks({ stopped, deselected, replacedWhileOpen, unpacked }: Marks): Marks {
   return {
     ...(stopped && { stopped }),
     ...(deselected === 'stays' && { deselected }),
     ...(replacedWhileOpen && { replacedWhileOpen }),
+    ...(unpacked && { unpacked }),
   };
 }
 
@@ -191,6 +200,16 @@ export function isLostCopy({ local, marks }: Row): boolean {
 export function mayBeLostCopy(row: Row): boolean {
   const kind = row.marks.lost && row.local?.kind;
   return isLostCopy(row) || kind === 'unsettled' || kind === 'ignored' || kind === 'problem';
+}
+
+/** Whether the disk has a directory in the place of the group's bundle, which is its base. */
+export function isUnpacking({ base, local, remote }: Row): boolean {
+  return remote?.kind === 'bundle' && local?.kind === 'directory' && isSame(remote, base?.local);
+}
+
+/** Whether the base is a bundle, and both the disk and the group have a directory in its place. */
+export function isUnpackedOnBoth({ base, local, remote }: Row): boolean {
+  return base?.local.kind === 'bundle' && local?.kind === 'directory' && remote?.kind === 'directory';
 }
 
 /** Whether the row is an ignored part of a bundle that is being unpacked, and has the bundle's bytes. */

@@ -15,6 +15,8 @@ import {
   isLitter,
   isLostCopy,
   isSame,
+  isUnpackedOnBoth,
+  isUnpacking,
   isWithdrawn,
   type Local,
   mtimeMsOf,
@@ -51,12 +53,14 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   // The move brings the bases below it. Acting without one could delete a file whose base then makes that look like the user's deletion.
   if (local && !base && situation.ancestors.some(({ state }) => state === 'moving')) return rest('waiting');
   if (isUnbundled(row)) return { op: 'unbundle' };
+  // If the group's directory succeeds the bundle, the bundle's files are still the bases of those below.
+  if (marks.unverified && isUnpackedOnBoth(row)) return { op: 'ask' };
   if (local && remote && isSame(local, remote)) return agree(situation, local, remote);
   const installed = marks.incoming?.find((version) => isSame(version, local) && !isSame(local, base?.local));
   if (local && installed) return { op: 'record', base: { local, remote: installed } };
-  if (local && marks.unverified) return { op: 'ask' };
+  if (local && marks.unverified) return recordFormer(row, local) ?? { op: 'ask' };
 
-  const isLocalChanged = !isSame(local, base?.local);
+  const isLocalChanged = !isSame(local, base?.local) || followsUnpacking(situation);
   const isRemoteChanged = !isSame(remote, base?.remote);
   if (policy.mode === 'send') return sendOnly(situation, isLocalChanged, isRemoteChanged);
   if (!local) return missingHere(situation, remote!, isRemoteChanged);
@@ -74,13 +78,28 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
  * The base after the trackers answered whether an unverified local entry is an old copy.
  * @param listedRevision the revision that their present log had when this folder last saw its base listed; 0 if that is not known.
  */
-export function baseAfterAsking({ base, local, remote }: Row, isPast: boolean, listedRevision: number): Base | null {
+export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: number): Base | null {
+  const { base, local, remote } = row;
+  if (isUnpackedOnBoth(row)) return isPast ? base : null;
   if (isPast) return { local: local!, remote: assumedRemote(local!) };
   if (!remote || !base) return null;
   if (isSame(base.remote, remote)) return base;
   // The group went back to an entry that the base had replaced. A later one may be a newer text that somebody has published again.
   const isOlder = remote.kind === base.remote.kind && remote.revision <= listedRevision;
   return isOlder ? baseOfEdit(remote) : null;
+}
+
+/** A crashed run has installed an entry that the group may have lost since. The row becomes what it would be had that run recorded it. */
+function recordFormer({ base, marks }: Row, local: Local): Step | null {
+  const former = marks.formerIncoming?.findLast(({ remote }) => isSame(remote, local));
+  if (!former || isSame(local, base?.local)) return null;
+  const { remote, listedAtMs } = former;
+  const lost = { kind: remote.kind, content: remote.content, publisher: remote.publisher };
+  return {
+    op: 'record',
+    base: unconfirmed({ local, remote }),
+    marks: { ...marks, formerIncoming: undefined, listedAtMs, lost },
+  };
 }
 
 /** The base against which a local entry with another content is an edit of this remote one. */
@@ -124,6 +143,15 @@ function unpackedStep(situation: Situation, rule: string): Step | null {
   // Also a missing file keeps its base meanwhile, without which no scan would find it again in an ignored directory.
   if (whole) return whole.local?.kind === 'directory' ? { op: 'rest', state: 'ignored', rule } : null;
   return isAsBundled(row) ? changedHere(situation, row.local!) : null;
+}
+
+/**
+ * Whether the row is such a part whose rule has ended. Its base is the bundle's, so the group's lack of it is no deletion, unless the group's
+ * bundle is to replace the directory.
+ */
+function followsUnpacking({ row, ancestors }: Situation): boolean {
+  if (row.remote || !isAsBundled(row)) return false;
+  return ancestors.every((above) => above.remote?.kind !== 'bundle' || isUnpacking(above));
 }
 
 /** The scanner keeps reading an ignored path that has a base, so its local entry may be of any kind. */

@@ -1,6 +1,6 @@
 // What the reconciler decides for one path, and the policy that it decides by.
 
-import { type Base, isIdentical, type Problem, type Remote, type Row } from './entries.ts';
+import { type Base, isIdentical, type Marks, type Problem, type Remote, type Row } from './entries.ts';
 import type { RowState } from './states.ts';
 
 export type Mode = 'two-way' | 'send' | 'receive';
@@ -51,8 +51,8 @@ export type Step =
   /** The directory was a bundle until somebody else changed it: each of its files gets a base. */
   | { readonly op: 'unbundle' }
   | { readonly op: 'problem'; readonly problem: Problem }
-  /** Replaces the base; the row is then reconciled again. */
-  | { readonly op: 'record'; readonly base: Base | null }
+  /** Replaces the base; the row is then reconciled again. Without `marks`, only the lasting ones stay. */
+  | { readonly op: 'record'; readonly base: Base | null; readonly marks?: Marks }
   /** Disk and group have both moved the entry: only the bases follow, to its place on the disk. That is `to`, or else the row's path. */
   | { readonly op: 'rebase'; readonly from: string; readonly to?: string }
   /** Asks the trackers whether the local entry is an old copy. */

@@ -14,11 +14,6 @@ import type { Member } from '../store/contents.ts';
 import { membersOf } from '../workspace/bundle-contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** Whether the disk has a directory in the place of the group's bundle, which is its base. */
-export function isUnpacking({ base, local, remote }: Row): boolean {
-  return remote?.kind === 'bundle' && local?.kind === 'directory' && isSame(remote, base?.local);
-}
-
 /** Has the ignored files of the bundle read. @returns the step to take instead of unpacking; null if every file can follow. */
 export function prepareUnpacking(space: Workspace, scanner: Scanner, row: Row): Step | null {
   const { trees, policy } = space;
@@ -51,9 +46,11 @@ function staysWhole(inner: string, why: keyof typeof STAYS_WHOLE): Step {
   return problem('FILE_EXISTS', STAYS_WHOLE[why](inner));
 }
 
-/** The unpacking is in the next commit, so the ignored files may follow. */
-export function wakeIgnoredMembers({ trees }: Workspace, { path }: Row): void {
-  for (const member of trees.ignoredBelow(path)) if (trees.get(member).marks.unpacked) trees.setState(member, 'dirty');
+/** The unpacking is in the next commit, so the ignored files may follow. @returns their paths, parents first. */
+export function wakeIgnoredMembers({ trees }: Workspace, { path }: Row): string[] {
+  const members = trees.ignoredBelow(path).filter((member) => trees.get(member).marks.unpacked);
+  for (const member of members) trees.setState(member, 'dirty');
+  return members.sort();
 }
 
 /**

@@ -6,11 +6,12 @@ import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
 import {
-  type Base,
   hasContent,
   isAsBundled,
   isDelayedEviction,
   isSame,
+  isUnpackedOnBoth,
+  isUnpacking,
   lastingMarks,
   mayBeLostCopy,
   type Row,
@@ -22,7 +23,7 @@ import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { attempt } from '../apply/attempt.ts';
 import { adoptMove } from '../apply/rebase.ts';
-import { isUnpacking, prepareUnpacking, wakeIgnoredMembers } from '../apply/unpacking.ts';
+import { prepareUnpacking, wakeIgnoredMembers } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
 import { inPurgedBundles } from '../workspace/bundle-origins.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
@@ -42,6 +43,8 @@ class Batch {
   readonly #asked: Row[] = [];
   /** Files that are published unless their content was purged. */
   readonly #suspects: Row[] = [];
+  /** The ignored files of the bundles that this batch unpacks. They go into the same commit, or the group would lack them meanwhile. */
+  readonly #followers: string[] = [];
   readonly #strays: Strays;
 
   constructor(parts: Parts, removals: boolean) {
@@ -66,7 +69,17 @@ class Batch {
   async #reconcileRows(): Promise<void> {
     const { space, publisher } = this.#parts;
     const state = this.#removals ? 'removing' : 'dirty';
-    for (const { path } of space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC')) {
+    const rows = space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC');
+    await this.#reconcileEach(
+      rows.map(({ path }) => path),
+      state,
+    );
+    if (!publisher.isFull) await this.#reconcileEach(this.#followers, 'dirty');
+  }
+
+  async #reconcileEach(paths: readonly string[], state: Row['state']): Promise<void> {
+    const { space, publisher } = this.#parts;
+    for (const path of paths) {
       if (space.trees.get(path).state === state) this.#reconcile(path);
       if (publisher.isFull) break;
       if (space.clock.isSliceOver()) await this.#pause();
@@ -125,7 +138,7 @@ class Batch {
         trees.update(path, { state: 'problem', problem: step.problem, marks: { ...row.marks, rule: undefined } });
         return false;
       case 'record':
-        this.#record(row, step.base);
+        this.#record(row, step);
         return true;
       case 'rebase':
         adoptMove(space, step.from, step.to ?? path);
@@ -165,7 +178,7 @@ class Batch {
     else publisher.add(row, step);
     if (space.trees.get(row.path).state !== 'publishing') return;
     guard.onPublishing(row, step);
-    if (isUnpacking(row)) wakeIgnoredMembers(space, row);
+    if (isUnpacking(row)) for (const path of wakeIgnoredMembers(space, row)) this.#followers.push(path);
   }
 
   #awaitsConfirmation(row: Row, step: PublishStep): boolean {
@@ -237,22 +250,30 @@ class Batch {
     if (space.exclusions.reviewUncovered(row)) scanner.request(row.path, true);
   }
 
-  #record(row: Row, base: Base | null): void {
+  #record(row: Row, { base, marks = lastingMarks(row.marks) }: Extract<Step, { op: 'record' }>): void {
     const { space } = this.#parts;
     noteIfReplaced(space, row);
     // The user's file becomes the base, so it must survive a power cut as it is.
     const isKnown = base && row.base && isSame(row.base.local, base.local) && row.base.local.inode === base.local.inode;
     if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');
-    space.trees.update(row.path, { base, marks: lastingMarks(row.marks) });
+    space.trees.update(row.path, { base, marks });
   }
 
   async #ask(): Promise<void> {
     const { space } = this.#parts;
-    const items = this.#asked.map(({ path, base, local, marks: { listedAtMs } }) => ({
-      path,
-      hash: hasContent(local) ? hashBytesOf(local!.content) : null,
-      ...(listedAtMs && space.db.progress.cursor && isSame(local, base?.local) && { listed_at: listedAtMs }),
-    }));
+    const items = this.#asked.map((row) => {
+      const {
+        path,
+        base,
+        marks: { listedAtMs },
+      } = row;
+      const local = isUnpackedOnBoth(row) ? base!.local : row.local;
+      return {
+        path,
+        hash: hasContent(local) ? hashBytesOf(local!.content) : null,
+        ...(listedAtMs && space.db.progress.cursor && isSame(local, base?.local) && { listed_at: listedAtMs }),
+      };
+    });
     space.disk.release();
     const past = [...(await space.trackers.checkPast(items))];
     if (space.policy.mode === 'send' && space.db.progress.purged !== undefined) await this.#keepOnlyPurged(items, past);
@@ -264,7 +285,8 @@ class Batch {
       const outdated = past[index] ? true : undefined;
       if (outdated) space.relyOn(space.diskPath(path), row.local.kind === 'file');
       const lost = outdated ? undefined : row.marks.lost;
-      const marks = { ...row.marks, unverified: undefined, listedAtMs: undefined, outdated, lost } as const;
+      const answered = { unverified: undefined, listedAtMs: undefined, formerIncoming: undefined };
+      const marks = { ...row.marks, ...answered, outdated, lost } as const;
       const base = baseAfterAsking(row, past[index]!, revisions.get(row.marks.listedAtMs) ?? 0);
       space.trees.update(path, { base, marks, state: 'dirty' });
     }

@@ -10,7 +10,7 @@ import { GroupReplaced } from '../../rules/failures.ts';
 import { keepLostRules } from '../../rules/kept-rules.ts';
 import { anchorOverRestore, anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
 import { moveRemoteBelow } from '../apply/rebase.ts';
-import { setRemote } from '../workspace/remote-tree.ts';
+import { isUnapplied, setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { noteIfOnlyArchived } from './lost-in-archive.ts';
 
@@ -167,7 +167,8 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
       lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(row),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
-    const marks = { ...row.marks, incoming: undefined, ...(row.local && doubt) };
+    const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs);
+    const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(row.local && doubt) };
     trees.update(row.path, {
       base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
       remote: null,
@@ -180,6 +181,17 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     for (const file of page) archived.put({ ...file, fate: 'unreceived' });
   }
   space.contents.claimAll();
+}
+
+/** @param listedAtMs when the remote tree was last complete. */
+function formerIncomingOf(row: Row, listedAtMs: number | undefined): Marks['formerIncoming'] {
+  const { formerIncoming = [], incoming = [] } = row.marks;
+  const entries = [
+    ...formerIncoming,
+    ...incoming.map((remote) => ({ remote })),
+    ...(isUnapplied(row) ? [{ remote: row.remote!, listedAtMs }] : []),
+  ].filter(({ remote }) => remote.kind !== 'directory');
+  return entries.length > 0 ? entries : undefined;
 }
 
 function lostOf({ base, marks }: Row): Marks['lost'] {

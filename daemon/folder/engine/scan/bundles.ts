@@ -15,6 +15,10 @@ export class Bundles {
   readonly #space: Workspace;
   /** By the bundle's hash. null: it is being read. */
   readonly #jobs = new Map<string, Member[] | null>();
+  /** By the hash of a bundle that is being read: what to call for each of its directories when that has ended. */
+  readonly #waiters = new Map<string, Map<string, () => void>>();
+  /** The bundles that could not be read. */
+  readonly #failed = new Set<string>();
 
   constructor(space: Workspace) {
     this.#space = space;
@@ -36,8 +40,22 @@ export class Bundles {
       .then((members) => {
         if (members) this.#jobs.set(hash, members);
         else this.#jobs.delete(hash);
+        if (members) this.#failed.delete(hash);
+        else this.#failed.add(hash);
+        for (const onDone of this.#waiters.get(hash)?.values() ?? []) onDone();
+        this.#waiters.delete(hash);
         wake();
       });
+  }
+
+  /** Whether the files of this unchanged bundle are still being hashed. If so, `onDone` is called when that has ended or failed. */
+  isHashing(diskPath: string, bundle: Local, onDone: () => void): boolean {
+    const hash = bundle.content;
+    this.collect();
+    if (!this.#failed.has(hash)) this.onSeen(diskPath, bundle);
+    if (!this.#jobs.has(hash)) return false;
+    this.#waiters.set(hash, (this.#waiters.get(hash) ?? new Map()).set(diskPath, onDone));
+    return true;
   }
 
   /** Stores what has been read. */
@@ -49,16 +67,18 @@ export class Bundles {
   }
 
   /** Without the hashes, every file in the directory counts as new. */
-  unbundle({ path, base, local }: Row): void {
+  unbundle({ path, base, local, marks: { outdated } }: Row): void {
     const { trees, contents, policy } = this.#space;
     const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
     for (const member of contents.members(base!.local.content)) {
       const row = trees.get(join(path, member[0]));
+      // After a restore or a departure, the group may have lost a file that nobody deleted. It stays new, and is published.
+      if (outdated && !row.remote) continue;
       // Somebody else has decided which files the group keeps.
       if (row.marks.unpacked) trees.update(row.path, { marks: { ...row.marks, unpacked: undefined }, state: 'dirty' });
       if (row.base) continue;
       const isIgnored = policy.ignoredBy(row.path, member[1] === 'directory') !== null;
-      const marks = began === BUNDLED ? { ...row.marks, unverified: undefined } : row.marks;
+      const marks = began === BUNDLED || outdated ? { ...row.marks, unverified: undefined } : row.marks;
       trees.update(row.path, { base: baseOfMember(member, isIgnored ? UNCONFIRMED : began), marks, state: 'dirty' });
     }
     trees.update(path, {

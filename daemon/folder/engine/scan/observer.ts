@@ -9,10 +9,11 @@ import { isSame, LITTER, type Local, NO_LOCAL, type Row } from '../../core/entri
 import { MESSAGES } from '../../core/messages.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, type Stat, symlinkEntry } from '../../ports/disk.ts';
 import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
-import { extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
+import { type Extra, extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
 import { noteBundleOrigins } from '../workspace/bundle-origins.ts';
 import type { Debounce } from '../workspace/debounce.ts';
 import type { Workspace } from '../workspace/workspace.ts';
+import type { Bundles } from './bundles.ts';
 import type { Hasher } from './hasher.ts';
 import { confirmImported } from './imported.ts';
 import { hasLitterContent } from './litter.ts';
@@ -24,6 +25,7 @@ export interface ObserverParts {
   readonly space: Workspace;
   readonly debounce: Debounce;
   readonly hasher: Hasher;
+  readonly bundles: Bundles;
   /** Asks for another scan of a path. */
   readonly rescan: (path: string) => void;
 }
@@ -124,7 +126,7 @@ function describeFile(
   return fileEntry(stat, hash);
 }
 
-function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string, stat: Stat): Local {
+function describeDirectory({ space, bundles, rescan }: ObserverParts, row: Row, diskPath: string, stat: Stat): Local {
   const { disk, trees } = space;
   // It holds the files of a folder that was ended, or that another daemon syncs.
   if (disk.stat(`${diskPath}/${PRIVATE_DIRECTORY}`))
@@ -138,7 +140,11 @@ function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string,
   const bundle = [installed, row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
     (local) => local?.kind === 'bundle',
   );
-  if (bundle && isStillBundle(space, row, diskPath, bundle)) return bundle;
+  const extras = bundle && scanBundle(space, diskPath, bundle);
+  if (extras && !mustDissolve(space, row, extras)) return bundle;
+  // Without their hashes its files would count as new, and those that the group has deleted would return.
+  if (extras && bundles.isHashing(diskPath, bundle, () => rescan(row.path)))
+    return { ...NO_LOCAL, inode: stat.inode, birth: stat.birth };
   if (bundle) noteBundleOrigins(space, bundle.content);
   const volume = disk.volumeOf(diskPath);
   const base = row.base?.local;
@@ -150,12 +156,13 @@ function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string,
   return directoryEntry(stat, volume);
 }
 
-function isStillBundle(space: Workspace, row: Row, root: string, bundle: Local): boolean {
+/** @returns its extras, or null if the bundle has changed. */
+function scanBundle(space: Workspace, root: string, bundle: Local): Extra[] | null {
   const { disk, exclusions } = space;
   const extras = extrasIn(space, root, bundle, (directory) => {
     disk.watch(directory);
     exclusions.refresh(directory.normalize());
   });
   for (const { diskPath, isDirectory } of extras ?? []) exclusions.onIgnored(diskPath.normalize(), isDirectory, false);
-  return extras !== null && !mustDissolve(space, row, extras);
+  return extras;
 }

@@ -44,7 +44,7 @@ export class Scanner {
     this.#bundles = bundles;
     this.#space = space;
     this.debounce = new Debounce(space.clock);
-    this.#parts = { space, debounce: this.debounce, hasher, rescan: (path) => this.request(path) };
+    this.#parts = { space, debounce: this.debounce, hasher, bundles, rescan: (path) => this.request(path) };
   }
 
   get hasRequests(): boolean {
@@ -358,6 +358,6 @@ export class Scanner {
 }
 
 function marksOfMissing({ base, marks }: Row): Marks {
-  const { incoming, rule, unpacked } = marks;
-  return base ? { incoming, rule, unpacked, ...entryMarks(marks) } : { incoming };
+  const { incoming, formerIncoming, rule } = marks;
+  return { incoming, formerIncoming, ...(base && { rule, ...entryMarks(marks) }) };
 }

@@ -161,7 +161,7 @@ export function encodeChanges(stored: Row | null, row: Row): { mask: number; val
 
 /** A row without any of the three entries is deleted. */
 export function isStored({ base, local, remote, marks }: Row): boolean {
-  return Boolean(base || local || remote || marks.incoming);
+  return Boolean(base || local || remote || marks.incoming || marks.formerIncoming);
 }
 
 /** Whether the disk lacks the group's state of this path. */

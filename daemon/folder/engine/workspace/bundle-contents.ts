@@ -65,7 +65,5 @@ export function mustDissolve(space: Workspace, { path, base, remote }: Row, extr
   if (base?.local.kind !== 'bundle' || !remote || remote.kind === 'bundle') return false;
   const isIgnored = ([inner, kind]: Member): boolean =>
     space.policy.ignoredBy(join(path, inner), kind === 'directory') !== null;
-  return (
-    extras.length > 0 || (remote.kind === 'directory' && space.contents.members(base.local.content).some(isIgnored))
-  );
+  return extras.length > 0 || (remote.kind === 'directory' && membersOf(space, base.local.content).some(isIgnored));
 }

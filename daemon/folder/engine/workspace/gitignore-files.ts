@@ -163,7 +163,8 @@ export class GitignoreFiles {
     const isAsRead =
       local?.kind === 'unsettled' || local?.kind === 'problem' || (stat ? hasStamp(local, stat) : local === null);
     // A run that crashed may have applied a change that the group has taken back since.
-    return isAsRead && isSame(remote, base?.remote) && remote?.began === base?.remote.began && !marks.incoming;
+    if (marks.incoming || marks.formerIncoming) return false;
+    return isAsRead && isSame(remote, base?.remote) && remote?.began === base?.remote.began;
   }
 
   #store(directory: string, file: GitignoreFile): void {

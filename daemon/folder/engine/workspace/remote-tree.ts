@@ -1,6 +1,6 @@
 // Writes an entry of the group's tree into its row.
 
-import { isIdentical, isSame, type Remote } from '../../core/entries.ts';
+import { isIdentical, isSame, type Remote, type Row } from '../../core/entries.ts';
 import { stateAfterLoss } from '../../core/steps.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -10,10 +10,14 @@ const INCOMING_MAX = 4;
 export function setRemote({ trees }: Workspace, path: string, remote: Remote | null): void {
   const row = trees.get(path);
   if (isIdentical(row.remote, remote)) return;
-  const isUnapplied = row.remote !== null && !isSame(row.remote, row.base?.remote) && row.state !== 'unselected';
-  const incoming = isUnapplied
+  const incoming = isUnapplied(row)
     ? [...(row.marks.incoming ?? []).slice(0, INCOMING_MAX - 1), row.remote!]
     : row.marks.incoming;
   const state = remote ? 'dirty' : stateAfterLoss({ ...row, remote });
   trees.update(path, { remote, marks: { ...row.marks, incoming }, state });
+}
+
+/** Whether the row's remote entry is still to be installed, as far as the row knows. */
+export function isUnapplied({ base, remote, state }: Row): boolean {
+  return remote !== null && !isSame(remote, base?.remote) && state !== 'unselected';
 }
