@@ -117,22 +117,33 @@ const DOUBTS = {
 };
 for (const [name, happen] of Object.entries(DOUBTS)) {
   play(`an item that was changed on both sides is merged by a folder that ${name}`, async (script) => {
-    const { sim, ann, bob, group } = script;
+    const { sim, ann, bob } = script;
     bob.computer.kill();
     sh(bob, 'put s/a');
     sh(ann, 'rm s/c; put s/b');
     await sim.rest();
+    // A file that the group lacks may be a lost one.
     const content = { ...bob.content(), 's/b': 'ann s/b' };
     happen(script);
     bob.computer.start();
     await sim.rest();
-    assert.equal(
-      [group(), ann.content(), bob.content()],
-      [FILES, content, content],
-      'an absent file may be a lost one',
-    );
+    assert.equal([ann.content(), bob.content()], [content, content]);
   });
 }
+
+play('a member who rejoins publishes the files of an unpacked item that left with another member', async (script) => {
+  const { sim, ann, bob, group } = script;
+  bob.computer.kill();
+  sh(bob, 'put s/b');
+  sh(ann, 'put s/b');
+  await sim.rest();
+  ann.computer.kill();
+  sim.trackers.remove('ann');
+  DOUBTS.rejoins(script);
+  bob.computer.start();
+  await sim.rest();
+  assert.is(group(), FILES);
+});
 
 play('a keeper, which has no rules for temporary files, tolerates one in an item', async ({ sim, bob }) => {
   await bob.configure({ mode: 'receive' });

@@ -6,6 +6,7 @@ import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
 import {
+  BUNDLED,
   hasContent,
   isAsBundled,
   isDelayedEviction,
@@ -282,6 +283,7 @@ class Batch {
       const row = space.trees.get(path);
       if (!row.local) continue;
       past[index] &&= !isCurrentElsewhere(row, space.trees);
+      past[index] ||= isReplacedMember(row);
       const outdated = past[index] ? true : undefined;
       if (outdated) space.relyOn(space.diskPath(path), row.local.kind === 'file');
       const lost = outdated ? undefined : row.marks.lost;
@@ -289,6 +291,11 @@ class Batch {
       const marks = { ...row.marks, ...answered, outdated, lost } as const;
       const base = baseAfterAsking(row, past[index]!, revisions.get(row.marks.listedAtMs) ?? 0);
       space.trees.update(path, { base, marks, state: 'dirty' });
+    }
+    // After the answers for the files below it, which would drop their new bases.
+    for (const row of this.#asked.map(({ path }) => space.trees.get(path)).filter(isUnpackedOnBoth)) {
+      noteIfReplaced(space, row);
+      this.#parts.bundles.unbundle(row, true);
     }
     this.#parts.guard.invalidate();
   }
@@ -314,6 +321,11 @@ class Batch {
     for (const index of doubtful) past[index] = false;
     for (const [at, index] of files.entries()) past[index] = verdicts[at]!.at_path;
   }
+}
+
+/** Whether the group has another entry in place of an unchanged part of a bundle. The trackers never had that part by itself. */
+function isReplacedMember({ base, local, remote }: Row): boolean {
+  return base?.remote.began === BUNDLED && remote !== null && isSame(local, base.local);
 }
 
 /** The step of a folder that was ended: it reports which of its files are unchanged, and nothing else. */

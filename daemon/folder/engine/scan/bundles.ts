@@ -66,19 +66,24 @@ export class Bundles {
     }
   }
 
-  /** Without the hashes, every file in the directory counts as new. */
-  unbundle({ path, base, local, marks: { outdated } }: Row): void {
+  /**
+   * Without the hashes, every file in the directory counts as new.
+   * @param wasAsked after a restore or a departure, the trackers have confirmed that their directory succeeds the bundle.
+   */
+  unbundle({ path, base, local, marks: { outdated } }: Row, wasAsked = false): void {
     const { trees, contents, policy } = this.#space;
     const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
     for (const member of contents.members(base!.local.content)) {
       const row = trees.get(join(path, member[0]));
-      // After a restore or a departure, the group may have lost a file that nobody deleted. It stays new, and is published.
-      if (outdated && !row.remote) continue;
+      // The group may have lost a file that nobody deleted. It stays new, and is published.
+      if (wasAsked && !row.remote) continue;
       // Somebody else has decided which files the group keeps.
       if (row.marks.unpacked) trees.update(row.path, { marks: { ...row.marks, unpacked: undefined }, state: 'dirty' });
       if (row.base) continue;
       const isIgnored = policy.ignoredBy(row.path, member[1] === 'directory') !== null;
-      const marks = began === BUNDLED || outdated ? { ...row.marks, unverified: undefined } : row.marks;
+      // The trackers know only the bundle, so their answer about it stands for its files.
+      const isVerified = began === BUNDLED || (outdated && row.remote !== null);
+      const marks = isVerified ? { ...row.marks, unverified: undefined } : row.marks;
       trees.update(row.path, { base: baseOfMember(member, isIgnored ? UNCONFIRMED : began), marks, state: 'dirty' });
     }
     trees.update(path, {
