@@ -19,7 +19,9 @@ function members(world: World, ...args: string[]): Promise<{ number: number }> {
   });
   return new Promise((resolve, reject) => {
     child.on('close', (code) =>
-      code === 0 ? resolve(JSON.parse(stdout)) : reject(new Error(`members: exit ${code}`)),
+      code === 0
+        ? resolve(JSON.parse(stdout))
+        : reject(new Error(`members ${args.join(' ')}: exit ${code}, ${stdout}`)),
     );
   });
 }
