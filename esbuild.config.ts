@@ -113,6 +113,8 @@ for (const folder of chosen) {
     bundle: true,
     platform: 'node',
     target: 'node24',
+    // Node 24 has `using`. esbuild's own form of it, in a loop, throws the error of an earlier pass again.
+    supported: { using: true },
     sourcemap: 'linked',
     logLevel: 'warning',
     ...PROGRAMS[folder],

@@ -1,6 +1,6 @@
 // Building while programs start (the first `npx mt` of a new npm cache builds again) never leaves a file missing or half there.
 import { spawn } from 'node:child_process';
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -33,6 +33,11 @@ test('files are replaced at once while several builds run', async () => {
   }
   await Promise.all(ends);
   assert.ok(looks > 100, `${looks} looks`);
+});
+
+test('the bundles leave `using` to Node', () => {
+  for (const file of FILES) assert.not.ok(readFileSync(file, 'utf8').includes('_hasError'), file);
+  assert.match(readFileSync(FILES[0]!, 'utf8'), /\busing \w+=/);
 });
 
 test.run();

@@ -3,7 +3,7 @@
 import { parseAddress } from '../../codec/auth/tracker-info.ts';
 import type { AdminAction } from '../../codec/cluster/admin-api.ts';
 import type { TrackerAt } from '../../codec/cluster/tracker-channel.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
 import { warnOnStderr } from '../../codec/text/warning.ts';
 import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
@@ -27,27 +27,14 @@ export const members: Subcommand = {
       return;
     }
     const action = parseAction(verb, what);
-    let askedCount = 0;
     const { number } = await withCluster(values, env, async (cluster, infoPath) => {
-      const isRepeated = askedCount++ > 0;
-      const result = await cluster.call('administer', { action }, { timeoutMs: ADMIN_MS }).catch(async (error) => {
-        // A tracker that passes on its own removal may stop before it has answered. The next one then finds it removed.
-        const mayBeDone = isRepeated && action.type === 'remove_member' && isMtError(error, 'NO_SUCH_MEMBER');
-        if (mayBeDone && (await hasHad(cluster, action.number))) return { number: action.number };
-        throw error;
-      });
+      const result = await cluster.call('administer', { action }, { timeoutMs: ADMIN_MS });
       if (action.type === 'add_member') await appendTo(infoPath, cluster, { ...result, ...action.address });
       return result;
     });
     process.stdout.write(json ? `${JSON.stringify({ number })}\n` : done(action, number));
   },
 };
-
-/** Whether the number was ever given. Removed trackers stay in the list. */
-async function hasHad(cluster: AdminConnection, number: number): Promise<boolean> {
-  const { trackers } = await cluster.call('members', {}, { timeoutMs: ADMIN_MS });
-  return trackers.some((tracker) => tracker.number === number);
-}
 
 /** The tracker that answers may be a follower that has not heard of the new one yet. */
 async function appendTo(infoPath: string, cluster: AdminConnection, added: TrackerAt): Promise<void> {
