@@ -103,6 +103,7 @@ async function bundleItself(): Promise<string> {
     packages: 'external',
     platform: 'node',
     target: 'node24',
+    supported: { using: true },
     format: 'esm',
     logLevel: 'warning',
   });
