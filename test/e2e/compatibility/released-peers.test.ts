@@ -51,10 +51,12 @@ test(
       if (release === '0.1.0') return;
       await world.group(synced, ann, old);
       const [a, b] = [await new Folder(ann, synced).sync(), new Folder(old, synced)];
-      b.write({});
-      if (release === '0.2.0') await b.ok('keep', b.root).then(() => old.ok('watch', b.root, synced));
+      // In one directory, the keeper of 0.2.0 may fetch a file's first version while its watch publishes the second.
+      const outbox = release === '0.2.0' ? new Folder(old, synced, old.path('outbox')) : b;
+      for (const folder of [b, outbox]) folder.write({});
+      if (release === '0.2.0') await b.ok('keep', b.root).then(() => old.ok('watch', outbox.root, synced));
       else await b.sync();
-      await Promise.all([syncFiles(a, b), syncFiles(b, a)]);
+      await Promise.all([syncFiles(a, b), syncFiles(outbox, a)]);
     };
     await Promise.all(['0.1.0', '0.2.0', '0.3.0', '0.4.0'].map(withRelease));
     assert.not.match(world.logs(), /banned|broke the protocol/);
