@@ -46,7 +46,7 @@ async function share(ann: Folder): Promise<void> {
 }
 
 /** Changes a byte and keeps the modification time, as a failing disk does. */
-function rot(path: string, position: number): void {
+function corruptByte(path: string, position: number): void {
   execFileSync('touch', ['-r', path, `${path}.times`]);
   const bytes = readFileSync(path);
   bytes[position]! ^= 1;
@@ -56,12 +56,12 @@ function rot(path: string, position: number): void {
 }
 
 /** Shares the bytes under names with this prefix, and then corrupts them. */
-async function shareRotten(ann: Folder, prefix: string): Promise<void> {
-  const directory = new Folder(ann.member, ann.group, ann.member.path(`rotten-${ann.group}`));
+async function shareCorrupt(ann: Folder, prefix: string): Promise<void> {
+  const directory = new Folder(ann.member, ann.group, ann.member.path(`corrupt-${ann.group}`));
   for (const { reader, size, name } of FILES) {
     directory.write({ [prefix + name]: textOf(ann.group, reader, size) });
     await ann.upload(directory.path(prefix + name));
-    rot(directory.path(prefix + name), 500);
+    corruptByte(directory.path(prefix + name), 500);
   }
 }
 
@@ -71,8 +71,11 @@ const follow = async (ann: Folder) => await (await ann.sync('--skip', 'want')).o
 const KINDS: Record<string, Kind> = {
   share: { make: share, served: ['cat-large'] },
   // The corrupt copy is the first by its name and by its age.
-  'corrupt-then-share': { make: (ann) => shareRotten(ann, '0').then(() => share(ann)), served: ['cat-large'] },
-  'corrupt-then-bundle': { make: (ann) => shareRotten(ann, '0').then(() => ann.upload(loose(ann).root)), served: null },
+  'corrupt-then-share': { make: (ann) => shareCorrupt(ann, '0').then(() => share(ann)), served: ['cat-large'] },
+  'corrupt-then-bundle': {
+    make: (ann) => shareCorrupt(ann, '0').then(() => ann.upload(loose(ann).root)),
+    served: null,
+  },
   earlier: {
     served: ['cat-large', '--version', '1'],
     async make(ann) {
