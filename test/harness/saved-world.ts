@@ -1,6 +1,6 @@
 // A stopped world as one file (test/fixtures/*.json.br): the data directories of its programs and its users' folders.
 // A daemon's database records absolute paths, inodes and mtimes, which no copy keeps. Restoring rewrites them, so that the daemon finds
-// every file as it left it.
+// every file as it left it. Archived files keep the age that they had when the world was saved; they would otherwise expire with the fixture.
 import {
   chmodSync,
   existsSync,
@@ -73,6 +73,18 @@ export function restoreWorld(archive: string, root: string): void {
   }
   for (const database of globSync('*/data/folders/*.sqlite', { cwd: root }))
     restamp(join(root, database), root, byInode);
+  const savedAtMs = Math.max(...saved.entries.map(({ mtimeNs }) => Number(mtimeNs) / 1e6));
+  for (const database of globSync(['*/data/peerd.sqlite', '*/data/folders/*.sqlite'], { cwd: root }))
+    postponeExpiry(join(root, database), Math.floor(Date.now() - savedAtMs));
+}
+
+/** The trackers need no such change: their clock advances only while they run. */
+function postponeExpiry(path: string, byMs: number): void {
+  const db = new Database(path);
+  const hasTable = db.prepare("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?");
+  for (const [table, column] of Object.entries({ archive: 'archived_at', earlier_copies: 'added_at' }))
+    if (hasTable.get(table)) db.prepare(`UPDATE ${table} SET ${column} = ${column} + ?`).run(byMs);
+  db.close();
 }
 
 /** A folder's database has its stamps in JSON tuples: kind, content, inode, size, mtime, ctime. A directory's `ctime` is its birth time. */
