@@ -46,7 +46,7 @@ export function editStopped(sim: Sim, computer: Computer): boolean {
   let isEdited = false;
   for (const [path, node] of visibleEntries(computer)) {
     if (node.kind !== 'file' || !computer.engine!.view.rows.get(path.normalize()).marks.stopped) continue;
-    sim.passive.delete(computer);
+    sim.onUserChange(computer);
     new User(sim, computer).write(node, path);
     isEdited = true;
   }

@@ -54,8 +54,7 @@ const ofPolicy =
 
 function goBack(sim: Sim, isFoundedAnew: boolean): boolean {
   if (sim.scenario.isAlone || !sim.trackers.recover(isFoundedAnew)) return false;
-  // Every computer may now publish what the group has lost.
-  sim.passive.clear();
+  for (const computer of sim.computers) sim.onGivingBack(computer);
   // The uploader of a bundle has no folder here, and so does not share it again.
   const shown = new Set(sim.computers.flatMap(visibleEntries).map(([, { text }]) => text));
   for (const text of sim.ledger.live)
@@ -117,7 +116,7 @@ export const FAULTS = {
     computer.isRenumbered = true;
     // A bundle is known by the stamps of its files, so it is now published file by file.
     const members = visibleEntries(computer).filter(([, { text }]) => isInBundle(sim, hashOf(text)));
-    if (members.length > 0) sim.passive.delete(computer);
+    if (members.length > 0) sim.onUserChange(computer);
   },
   browse: (sim, computer) => browse(sim, computer) ?? false,
   select: (sim, computer) => {

@@ -39,7 +39,7 @@ export class Gitignores {
 
   /** The user writes a .gitignore into a directory, and then the file that it is meant to cover. */
   cover(computer: Computer): string | false {
-    const { ledger, prng, passive, trackers } = this.#sim;
+    const { ledger, prng, trackers } = this.#sim;
     const { fs } = computer;
     const user = new User(this.#sim, computer);
     const [path, directory] = user.pick('directory') ?? [];
@@ -52,7 +52,7 @@ export class Gitignores {
     ledger.live.add(rules.text);
     const text = user.create(`${path}/${COVERED_NAME}`);
     this.#secrets.push({ computer, text, isFlawed: line !== LINES[0] });
-    passive.delete(computer);
+    this.#sim.onUserChange(computer);
     fs.flushNames();
     return `${path} ${text}${line === LINES[0] ? '' : ', flawed'}`;
   }

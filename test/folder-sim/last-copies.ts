@@ -76,7 +76,7 @@ export class LastCopies {
       this.left.add(hexOf(hash));
       // A computer that has the file publishes it again.
       for (const other of this.#sim.computers)
-        if (other.fs.entries().some(([, { text }]) => hashOf(text) === hexOf(hash))) this.#sim.passive.delete(other);
+        if (filesOn(other).some(([, { text }]) => hashOf(text) === hexOf(hash))) this.#sim.onGivingBack(other);
       // What the member's folder shows returns with the member.
       for (const text of ledger.live) if (hashOf(text) === hexOf(hash) && !visible.has(text)) ledger.live.delete(text);
     }

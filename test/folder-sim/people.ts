@@ -76,8 +76,6 @@ export function removePath(sim: Sim, path: string): boolean {
     filesIn(sim, removed).map(({ hash }) => hash),
   );
   sim.deletions.onOwnerRemoved(removed);
-  // A folder publishes again what it has changed, and the directories above that.
-  sim.passive.clear();
   return true;
 }
 

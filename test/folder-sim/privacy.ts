@@ -38,7 +38,7 @@ export class Privacy {
       const isKnown = engine.view.rows.get(directory!).base?.local.inode === String(node.inode);
       if (!isKnown || computer.fs.find(directory!) !== node || computer.fs.find(path)) return;
       this.#texts.add(hashOf(user.create(path)));
-      this.#sim.passive.delete(computer);
+      this.#sim.onUserChange(computer);
       computer.fs.flushNames();
     });
     return work && path;

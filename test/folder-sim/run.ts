@@ -125,7 +125,7 @@ class Run {
     const isUsers = Object.hasOwn(USER_ACTIONS, kind);
     const computer = !isUsers ? sim.computers[index]! : sim.scenario.isAlone ? this.#worker : this.#withUser(index);
     // The worker's disk is what the result is compared with, so nobody replaces or thins it.
-    if (sim.scenario.isAlone) sim.passive.delete(this.#worker);
+    if (sim.scenario.isAlone) sim.onUserChange(this.#worker);
     const at = sim.lines.length;
     const done = isUsers
       ? this.#asUser(computer, () => act(sim, computer, kind as keyof typeof USER_ACTIONS))
@@ -140,7 +140,7 @@ class Run {
     const done = gitignores.duringUserAction(() => this.#tracked(work));
     links.observe();
     if (done === undefined) return done;
-    this.#sim.passive.delete(computer);
+    this.#sim.onUserChange(computer);
     this.#sim.deletions.afterUserAction(computer);
     return done;
   }

@@ -90,7 +90,7 @@ export function scripted(
       sim.nowMs += days * 86_400_000;
       return sim.rest();
     };
-    sim.passive.clear();
+    for (const computer of sim.computers) sim.onUserChange(computer);
     try {
       for (const { computer } of [ann, bob]) computer.start();
       await sim.rest();

@@ -40,6 +40,8 @@ export class Sim {
   readonly bundles = new Map<string, Bundle>();
   /** Computers whose users have changed nothing since everything was last in sync. */
   readonly passive = new Set<Computer>();
+  /** Likewise, but the group may have lost files that they have. They publish those, and nothing else. */
+  readonly givingBack = new Set<Computer>();
   /** Run before each step of the scheduler. */
   readonly onStep = new Set<() => unknown>();
   readonly lines: string[] = [];
@@ -64,6 +66,15 @@ export class Sim {
 
   newToken(): number {
     return ++this.#tokens;
+  }
+
+  onUserChange(computer: Computer): void {
+    this.passive.delete(computer);
+    this.givingBack.delete(computer);
+  }
+
+  onGivingBack(computer: Computer): void {
+    if (this.passive.delete(computer)) this.givingBack.add(computer);
   }
 
   /** Whether a rule of its own or of the group ignores RULED_NAME, and no command is changing that. */

@@ -23,6 +23,7 @@ import type { Devices, FolderTrackers, Listed } from '../../daemon/folder/ports/
 import { listedOf } from '../../daemon/folder/service/version-listing.ts';
 import { retiredOf } from '../state/rows.ts';
 import { closeState, ok, restoreFrom, snapshotOf, tokenOf, World } from '../state/world.ts';
+import { isInBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import { hashOf } from './ledger.ts';
 import type { Purges } from './people.ts';
@@ -351,6 +352,11 @@ export class Trackers {
     const puts = steps.flatMap((step) =>
       step.op === 'put' ? { path: step.path, hash: hexOf(step.manifest_hash) } : [],
     );
+    const isNew = ({ hash }: (typeof puts)[number]) => !this.received.has(hash) && !isInBundle(sim, hash);
+    const isDeletion = ({ op, path }: LoggedStep) =>
+      op === 'remove' && before.some((entry) => entry.path === path && entry.kind === 'file');
+    if (sim.givingBack.has(computer) && (puts.some(isNew) || steps.some(isDeletion)))
+      sim.fail(`invariant 2: ${name} may only give back what the group has lost, and it published ${shown}`);
     for (const { path, hash } of puts) sim.privacy.onPublished(computer, path, hash);
     for (const { path, hash } of puts)
       sim.gitignores.onPublished(computer, path, hash, !before.some((one) => one.path === path));

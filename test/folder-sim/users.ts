@@ -102,17 +102,19 @@ export class User {
   }
 
   rename(from: string, to: string): void {
-    this.entangle(this.computer.fs.find(from)!);
+    const node = this.computer.fs.find(from)!;
     this.computer.fs.rename(from, to);
+    this.entangle(node);
   }
 
-  /** The user does something to these files that a deletion elsewhere does not cancel, and that may publish them. */
+  /** The user has done something to these files that a deletion elsewhere does not cancel. It publishes those that no rule ignores. */
   entangle(node: Node): void {
+    const unruled = visibleEntries(this.computer).filter(([path]) => !path.split('/').includes(RULED_NAME));
     for (const file of [node, ...this.computer.fs.entries(node).map(([, inner]) => inner)]) {
       const { text } = file;
       if (file.kind === 'file') this.sim.deletions.onFileChanged(this.computer, file);
       this.sim.purges.handled.add(hashOf(text));
-      this.sim.ledger.secrets.delete(hashOf(text));
+      if (unruled.some(([, other]) => other.text === text)) this.sim.ledger.secrets.delete(hashOf(text));
     }
   }
 }
@@ -159,12 +161,14 @@ export const USER_ACTIONS = {
     const copy = user.computer.fs.copy(node);
     user.computer.fs.add(path, copy);
     user.entangle(copy);
+    // If the original is not in sync, the deletion of the copy says nothing about it.
+    user.sim.deletions.onFileChanged(user.computer, node);
     return path;
   }),
   hardLink: onEntry('file', (user, _, node) => {
     const path = user.computer.fs.hasHardLinks && !user.sim.scenario.isAlone && user.freePath();
-    if (path) user.entangle(node);
     if (path) user.computer.fs.add(path, node);
+    if (path) user.entangle(node);
     return path || false;
   }),
   chmod: onEntry('file', (user, _, node) => {
