@@ -289,6 +289,22 @@ play('a lost version that a keeper has only in its archive is named, and does no
   assert.equal([bob.status().status, bob.content()], ['up_to_date', { g: 'of the group' }]);
 });
 
+play("a keeper's outdated copy is not taken for an edit after a restore", { f: 'v1' }, async (script) => {
+  const { sim, ann, bob } = script;
+  await bob.configure({ mode: 'receive' });
+  sim.trackers.takeBackup();
+  await write(script, ann, { f: 'v2' });
+  sim.trackers.remove('bob');
+  await write(script, ann, { f: 'v3' });
+  ann.computer.kill();
+  sim.trackers.admit('bob');
+  bob.computer.engine!.onGap();
+  await sim.rest();
+  await restore(script);
+  await start(script, ann);
+  assert.equal([bob.status().status, texts(bob)], ['up_to_date', ['v2', 'v3']]);
+});
+
 playKeeper('a keeper that rejoins gives back what left the group with it', async (script) => {
   const { sim, ann, bob } = script;
   sim.trackers.remove('bob');

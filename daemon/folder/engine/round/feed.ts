@@ -6,6 +6,7 @@ import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tra
 import { hexOf } from '../../../system/hex.ts';
 import { isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
+import type { Mode } from '../../core/steps.ts';
 import { GroupReplaced } from '../../rules/failures.ts';
 import { keepLostRules } from '../../rules/kept-rules.ts';
 import { anchorOverRestore, anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
@@ -166,7 +167,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
     const doubt = {
       unverified: true as const,
-      lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(row),
+      lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(row, space.record.mode),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
     const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs);
@@ -196,8 +197,9 @@ function formerIncomingOf(row: Row, listedAtMs: number | undefined): Marks['form
   return entries.length > 0 ? entries : undefined;
 }
 
-function lostOf({ base, marks }: Row): Marks['lost'] {
-  if (!base || marks.outdated || marks.corrupt || marks.stopped) return undefined;
+/** A keeper's outdated copy counts too: the trackers may have lost what they knew of it, and it would then pass for an edit. */
+function lostOf({ base, marks }: Row, mode: Mode): Marks['lost'] {
+  if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
   const { kind, content, publisher } = base.remote;
   return { kind, content, publisher };
 }
