@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""One libtorrent peer of bench:transfer, plaintext, without DHT, LSD and PEX.
+"""One libtorrent peer of bench:transfer, without DHT, LSD and PEX. Plaintext, unless libtorrent-ssl.py made the torrent.
 
 libtorrent-peer.py TORRENT DIR HOST PORT seed|leech UPLOAD_LIMIT STAMP
 
@@ -7,11 +7,14 @@ A seeder checks its file, and only then announces itself: in seed_mode it would 
 A leecher says "ready" and begins when a line comes, as a client does that runs already.
 STAMP is made when the download is complete and every piece was checked.
 """
+import os
 import sys
 import libtorrent as lt
 
 torrent, directory, host, port, role, limit, stamp = sys.argv[1:8]
 limit = int(limit)
+info = lt.torrent_info(torrent)
+is_ssl = b"ssl-cert" in lt.bdecode(info.info_section())
 
 # Unlimited: the library's preset for speed, with long request queues. Limited: its defaults, because long queues ask the
 # seeder for everything before the leechers can help each other.
@@ -29,7 +32,7 @@ if not limit:
         "suggest_mode": 0,
     })
 settings.update({
-    "listen_interfaces": f"{host}:{port}",
+    "listen_interfaces": f"{host}:{port}{'s' if is_ssl else ''}",
     "outgoing_interfaces": host,
     "enable_dht": False,
     "enable_lsd": False,
@@ -58,7 +61,7 @@ everybody.add_rule("0.0.0.0", "255.255.255.255", 1 << session.global_peer_class_
 session.set_peer_class_filter(everybody)
 
 params = lt.add_torrent_params()
-params.ti = lt.torrent_info(torrent)
+params.ti = info
 params.save_path = directory
 params.storage_mode = lt.storage_mode_t.storage_mode_sparse
 params.flags &= ~(lt.torrent_flags.auto_managed | lt.torrent_flags.paused)
@@ -67,7 +70,9 @@ if limit:
 if role == "leech":
     print("ready", flush=True)
     sys.stdin.readline()
-session.add_torrent(params)
+handle = session.add_torrent(params)
+if is_ssl:
+    handle.set_ssl_certificate(*(os.path.join(os.path.dirname(torrent), name) for name in ("peer.pem", "peer.key", "dh.pem")))
 while True:
     session.wait_for_alert(200)
     for alert in session.pop_alerts():

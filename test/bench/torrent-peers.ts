@@ -1,10 +1,10 @@
-// BitTorrent clients as contenders of bench:transfer: how each is started, and one run with any of them. All plaintext, without
-// DHT and the like, each with the settings that make it fast on a local line.
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+// BitTorrent clients as contenders of bench:transfer: how each is started, and one run with any of them. All but
+// libtorrent-ssl are plaintext. They run without DHT and the like, each with the settings that make it fast on a local line.
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync, linkSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { until } from '../harness/until.ts';
-import { metainfo, type TorrentPeer, TorrentTracker } from './torrent.ts';
+import { metainfo, PIECE_SIZE, type TorrentPeer, TorrentTracker } from './torrent.ts';
 import { type Contender, type Payload, type Run, type Scenario, timeRun } from './transfer-scenarios.ts';
 
 const READY_MS_MAX = 30_000;
@@ -29,22 +29,33 @@ interface Client {
   /** Why it cannot run here; null: it can. */
   missing(): string | null;
   command(start: Start): string[];
+  /** By default the torrent is a plain one of BEP 3. */
+  writeTorrent?(of: { path: string; announce: string; torrent: string }): void;
   /** Waits for a line before it begins: it is a daemon that runs already. */
   readonly isTold: boolean;
 }
 
 const PYTHON = '/usr/bin/python3';
 
+const LIBTORRENT: Client = {
+  name: 'libtorrent',
+  isTold: true,
+  missing: () => (spawnSync(PYTHON, ['-c', 'import libtorrent']).status === 0 ? null : 'python3-libtorrent'),
+  command: ({ role, peer, content, torrent, uploadLimit, stamp }) => [
+    PYTHON,
+    join(import.meta.dirname, 'libtorrent-peer.py'),
+    ...[torrent, content, peer.host, String(peer.port), role, String(uploadLimit), stamp],
+  ],
+};
+
 const CLIENTS: readonly Client[] = [
+  LIBTORRENT,
   {
-    name: 'libtorrent',
-    isTold: true,
-    missing: () => (spawnSync(PYTHON, ['-c', 'import libtorrent']).status === 0 ? null : 'python3-libtorrent'),
-    command: ({ role, peer, content, torrent, uploadLimit, stamp }) => [
-      PYTHON,
-      join(import.meta.dirname, 'libtorrent-peer.py'),
-      ...[torrent, content, peer.host, String(peer.port), role, String(uploadLimit), stamp],
-    ],
+    ...LIBTORRENT,
+    name: 'libtorrent-ssl',
+    missing: () => LIBTORRENT.missing() ?? absent('openssl'),
+    writeTorrent: ({ path, announce, torrent }) =>
+      execFileSync(PYTHON, [join(import.meta.dirname, 'libtorrent-ssl.py'), path, announce, `${PIECE_SIZE}`, torrent]),
   },
   { name: 'aria2', isTold: false, missing: () => absent('aria2c'), command: aria2 },
   { name: 'transmission', isTold: false, missing: () => absent('transmission-daemon'), command: transmission },
@@ -161,7 +172,10 @@ class Swarm {
   async #measure(tracker: TorrentTracker): Promise<Run> {
     const { seeders: seederCount, leechers: leecherCount } = this.#scenario;
     const torrent = join(this.#dir, 'payload.torrent');
-    writeFileSync(torrent, metainfo(this.#payload.path, await tracker.listen(this.#host(250))));
+    const { path } = this.#payload;
+    const announce = await tracker.listen(this.#host(250));
+    if (this.#client.writeTorrent) this.#client.writeTorrent({ path, announce, torrent });
+    else writeFileSync(torrent, metainfo(path, announce));
     const wait = { timeoutMs: READY_MS_MAX };
     const seeders = this.#peers.slice(0, seederCount).map((peer) => this.#start('seed', peer, torrent));
     await until('all seed', () => seeders.every(({ start }) => tracker.isSeeding(start.peer.port)), wait);

@@ -7,7 +7,7 @@ import { basename } from 'node:path';
 import { MIB } from './transfer-scenarios.ts';
 
 /** What mktorrent and libtorrent choose for files of a gigabyte. */
-const PIECE_SIZE = MIB;
+export const PIECE_SIZE = MIB;
 /** Seconds between announces: peers that started at the same time soon learn of each other. */
 const INTERVAL_S = 3;
 const INTERVAL_S_MIN = 1;

@@ -1,5 +1,5 @@
 // npm run bench:transfer [-- --only one,four,flash,limited] [--rounds 3] [--ways download_file,folder] [--size MIB] [--warm MIB]
-//   [--peers libtorrent,syncthing,aria2,transmission,0.3.0] [--loop] [--profile DIR]
+//   [--peers libtorrent,libtorrent-ssl,syncthing,aria2,transmission,0.3.0] [--loop] [--profile DIR]
 // Transfers through the real programs, in turn with other products and earlier releases in every round, on the same file. All are timed
 // by `timeRun` in transfer-scenarios.ts; the time of a client without a waiting daemon includes its start.
 // Our daemons are as fresh as the others. With --warm, further rows show daemons that have moved another file of so many MiB before.
@@ -25,7 +25,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: 'one,four,flash,limited' },
     rounds: { type: 'string', default: '3' },
     ways: { type: 'string', default: 'download_file,folder' },
-    peers: { type: 'string', default: 'libtorrent,syncthing' },
+    peers: { type: 'string', default: 'libtorrent,libtorrent-ssl,syncthing' },
     size: { type: 'string' },
     warm: { type: 'string', default: '0' },
     profile: { type: 'string', default: '' },
@@ -38,7 +38,7 @@ else await main();
 
 async function main(): Promise<void> {
   const ours = (changed: Partial<OwnOptions>) =>
-    (values.ways.split(',') as OwnOptions['way'][]).map((way) =>
+    (values.ways.split(',').filter(Boolean) as OwnOptions['way'][]).map((way) =>
       ownTransfer({
         way,
         release: null,
