@@ -1,7 +1,8 @@
 // Queries the file system that holds a path: whether it is remote, and its free space.
-import { type StatsFs, statfsSync } from 'node:fs';
+import { type Stats, type StatsFs, statfsSync } from 'node:fs';
+import { realpath, stat } from 'node:fs/promises';
 import { orNull } from '../or-null.ts';
-import { SYSTEM } from './kind.ts';
+import { SYSTEM, type System } from './kind.ts';
 
 /** NFS, SMB, CIFS, SMB2, AFS (two), Ceph, Lustre, GPFS, BeeGFS, 9P and FUSE (sshfs, virtiofs), as Linux numbers them: statfs(2). */
 const REMOTE_TYPES: ReadonlySet<number> = new Set([
@@ -12,6 +13,37 @@ const REMOTE_TYPES: ReadonlySet<number> = new Set([
 /** Whether the path may be on another computer. Only Linux numbers its file systems in a fixed way: elsewhere any path may be. */
 export function mayBeRemote(path: string): boolean {
   return SYSTEM !== 'linux' || (orNull(() => REMOTE_TYPES.has(statfsSync(path).type >>> 0)) ?? true);
+}
+
+/** The unit of `Stats.blocks`. */
+const STAT_BLOCK_BYTES = 512;
+
+export interface PathQueries {
+  realpath(path: string): Promise<string>;
+  stat(path: string): Promise<Pick<Stats, 'dev' | 'size' | 'blocks'>>;
+}
+
+/**
+ * Whether the path's data is stored on the volume of macOS or Windows itself. Node reports no usable file system type there, and only
+ * that volume is certain to be local. False on Linux, and on any error.
+ */
+export async function isOnSystemVolume(
+  path: string,
+  system: System = SYSTEM,
+  queries: PathQueries = { realpath, stat },
+): Promise<boolean> {
+  if (system === 'linux') return false;
+  // On macOS, / is a read-only volume beside the one with the users' data.
+  const systemPath = system === 'macos' ? '/private/var' : (process.env.SystemRoot ?? 'C:\\Windows');
+  try {
+    // `dev` is a serial number on Windows, which the share of a cloned computer has too. A mapped drive resolves to a UNC path.
+    if (system === 'windows' && !/^[a-z]:\\/i.test(await queries.realpath(path))) return false;
+    const [{ dev, size, blocks }, own] = await Promise.all([queries.stat(path), queries.stat(systemPath)]);
+    // A placeholder of iCloud or OneDrive lacks blocks, and reading it waits for the network.
+    return dev !== 0 && dev === own.dev && blocks * STAT_BLOCK_BYTES >= size;
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 // Tells local file systems from network ones. Only on a local one does the kernel report every change.
 import { statfs } from 'node:fs/promises';
+import { isOnSystemVolume } from '../../codec/system/disks.ts';
 
 /**
  * The statfs(2) types of ext4, XFS, Btrfs, F2FS, ZFS, bcachefs, tmpfs and overlayfs on Linux. Other systems report none
@@ -12,9 +13,10 @@ const OWN: ReadonlySet<number> = new Set([
 /** The same for FAT, exFAT, FUSE, CIFS, SMB2 and VirtualBox's shared folders. */
 const RENUMBERING: ReadonlySet<number> = new Set([0x4d44, 0x2011bab0, 0x65735546, 0xff534d42, 0xfe534d42, 0x786f4256]);
 
-/** Whether the path is on a local file system. False if the type cannot be read. */
-export function isLocal(path: string): Promise<boolean> {
-  return statfs(path).then(
+/** Whether the path is on a local file system. False when in doubt. */
+export async function isLocal(path: string): Promise<boolean> {
+  if (await isOnSystemVolume(path)) return true;
+  return await statfs(path).then(
     ({ type }) => OWN.has(type),
     () => false,
   );
