@@ -51,7 +51,8 @@ const bitfieldBytes = v.pipe(
  * The dialler's hello: the wanted content and its ticket. `have`: its bitfield, so that content can follow the welcome
  * at once. `link`: the number by which parallel streams join. `small_files`: the link is for the group's small files,
  * and this file is not to be offered. `ranges`: the link only sends `parts`, and does not replace the dialler's other link for this
- * file. `runs`: the dialler takes runs of pieces. Release 0.1.0 accepts none of these.
+ * file. `runs`: the dialler takes runs of pieces; with `ranges`, it takes a range that begins its piece in one frame.
+ * Release 0.1.0 accepts none of these.
  */
 export const wantHelloSchema = v.strictObject({
   versions: versionRangeSchema,

@@ -23,6 +23,8 @@ const UPDATE_WITHOUT_THREAD_BYTES_MAX = 32 * MIB;
 const BEHIND_BYTES = 12 * MIB;
 /** The most that the main thread takes over at once, since it blocks the event loop. */
 const TAKEN_OVER_BYTES_MAX = 4 * MIB;
+/** Enough to keep the thread busy. Further pieces of readers are left to the main thread. */
+const MATCHES_MAX = 8;
 
 type OnAnswer = (answer: PieceAnswer) => void;
 
@@ -77,6 +79,8 @@ class ThreadLane implements Lane {
   #thread: JobThread<PieceJob[], PieceAnswer[]> | null = null;
   readonly #unposted: { readonly job: PieceJob; readonly onAnswer: OnAnswer }[] = [];
   #isClosed = false;
+  /** Unanswered jobs. */
+  jobCount = 0;
 
   constructor(memory: SharedArrayBuffer, onCrash: (error: Error) => void) {
     this.#memory = memory;
@@ -89,6 +93,7 @@ class ThreadLane implements Lane {
   }
 
   post(job: PieceJob, onAnswer: OnAnswer): void {
+    this.jobCount++;
     if (this.#unposted.push({ job, onAnswer }) === 1) queueMicrotask(() => this.#postAll());
   }
 
@@ -96,6 +101,7 @@ class ThreadLane implements Lane {
     while (this.#unposted.length > 0) {
       const some = this.#unposted.splice(0, RUN_PIECES_MAX);
       const onAnswers = (answers: PieceAnswer[]): void => {
+        this.jobCount -= some.length;
         for (const [i, { onAnswer }] of some.entries()) onAnswer(answers[i]!);
       };
       this.start()
@@ -134,10 +140,13 @@ export interface PiecePlace {
 }
 
 export class PieceDisk {
+  readonly #pool: SlotPool;
   readonly #own: Lane;
-  readonly #verifier: Lane;
+  readonly #verifier: ThreadLane;
   readonly #follower: Lane;
   #nextFollower = 1;
+  /** The verifying thread's jobs that came from `match`. */
+  #matchCount = 0;
   /** Bytes in slots that wait for a job. */
   #backlogBytes = 0;
   /** The part of the backlog that waits for `verify`, by lane. */
@@ -145,6 +154,7 @@ export class PieceDisk {
 
   /** @param onCrash called when a worker thread dies. That is a bug, and the daemon must exit. */
   constructor(pool: SlotPool, onCrash: (error: Error) => void) {
+    this.#pool = pool;
     this.#own = new OwnLane(pool.memory);
     this.#verifier = new ThreadLane(pool.memory, onCrash);
     this.#follower = new ThreadLane(pool.memory, onCrash);
@@ -173,6 +183,28 @@ export class PieceDisk {
       onAnswer(answer);
     };
     lane.post(job, this.#counted(place.size, onVerified), io);
+  }
+
+  /**
+   * Whether the bytes have this hash, by the verifying thread. It hashes a copy, so the caller must not change them meanwhile.
+   * @returns null if no slot is free, or the thread is behind or works for a download, whose disk may hang.
+   */
+  match(bytes: Uint8Array, sha256: Uint8Array): Promise<boolean> | null {
+    if (this.#matchCount >= MATCHES_MAX || this.#verifier.jobCount > this.#matchCount) return null;
+    const size = bytes.length;
+    const slot = this.#pool.take(size);
+    if (!slot) return null;
+    // `copy` and `set` are slower into shared memory.
+    slot.bytes.fill(bytes, 0, size);
+    this.#matchCount++;
+    return new Promise((resolve) => {
+      // A view would be posted with all of the manifest behind it.
+      this.#verifier.post({ op: 'match', at: slot.offset, size, sha256: Uint8Array.from(sha256) }, ({ ok }) => {
+        this.#matchCount--;
+        this.#pool.give(slot);
+        resolve(ok);
+      });
+    });
   }
 
   /** Writes part of a piece that is too large for a slot. Call `check` once all parts are written. */

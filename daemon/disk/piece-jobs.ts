@@ -21,6 +21,7 @@ export type PieceJob =
       map: number;
       mark: number;
     }
+  | { op: 'match'; at: number; size: number; sha256: Uint8Array }
   | { op: 'write'; fd: number; at: number; size: number; position: number }
   | {
       op: 'check';
@@ -68,11 +69,13 @@ export class PieceJobs {
     switch (job.op) {
       case 'verify': {
         const bytes = this.#memory.subarray(job.at, job.at + job.size);
-        if (!sameBytes(createHash('sha256').update(bytes).digest(), job.sha256)) return { ok: false };
+        if (!hasSha256(bytes, job.sha256)) return { ok: false };
         await this.#write(io, job.fd, bytes, job.position);
         this.#markIn(job.map, job.mark);
         return { ok: true };
       }
+      case 'match':
+        return { ok: hasSha256(this.#memory.subarray(job.at, job.at + job.size), job.sha256) };
       case 'write':
         await this.#write(io, job.fd, this.#memory.subarray(job.at, job.at + job.size), job.position);
         return { ok: true };
@@ -129,4 +132,8 @@ export class PieceJobs {
     }
     return true;
   }
+}
+
+function hasSha256(bytes: Uint8Array, sha256: Uint8Array): boolean {
+  return sameBytes(createHash('sha256').update(bytes).digest(), sha256);
 }

@@ -193,7 +193,14 @@ export class PeerListener {
       // Release 0.1.0 speaks version 1 and rejects unknown fields.
       socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...(version > PROTOCOL_VERSION_MIN && features) }));
       const peer = { fingerprint, userId: ticket.user_id, takesRuns: hello.runs ?? false };
-      link = new PeerLink({ role: 'upload', socket, ...peer, rttMs: null, input: null });
+      link = new PeerLink({
+        role: 'upload',
+        socket,
+        ...peer,
+        isForRanges: hello.ranges ?? false,
+        rttMs: null,
+        input: null,
+      });
       if (hello.ranges) link.neighbourKey += ' ranges';
       onOpen?.(mayJoin ? link : null);
       link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };

@@ -25,6 +25,8 @@ const LINGERING_MAX = 8;
 const PATIENCE_SHARE = 0.8;
 /** A range of more than half the cache would only evict everything else, and then itself. This much of its start is cached. */
 const SCAN_CACHED_BYTES = 16 * 1024 * 1024;
+/** Starting the verifying thread costs as much as hashing this many bytes. */
+const LONG_READ_BYTES_MIN = 64 * 1024 * 1024;
 
 interface ReadRange extends ByteRange {
   /** Nothing that is fetched for it is cached. */
@@ -108,7 +110,13 @@ export class Reader {
     const halfCache = skipsCache ? 0 : this.cache.sizeBytesMax / 2;
     const cachedEnd = first + (length <= halfCache ? length : Math.min(halfCache, SCAN_CACHED_BYTES));
     const isCached = (index: number) => halfCache > 0 && index * sliceSize < cachedEnd;
-    const plan = { local, patienceMs: PATIENCE_SHARE * wait.timeoutMs, signal, isCached };
+    const plan = {
+      local,
+      patienceMs: PATIENCE_SHARE * wait.timeoutMs,
+      signal,
+      isCached,
+      isLong: length >= LONG_READ_BYTES_MIN,
+    };
     try {
       await this.#memory.run({
         ...slicesOf(content.manifest, { start: first, end: first + length }),

@@ -91,7 +91,7 @@ export class Seeders {
       for (const { link } of this.#links.values()) link.sendTicket(ticket);
     };
     const onLink = (link: PeerLink): void => this.#adopt(link, isBanned);
-    const options = { file, manifestHash: file.manifestHash, onlyUser: null, isForRanges: true };
+    const options = { file, manifestHash: file.manifestHash, onlyUser: null, isForRanges: true, takesRuns: true };
     this.#sources = new Sources(context, { ...options, isBanned, onLink, onTicket, onRefused }, located);
   }
 

@@ -1,6 +1,7 @@
 // Loads verified slices of one content: from a copy on this computer, else from the cache, else from a seeder. Whatever its source, a slice
-// is hashed in the buffer that is passed on, so a file that changes underneath cannot alter it.
+// is hashed from the buffer that is passed on, so a file that changes underneath cannot alter it.
 import { LRUCache } from 'lru-cache';
+import { pieceSha256 } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { inOwnTurn } from '../../codec/turns.ts';
@@ -21,6 +22,8 @@ export interface ReadPlan {
   readonly local: AsyncIterable<PieceFile>;
   readonly patienceMs: number;
   readonly signal: AbortSignal;
+  /** It is long enough to be worth starting the verifying thread. */
+  readonly isLong: boolean;
   /** Whether a slice is worth caching. */
   readonly isCached: (index: number) => boolean;
 }
@@ -65,7 +68,8 @@ export class SliceLoader {
     { slice, into, proof, demand }: { slice: Slice; into: Buffer; proof: PieceProof; demand: Demand },
     plan: ReadPlan,
   ): Promise<void> {
-    const matches = () => inOwnTurn(() => proof.matches(slice, into));
+    const matches = () =>
+      (plan.isLong && this.#matchInThread(slice, into)) || inOwnTurn(() => proof.matches(slice, into));
     for await (const place of this.#placesOf(plan)) {
       if ((await place(slice, into, demand)) && (await matches())) return;
     }
@@ -75,6 +79,13 @@ export class SliceLoader {
       this.#content.ban(sender);
     }
     if (plan.isCached(slice.index)) await this.#store(slice, into);
+  }
+
+  /** @returns null if the thread is busy, or the piece has several slices: a hash state cannot be passed to a thread. */
+  #matchInThread({ piece }: Slice, bytes: Buffer): Promise<boolean> | null {
+    const { manifest, access } = this.#content;
+    if (manifest.pieceSize > sliceSizeOf(manifest)) return null;
+    return access.fetching.resources.disk.match(bytes, pieceSha256(manifest, piece));
   }
 
   async *#placesOf({ local }: ReadPlan): AsyncGenerator<Place> {

@@ -38,7 +38,7 @@ export class LinkReader {
   /** Bytes not yet reported to the link's owner. */
   #untoldBytes = 0;
   #timer: NodeJS.Timeout | null = null;
-  /** The owner's `isContentLimited` at the last report. */
+  /** The owner's `isContentLimited` at the last report or block header. */
   #isLimited = true;
 
   constructor(handlers: LinkReaderHandlers) {
@@ -46,7 +46,11 @@ export class LinkReader {
     this.#reader = new FrameReader({
       payloadMax: (type) => (this.link ? this.link.payloadMax(type) : handlers.payloadMax(type)),
       onFrame: (type, payload) => (this.link ? this.link.onFrame(type, payload) : handlers.onFrame(type, payload)),
-      onBlock: (header) => (this.link?.isOpen && this.link.owner?.onBlock?.(this.link, header, this)) || null,
+      onBlock: (header) => {
+        // A limit that was set while the link was idle applies to this frame already.
+        this.#isLimited = this.link?.owner?.isContentLimited === true;
+        return (this.link?.isOpen && this.link.owner?.onBlock?.(this.link, header, this)) || null;
+      },
       onBlockEnd: (header, kept) => {
         if (this.link?.isOpen) this.link.owner?.onBlockEnd?.(this.link, header, kept, this);
       },

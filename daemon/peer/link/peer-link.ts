@@ -83,6 +83,8 @@ export interface LinkOptions {
   readonly isRelayed?: boolean;
   /** The dialler's hello has `runs`. */
   readonly takesRuns?: boolean;
+  /** The dialler's hello has `ranges`. */
+  readonly isForRanges?: boolean;
   /** From the peer's welcome: its optional protocol features, and the file's attributes. */
   readonly welcome?: WelcomeFields;
 }
@@ -93,6 +95,8 @@ export class PeerLink {
   readonly userId: string;
   readonly isRelayed: boolean;
   readonly takesRuns: boolean;
+  /** A requested range may be sent in one frame if it begins its piece. Delta downloads expect blocks. */
+  readonly takesWholeRanges: boolean;
   readonly welcome: WelcomeFields;
   /** The smallest round trip seen, which excludes queueing delay. */
   rttMs: number | null;
@@ -124,6 +128,7 @@ export class PeerLink {
     this.rttMs = options.rttMs;
     this.isRelayed = options.isRelayed ?? false;
     this.takesRuns = options.takesRuns ?? false;
+    this.takesWholeRanges = this.takesRuns && options.isForRanges === true;
     this.welcome = options.welcome ?? {};
     this.#sockets = [options.socket];
     this.#linkReaders = options.input ? [options.input] : [];

@@ -172,7 +172,8 @@ export class UploadRunner {
     const { piece, offset } = range;
     // The limit may have changed since tokens were granted.
     const sizeMax = limiter.releaseSize(lane.granted || RUN_PIECE_SIZE_MAX);
-    const isPiece = job.order?.count !== undefined && offset === 0 && range.end > BLOCK_SIZE && range.end <= sizeMax;
+    const takesPiece = job.order ? job.order.count !== undefined : lane.link.takesWholeRanges;
+    const isPiece = takesPiece && offset === 0 && range.end > BLOCK_SIZE && range.end <= sizeMax;
     const blockSize = Math.min(sizeMax, endOfBlock(range) - offset);
     if (!this.#isGranted(lane, isPiece ? range.end : blockSize)) return null;
     const pieceBuffer = isPiece ? pieceBuffers.take(userId) : null;

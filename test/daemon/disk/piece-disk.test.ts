@@ -179,4 +179,24 @@ test('a disk that may be asleep is woken by the thread pool, and read directly f
   closeSync(fd);
 });
 
+test('a reader gets the thread only while it is not behind and has no job of a download', async () => {
+  const pool = new SlotPool(MIB);
+  const disk = new PieceDisk(pool, (error) => {
+    throw error;
+  });
+  const bytes = randomBytes(1_000);
+  try {
+    const answers = Array.from({ length: 9 }, (_, i) => disk.match(bytes.subarray(i % 2), sha256(bytes)));
+    assert.equal(await Promise.all(answers), [true, false, true, false, true, false, true, false, null]);
+    const download = asked((done) => disk.digest(disk.verifier(1024 * MIB), done));
+    assert.is(disk.match(bytes, sha256(bytes)), null);
+    await download;
+    assert.is(await disk.match(bytes, sha256(bytes)), true);
+    assert.ok(pool.take(MIB), 'every slot was given back');
+    assert.is(disk.match(bytes, sha256(bytes)), null);
+  } finally {
+    await disk.close();
+  }
+});
+
 test.run();

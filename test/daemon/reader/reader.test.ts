@@ -17,6 +17,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../codec/errors.ts';
 import { Reader } from '../../../daemon/reader/reader.ts';
+import { SeederLink } from '../../../daemon/reader/seeder-link.ts';
 import { SliceCache } from '../../../daemon/reader/slice-cache.ts';
 import { fc } from '../../harness/fast-check.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
@@ -26,7 +27,7 @@ import { GROUP, type TestDaemon, World } from '../data-plane-world.ts';
 
 const test = suite('daemon/reader');
 const [KIB, MIB] = [2 ** 10, 2 ** 20];
-const BYTES = randomBytes(40 * MIB);
+const BYTES = randomBytes(64 * MIB);
 
 interface ReadOptions {
   readonly by?: TestDaemon;
@@ -211,6 +212,43 @@ test(
       onBytes: () => assert.unreachable('a byte of a wrong piece'),
     });
     assert.match(error!.message, 'ann (sent wrong bytes');
+  }),
+);
+
+test(
+  'only a long read is verified by the thread, which lets no wrong piece pass',
+  inScene(async (scene) => {
+    const { disk, pool } = scene.bob.fetching.resources;
+    const match = disk.match.bind(disk);
+    const answers: boolean[] = [];
+    disk.match = (...args) => {
+      const answer = match(...args);
+      void answer?.then((isRight) => answers.push(isRight));
+      return answer;
+    };
+    corrupt(scene.publish(64 * MIB, MIB), 64 * MIB, MIB + 5);
+    await scene.cost({ length: MIB });
+    assert.equal(answers, []);
+    assert.match((await scene.read())!.message, 'ann (sent wrong bytes');
+    assert.ok(answers.includes(false));
+    await scene.holder('carl');
+    assert.is(await scene.read(), null);
+    await until('all slots are free', () => pool.usedBytes === 0);
+  }),
+);
+
+test(
+  'a piece arrives in one frame',
+  inScene(async (scene) => {
+    const { onBlockEnd } = SeederLink.prototype;
+    const sizes: number[] = [];
+    SeederLink.prototype.onBlockEnd = function (link, header) {
+      sizes.push(header.size);
+      onBlockEnd.call(this, link, header);
+    };
+    scene.publish(2 * MIB, MIB);
+    await scene.cost().finally(() => (SeederLink.prototype.onBlockEnd = onBlockEnd));
+    assert.equal(sizes, [MIB, MIB]);
   }),
 );
 

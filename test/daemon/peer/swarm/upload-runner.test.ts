@@ -32,7 +32,7 @@ async function open() {
   const frames: [piece: number, offset: number, size: number][] = [];
   const [unsent, events]: [(() => void)[], string[]] = [[], []];
   const link = {
-    ...{ userId: 'bob', isOpen: true },
+    ...{ userId: 'bob', isOpen: true, takesWholeRanges: false },
     get unsentBlocks() {
       return unsent.length;
     },
@@ -51,7 +51,7 @@ async function open() {
   });
   runner.linkUp(1, link as unknown as PeerLink);
   return {
-    ...{ path, runner, limiter, pieceBuffers, frames, events },
+    ...{ path, link, runner, limiter, pieceBuffers, frames, events },
     takeOne: () => unsent.shift()!(),
     untilFull: () => until('the socket is full', () => unsent.length === 2),
     drainUntil: (event: string) =>
@@ -92,6 +92,20 @@ test('a single piece travels in blocks, and so does a run without a large buffer
   await scene.drainUntil('upload-sent 1');
   const blocks = (piece: number, order: number[]) => order.map((block) => [piece, block * BLOCK_SIZE, BLOCK_SIZE]);
   assert.equal(scene.frames, [...blocks(0, [3, 2, 1, 0]), ...blocks(1, [0, 1, 2, 3])]);
+});
+
+test('a range that begins its piece travels in one frame, but only to a peer that takes it', async ({ scene }) => {
+  const framesOf = async (offset: number, size: number) => {
+    scene.runner.startParts(1, 0, [[offset, size]]);
+    scene.runner.start({ ...ALL, piece: 1, count: 1 });
+    await scene.drainUntil('upload-sent 1');
+    scene.events.length = 0;
+    return scene.frames.splice(0).flatMap(([piece, , size]) => (piece === 0 ? [size / BLOCK_SIZE] : []));
+  };
+  assert.equal(await framesOf(0, PIECE), [1, 1, 1, 1]);
+  scene.link.takesWholeRanges = true;
+  assert.equal(await framesOf(0, PIECE), [4]);
+  assert.equal(await framesOf(BLOCK_SIZE, 2 * BLOCK_SIZE), [1, 1]);
 });
 
 test('a limit cuts the frames of a running job, and a stopped piece ends with its block', async ({ scene }) => {
