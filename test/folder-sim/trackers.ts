@@ -352,7 +352,8 @@ export class Trackers {
     const puts = steps.flatMap((step) =>
       step.op === 'put' ? { path: step.path, hash: hexOf(step.manifest_hash) } : [],
     );
-    const isNew = ({ hash }: (typeof puts)[number]) => !this.received.has(hash) && !isInBundle(sim, hash);
+    const isNew = ({ hash }: (typeof puts)[number]) =>
+      !this.received.has(hash) && !sim.bundles.has(hash) && !isInBundle(sim, hash);
     const isDeletion = ({ op, path }: LoggedStep) =>
       op === 'remove' && before.some((entry) => entry.path === path && entry.kind === 'file');
     if (sim.givingBack.has(computer) && (puts.some(isNew) || steps.some(isDeletion)))
