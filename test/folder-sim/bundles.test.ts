@@ -145,6 +145,22 @@ for (const [name, happen] of Object.entries(DOUBTS)) {
   });
 }
 
+for (const bobIs of ['online', 'offline']) {
+  play(`an unpacked item keeps its name when a restore brings the item back, and bob is ${bobIs}`, async (script) => {
+    const { sim, ann, bob } = script;
+    sim.trackers.takeBackup();
+    if (bobIs === 'offline') bob.computer.kill();
+    sh(ann, 'rm s/a; put s/b');
+    await sim.rest();
+    assert.ok(sim.trackers.recover(true));
+    await sim.rest();
+    if (bobIs === 'offline') bob.computer.start();
+    await sim.rest();
+    assert.equal([ann.content()['s/b'], bob.content()], ['ann s/b', ann.content()]);
+    assert.match(script.group(), /^s \(owner [\d-]+\) s\/b s\/c\/a$/);
+  });
+}
+
 play('a member who rejoins publishes the files of an unpacked item that left with another member', async (script) => {
   const { sim, ann, bob, group } = script;
   bob.computer.kill();

@@ -315,9 +315,13 @@ function changedOnBoth(situation: Situation, local: Local, remote: Remote): Step
   return directoryKeepsName(situation, remote);
 }
 
-/** A local directory against a remote file. If the file cannot be moved, the directory becomes the conflict copy. */
+/**
+ * A local directory against a remote file. If the file cannot be moved, the directory becomes the conflict copy. So it does against a bundle,
+ * unless the group has lost this directory: a restore has then brought back the bundle that it succeeded.
+ */
 function directoryKeepsName(situation: Situation, remote: Remote): Step {
-  const canMove = remote.kind !== 'bundle' && situation.policy.mayEdit(remote) && !situation.row.marks.unmovable;
+  const { row, policy } = situation;
+  const canMove = (remote.kind !== 'bundle' || isLostCopy(row)) && policy.mayEdit(remote) && !row.marks.unmovable;
   return canMove ? { op: 'move-aside' } : pull(situation, 'conflict');
 }
 
