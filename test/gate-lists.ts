@@ -50,6 +50,7 @@ export const LONG = files(
   'daemon/fetch/batch/batches',
   'daemon/reader/reader',
   'daemon/trackers/client',
+  'folder-sim/first-scan',
   'folder-sim/full-scan',
   'folder-sim/seeds',
   'folder-sim/whole-move',

@@ -5,13 +5,17 @@
 import { ancestorsOf } from './ancestors.ts';
 import { isIdentical, isSame, type Row, type TreeView } from './entries.ts';
 
-/** Whether the watcher has reported a change of the path. */
-type IsReported = (path: string) => boolean;
+interface Scan {
+  /** Its new entries are no changes: there was no base before it. */
+  readonly isOfNewFolder: boolean;
+  /** Whether the watcher has reported a change of the path. */
+  isReported(path: string): boolean;
+}
 
 /** The directories above the row and above its `formerRows` must have been read. */
-export function mayPrecedeScan(row: Row, view: TreeView, isReported: IsReported): boolean {
+export function mayPrecedeScan(row: Row, view: TreeView, scan: Scan): boolean {
   if (row.local?.kind === 'ignored' && !row.base && !row.remote) return true;
-  return [...ancestorsOf(row.path, view), row].every((level) => isIndependent(level, view, isReported));
+  return [...ancestorsOf(row.path, view), row].every((level) => isIndependent(level, view, scan));
 }
 
 /** The rows from which the group has moved an entry that is new at this path. */
@@ -19,19 +23,18 @@ export function formerRows({ path, base, remote }: Row, view: TreeView): Row[] {
   return remote && !base ? view.withBaseId(remote.id).filter((other) => other.path !== path) : [];
 }
 
-function isIndependent(row: Row, view: TreeView, isReported: IsReported): boolean {
+function isIndependent(row: Row, view: TreeView, scan: Scan): boolean {
   const { path, base, local, remote } = row;
   if (!base && !local) {
-    const mayFollow = (source: Row): boolean =>
-      source.local?.kind === 'file' && mayPrecedeScan(source, view, isReported);
+    const mayFollow = (source: Row): boolean => source.local?.kind === 'file' && mayPrecedeScan(source, view, scan);
     return formerRows(row, view).every(mayFollow);
   }
   if (!base) {
     const isNew = local!.inode !== '' && !view.withInode(local!.inode).some((other) => other.base !== null);
-    return isNew && !remote && isReported(path);
+    return isNew && !remote && (scan.isOfNewFolder || scan.isReported(path));
   }
   if (!isIdentical(local, base.local))
-    return local?.kind === 'file' && base.local.kind === 'file' && isSame(remote, base.remote) && isReported(path);
+    return local?.kind === 'file' && base.local.kind === 'file' && isSame(remote, base.remote) && scan.isReported(path);
   if (local!.kind === 'file' || local!.kind === 'link') return true;
   // The group has left the directory in its place. The base of a new entry has no id yet.
   return isSame(remote, base.remote) && (base.remote.id === 0 || base.remote.id === remote!.id);

@@ -102,9 +102,14 @@ class Batch {
   /** During a full scan, a row waits for the next step to read its directories, or else for the scan's end. */
   #awaitsScan(row: Row): boolean {
     const { fullScan, trees } = this.#parts.space;
+    // Hurrying each directory of a new folder would read all of them in one step. The scanner wakes the row when its turn comes.
+    if (fullScan.isOfNewFolder && !row.base && !row.remote && fullScan.isUnread(row.path)) {
+      trees.update(row.path, { state: 'unsettled' });
+      return true;
+    }
     const sources = formerRows(row, trees);
     if ([row, ...sources].filter(({ path }) => fullScan.hurry(path)).length > 0) return true;
-    if (mayPrecedeScan(row, trees, (path) => fullScan.isReported(path))) return false;
+    if (mayPrecedeScan(row, trees, fullScan)) return false;
     trees.update(row.path, { state: 'unsettled' });
     // The source of the group's move waits too, or its file would be removed before it can be renamed.
     for (const { path, state } of sources)

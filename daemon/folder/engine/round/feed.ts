@@ -162,6 +162,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   else anchorSelection(space);
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';
+  space.fullScan.isOfNewFolder = false;
   for (const row of trees.below('')) {
     noteIfOnlyArchived(space, row);
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);

@@ -99,9 +99,7 @@ export class Loop {
       if (!this.space.db.progress.settings) return false;
       this.#updatePolicy();
       const { fullScanCount } = this.space;
-      // A first sync has no base to go by, and an ended folder takes no steps.
-      const extent = this.space.db.progress.firstScan === null && this.space.isActive ? 'step' : 'all';
-      await this.#scan(extent);
+      await this.#scan(this.#maySyncDuringScan() ? 'step' : 'all');
       const mayStep = isCurrent && !this.space.record.isPaused && this.space.db.progress.firstScan !== 'restored';
       const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
       if (isCurrent && !mayStep && !this.space.purgeBacklog.isClean)
@@ -283,6 +281,7 @@ export class Loop {
     if (hasMarker) this.parts.names.restart();
     if (hasMarker) this.parts.archive.sweep();
     checkDiskIdentity(this.space);
+    this.space.fullScan.isOfNewFolder = db.progress.firstScan === 'new' && !trees.hasBelow('');
     trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
     this.parts.scanner.request('', true);
     this.#policyKey = '';
@@ -316,6 +315,17 @@ export class Loop {
       else if (space.db.progress.reported === '' && space.db.progress.token !== 0) await committer.checkToken();
     }
     if (space.db.progress.hasStaleClaims) await claimCounted(space);
+  }
+
+  /** A safe first sync cannot go by its bases, unless the folder is new and has none. A purge or a selection needs all that was there before. */
+  #maySyncDuringScan(): boolean {
+    const { db, fullScan, isActive, record } = this.space;
+    const { firstScan, purged } = db.progress;
+    if (!isActive || firstScan === null) return isActive;
+    const { only, skip } = record.selection;
+    return (
+      fullScan.isOfNewFolder && record.mode !== 'receive' && purged === undefined && only.length + skip.length === 0
+    );
   }
 
   #updatePolicy(): void {
@@ -370,7 +380,7 @@ export class Loop {
     if (!scanner.hasRequests) this.space.exclusions.onScanned(isFull);
     if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
     const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
-    if (!isCopying) progress.firstScan = null;
+    if (!isCopying && !fullScan.isRunning) progress.firstScan = null;
   }
 
   async #step(): Promise<void> {

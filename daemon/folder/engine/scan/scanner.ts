@@ -139,6 +139,7 @@ export class Scanner {
     // It may have gone since it was found. If it returns, all of it is scanned like a new directory.
     const isThere = [...ancestorsOf(path, trees), trees.get(path)].every(({ local }) => local?.kind === 'directory');
     if (isThere) fullScan.add(await this.#readDirectory(path));
+    if (fullScan.isOfNewFolder && trees.get(path).state === 'unsettled') trees.setState(path, 'dirty');
   }
 
   /** Before any other path, which their rules may cover. */

@@ -9,6 +9,8 @@ const RESTARTS_MAX = 3;
 export class FullScan {
   /** From `begin` until `end`, even if every directory has been read. */
   isRunning = false;
+  /** The folder had no rows before this scan, so nothing that it finds can be a rename or part of a mass change. */
+  isOfNewFolder = false;
   /** The time that its steps have taken, without the syncing and waiting between them. */
   costMs = 0;
   /** The directories that were found and not read yet. Nothing below them has been read either. */
@@ -42,6 +44,7 @@ export class FullScan {
 
   end(): void {
     this.isRunning = false;
+    this.isOfNewFolder = false;
     this.#stack = [];
     this.#urgent.clear();
     this.#reported.clear();
@@ -67,6 +70,11 @@ export class FullScan {
     const directory = this.#unreadAbove(path);
     if (directory !== null) this.#unread.delete(directory);
     return directory;
+  }
+
+  /** Whether this very directory was found and not read yet. */
+  isUnread(directory: string): boolean {
+    return this.#unread.has(directory);
   }
 
   /** @returns whether a directory at or above the path is unread. The next step reads it. */
