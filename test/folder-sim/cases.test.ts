@@ -228,6 +228,17 @@ play('a deselected last copy causes no log entries while it waits', {}, async ({
   );
 });
 
+play('a single share makes the folder read the feed, even before a notification', {}, async ({ sim, ann, bob }) => {
+  const engine = ann.computer.engine!;
+  engine.onTreeEvent = () => {};
+  bob.write({ f: 'text' });
+  await sim.run(600);
+  assert.is(engine.view.rows.get('f').remote, null);
+  engine.onShared();
+  await sim.run(600);
+  assert.is(engine.view.rows.get('f').remote?.kind, 'file');
+});
+
 play('proof is not used after the computer was frozen for an hour', { f: 'text' }, async ({ sim, ann, bob }) => {
   const { ledger } = sim;
   const onConfirmed = ledger.onConfirmed;

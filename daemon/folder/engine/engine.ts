@@ -147,6 +147,8 @@ export class Engine {
 
   /** A single share is served from inside the folder now. */
   onShared(): void {
+    // The trackers' notification may come later. Until then the file would seem to be missing from the group.
+    this.#parts.committer.isFeedCurrent = false;
     this.#importer.request();
     this.wake();
   }
