@@ -67,8 +67,9 @@ export class WriteProtection {
   #follow(file: ProtectedFile, locked: ReadonlySet<string>, isFullyScanned: boolean): ProtectedFile[] {
     const { trees } = this.#space;
     const { path } = file;
-    // The row of a name that cannot be scanned has no inode.
-    const isGone = (): boolean => isFullyScanned && !trees.withProblem().some(({ local }) => local?.kind === 'problem');
+    // The row of a name that cannot be scanned has no inode, and no scan reads below a directory that is being debounced.
+    const isGone = (): boolean =>
+      isFullyScanned && !trees.has('unsettled') && !trees.withProblem().some(({ local }) => local?.kind === 'problem');
     if (path === null) return (this.#restoreRenamed(file, isFullyScanned) ?? isGone()) ? [] : [file];
     const { local, state } = trees.get(path);
     const isLocked = locked.has(path) && state !== 'ignored' && local?.kind !== 'ignored';

@@ -5,9 +5,9 @@
 import type { Selection } from '../../../../codec/control/folder-api.ts';
 import { isMtError } from '../../../../codec/errors.ts';
 import { ancestorsOf, isMissingMount } from '../../core/ancestors.ts';
-import type { Problem, Row } from '../../core/entries.ts';
+import { hasContent, type Problem, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
-import { hasLeftGroup } from '../../core/moves.ts';
+import { hasLeftGroup, isReplaced, isUnsettled } from '../../core/moves.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import { isSelected, rootsLeftOut } from '../../core/selection.ts';
 import { RESTING, UNDER_WAY, WAITING } from '../../core/states.ts';
@@ -219,12 +219,17 @@ export class Loop {
     db.progress.selection = after;
     this.#hasUncheckedFreed = db.progress.selection.freed !== undefined;
     const isMissing = ({ local }: Row): boolean => !local || (local.kind === 'unsettled' && local.inode === '');
+    const { isBaseChanged } = trees;
+    const isDirectoryGone = (row: Row): boolean => !row.local || isUnsettled(row) || isReplaced(row);
     for (const row of trees.below('')) {
       const { path, base, local, marks } = row;
       const isSelectedNow = isSelected(path, after);
       if (!isSelectedNow && !isSelected(path, before)) continue;
-      // While a missing directory is debounced, the rows below it keep their last known entries.
-      const isDeleted = base && [row, ...ancestorsOf(path, trees)].some(isMissing);
+      // No record says that a symlink or a directory was removed for the selection. A failed round may have done so.
+      if (base && !hasContent(base.local) && !isSelected(path, before) && marks.deselected !== 'stays')
+        trees.update(path, { base: unconfirmed(base), state: 'dirty' });
+      // While a missing or replaced directory is debounced, the rows below it keep their last known entries.
+      const isDeleted = base && (isMissing(row) || ancestorsOf(path, trees).some(isDirectoryGone));
       const deselected = isSelectedNow
         ? undefined
         : isDeleted
@@ -234,6 +239,8 @@ export class Loop {
             : undefined;
       if (deselected !== marks.deselected) trees.update(path, { marks: { ...marks, deselected } });
     }
+    // An unconfirmed base claims nothing new about the disk, so the marker need not advance. The disk may be absent.
+    trees.isBaseChanged = isBaseChanged;
   }
 
   /** Watching a directory anew shares again what was removed from the group, unless it was purged. */
