@@ -46,6 +46,8 @@ export class Ledger {
   readonly restored = new Set<string>();
   /** `<hash> <entry id>`: a user destroyed a copy of that entry. Without an id: of any entry. */
   readonly #excused = new Set<string>();
+  /** By entry id, the hash of an ignored copy that a user has renamed. */
+  readonly #moved = new Map<number, string>();
   /** By hash, when a user last destroyed a copy. */
   readonly #destroyedAtMs = new Map<string, number>();
   /** By `<computer> <hash>`, when another daemon last confirmed its copy to that computer. */
@@ -74,7 +76,14 @@ export class Ledger {
     const entry = path === null ? null : this.#sim.trackers.entryAt(path.normalize());
     this.live.delete(text);
     this.#excused.add(entry?.hash === hash ? `${hash} ${entry.id}` : hash);
+    for (const [id, moved] of this.#moved) if (moved === hash) this.#excused.add(`${hash} ${id}`);
     this.#destroyedAtMs.set(hash, this.#sim.nowMs);
+  }
+
+  /** A user renames an ignored file. The group keeps its entry at the old path, and the user may then destroy its copy at the new one. */
+  onIgnoredCopyMoved(text: string, path: string): void {
+    const entry = this.#sim.trackers.entryAt(path.normalize());
+    if (entry?.hash === hashOf(text)) this.#moved.set(entry.id, entry.hash);
   }
 
   /** The owner purges the group's last use of a text. */

@@ -102,8 +102,13 @@ export class User {
   }
 
   rename(from: string, to: string): void {
-    const node = this.computer.fs.find(from)!;
-    this.computer.fs.rename(from, to);
+    const { fs, record } = this.computer;
+    const node = fs.find(from)!;
+    const isRuled = record.localRules.length + this.sim.trackers.rules.length > 0;
+    for (const [path, { text }] of isRuled ? visibleEntries(this.computer) : [])
+      if (`${path}/`.startsWith(`${from}/`) && path.split('/').includes(RULED_NAME))
+        this.sim.ledger.onIgnoredCopyMoved(text, path);
+    fs.rename(from, to);
     this.entangle(node);
   }
 
