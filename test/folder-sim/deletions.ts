@@ -151,7 +151,8 @@ export class Deletions {
 
   requireNoReturn(): void {
     for (const computer of this.#sim.computers.filter(({ record }) => record.mode !== 'send')) {
-      for (const [path, { text }] of visibleEntries(computer)) {
+      // The empty text is not unique: directories have it, and so does any file that a power cut has emptied.
+      for (const [path, { text }] of visibleEntries(computer).filter(([, node]) => node.text !== '')) {
         const which = this.#applied.has(hashOf(text)) ? 'removed' : this.#pending.has(hashOf(text)) && 'deleted';
         if (which) throw new Violation(`invariant 5: the ${which} ${text} is back as ${computer.name}'s ${path}`);
       }
