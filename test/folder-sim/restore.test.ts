@@ -98,6 +98,22 @@ play('an older text does not replace a newer one that was published again', { f:
   for (const desk of [ann, bob]) assert.equal([desk.content().f, texts(desk)], ['v4', ['v3', 'v4']]);
 });
 
+play('nor does an edit replace an unseen version of the same millisecond', { f: 'v1' }, async (script) => {
+  const { sim, ann, bob } = script;
+  const { world } = sim.trackers;
+  const { at } = world;
+  Object.defineProperty(world, 'at', { get: () => at, set: () => {}, configurable: true });
+  await write(script, ann, { f: 'v2' });
+  bob.computer.kill();
+  await write(script, ann, { f: 'v3' });
+  Object.defineProperty(world, 'at', { value: at, writable: true });
+  sim.trackers.takeBackup();
+  await restore(script);
+  bob.write({ f: 'edited v2' });
+  await start(script, bob);
+  assert.equal([ann.content().f, Object.values(ann.content()).sort()], ['v3', ['edited v2', 'v3']]);
+});
+
 play("nor does a watch's", { f: 'v1' }, async (script) => {
   const { sim, ann, bob } = script;
   await bob.configure({ mode: 'send' });

@@ -318,12 +318,15 @@ class Batch {
     this.#parts.guard.invalidate();
   }
 
-  /** By the times at which the asked rows were last seen listed, the revisions that the trackers' present log had then. */
+  /**
+   * By the times at which the asked rows were last seen listed, the revisions that the trackers' present log had before. One of the same
+   * millisecond may be the next one, which this folder has not seen.
+   */
   async #revisionsWhenListed(): Promise<Map<number | undefined, number>> {
     const revisions = new Map<number | undefined, number>();
     for (const { remote, marks } of this.#asked) {
       if (remote && marks.listedAtMs && !revisions.has(marks.listedAtMs))
-        revisions.set(marks.listedAtMs, await this.#parts.space.trackers.revisionAt(marks.listedAtMs));
+        revisions.set(marks.listedAtMs, await this.#parts.space.trackers.revisionAt(marks.listedAtMs - 1));
     }
     return revisions;
   }
