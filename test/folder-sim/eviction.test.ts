@@ -141,4 +141,17 @@ play('deleting a file that waits to leave only frees space', { f: 'text' }, asyn
   assert.equal(bob.content(), { f: 'text' });
 });
 
+play('a directory that its copy has replaced leaves when it is deselected', { 'd/f': 'f' }, async (script) => {
+  const { sim, ann, bob } = script;
+  const { fs } = bob.computer;
+  await bob.configure({ isPaused: true });
+  const copy = fs.copy(fs.find('d')!);
+  fs.remove('d');
+  fs.add('d', copy);
+  await sim.rest();
+  await skip(bob, 'd');
+  await bob.configure({ isPaused: false });
+  assert.equal([bob.content(), ann.content()['d/f']], [{}, 'f']);
+});
+
 test.run();
