@@ -176,6 +176,31 @@ play('a large file that is skipped on a full disk leaves the archive at once', {
   assert.equal([Object.keys(bob.content()), bob.archivedNodes().length], [['new'], 0]);
 });
 
+play(
+  'a locked file is writable again after a paused folder swapped directories',
+  { 'd/f': 'f', 'x/g': 'g' },
+  async ({ sim, bob }) => {
+    const { computer } = bob;
+    const node = computer.fs.find('d/f')!;
+    ok(sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'd/f', life_ms: 86_400_000, automatic: false }));
+    sim.trackers.onChanged();
+    await bob.configure({ isPaused: true });
+    assert.ok(node.isReadOnly);
+    computer.kill();
+    computer.fs.rename('x', 'y');
+    computer.fs.rename('d', 'x');
+    sim.trackers.endLocks();
+    computer.start();
+    await sim.drain();
+    // A second full scan ends while `x` is being debounced.
+    computer.engine!.onDiskEvent('', true);
+    sim.nowMs += 300;
+    await sim.drain();
+    await bob.configure({ isPaused: false });
+    assert.not.ok(node.isReadOnly);
+  },
+);
+
 for (const who of ['ann', 'bob'] as const) {
   play(
     `a locked file is writable again after new inode numbers and ${who}'s rename`,

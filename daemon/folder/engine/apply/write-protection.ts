@@ -67,9 +67,13 @@ export class WriteProtection {
   #follow(file: ProtectedFile, locked: ReadonlySet<string>, isFullyScanned: boolean): ProtectedFile[] {
     const { trees } = this.#space;
     const { path } = file;
-    // The row of a name that cannot be scanned has no inode, and no scan reads below a directory that is being debounced.
+    // The row of a name that cannot be scanned has no inode, and no scan reads below a directory that is being debounced. Such a row is
+    // still dirty if no batch has run, as in a paused folder.
     const isGone = (): boolean =>
-      isFullyScanned && !trees.has('unsettled') && !trees.withProblem().some(({ local }) => local?.kind === 'problem');
+      isFullyScanned &&
+      !trees.has('unsettled') &&
+      !trees.has('dirty') &&
+      !trees.withProblem().some(({ local }) => local?.kind === 'problem');
     if (path === null) return (this.#restoreRenamed(file, isFullyScanned) ?? isGone()) ? [] : [file];
     const { local, state } = trees.get(path);
     const isLocked = locked.has(path) && state !== 'ignored' && local?.kind !== 'ignored';
