@@ -118,6 +118,20 @@ play('with a selection, nothing is published before the scan ends', {}, async ({
   assert.ok(isListed('a/first'));
 });
 
+for (const [local, group] of [
+  [['z/site/env'], []],
+  [[], ['z/site/env']],
+  [[], [GITIGNORE_DIRECTIVE]],
+]) {
+  const name = `with the ${local.length > 0 ? 'local' : 'group'} rule ${[...local, ...group]}, the scan ends first`;
+  play(name, {}, async ({ sim, newcomer: { computer }, scan, isListed }) => {
+    computer.record = { ...computer.record, localRules: local };
+    if (group.length > 0) sim.trackers.setRules(group, []);
+    await scan(() => assert.not.ok(isListed('a/first')));
+    assert.ok(isListed('a/first'));
+  });
+}
+
 play('a rejoin during the scan makes the rest wait for its end', {}, async ({ sim, newcomer, scan, isListed }) => {
   let hasRejoined = false;
   await scan(() => {

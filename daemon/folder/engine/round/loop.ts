@@ -4,6 +4,7 @@
 
 import type { Selection } from '../../../../codec/control/folder-api.ts';
 import { isMtError } from '../../../../codec/errors.ts';
+import { GITIGNORE_DIRECTIVE } from '../../../../codec/tracker/tree-rpc.ts';
 import { ancestorsOf, isMissingMount } from '../../core/ancestors.ts';
 import { hasContent, type Problem, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
@@ -327,12 +328,13 @@ export class Loop {
   /** A safe first sync cannot go by its bases, unless the folder is new and has none. A purge or a selection needs all that was there before. */
   #maySyncDuringScan(): boolean {
     const { db, fullScan, isActive, record } = this.space;
-    const { firstScan, purged } = db.progress;
+    const { firstScan, purged, settings } = db.progress;
     if (!isActive || firstScan === null) return isActive;
+    if (!fullScan.isOfNewFolder || record.mode === 'receive' || purged !== undefined) return false;
     const { only, skip } = record.selection;
-    return (
-      fullScan.isOfNewFolder && record.mode !== 'receive' && purged === undefined && only.length + skip.length === 0
-    );
+    // A rule that names a path follows a rename only after the scan has seen its entry, and syncing would delay the scan.
+    const namesPath = (rule: string): boolean => rule === GITIGNORE_DIRECTIVE || rule.slice(1, -1).includes('/');
+    return only.length + skip.length === 0 && ![...record.localRules, ...settings!.rules].some(namesPath);
   }
 
   #updatePolicy(): void {
