@@ -95,6 +95,8 @@ const FOUND = {
   2435017: 'a file whose deletion is held returns with its last holder',
   8884054: 'a file that was removed in the millisecond of the last known revision does not return after a rejoin',
   888015: 'a refused change of a symlink keeps `wait --everyone` from returning',
+  10888308: 'a file that takes the path of a deleted one waits below a flawed .gitignore',
+  2890251: 'a link ends if a rotated directory takes its name while a rename is taken back',
   876352: 'a deselected symlink that a failed round has removed is fetched when it is selected again',
   9880129: 'a deletion is published although the file that replaced its directory is freed at once',
   2876355: 'a locked file gets its write bits back after its directory took the name of another',

@@ -35,8 +35,8 @@ export class Confirmations {
 
   /** The mark for an entry that the scanner has found or that is about to be published. Another member's change does not end it. */
   markOfNew(row: Row): Pick<Marks, 'unapplied'> | null {
-    // Beside an entry of the group it may become a conflict copy, which is new.
-    if (row.base || row.marks.unapplied) return null;
+    // Beside an entry of the group it may become a conflict copy, which is new. So is an edit of a file that the group has deleted.
+    if ((row.base && row.remote) || row.marks.unapplied) return null;
     const unapplied = this.#markBeforeRename(row) ?? this.#exclusions.flawAbove(row.path);
     return unapplied && { unapplied };
   }

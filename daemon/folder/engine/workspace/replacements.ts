@@ -6,6 +6,7 @@
 import { lastName } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
+import { successorsOf } from '../../core/moves.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
@@ -13,7 +14,13 @@ import type { Workspace } from './workspace.ts';
 
 /** Call it before the row's local entry becomes its base. */
 export function noteIfReplaced(space: Workspace, row: Row): void {
-  if (row.remote?.id && isReplaced(space, row)) note(space, row.remote.id);
+  if (!row.remote?.id || !isReplaced(space, row)) return;
+  note(space, row.remote.id);
+  const { base } = row;
+  if (base?.local.kind !== 'directory') return;
+  // The former directory may have taken another entry's name, and only this base shows that.
+  for (const { local, remote } of successorsOf(row, space.trees))
+    if (remote?.id && remote.id !== base.remote.id && isSameFile(base.local, local!)) note(space, remote.id);
 }
 
 /** Call it when a step for this row is queued for a commit. */
