@@ -225,6 +225,30 @@ for (const who of ['ann', 'bob'] as const) {
   );
 }
 
+play('a locked file that its user has made writable stays so', { f: 'f', g: 'g' }, async ({ sim, ann, bob }) => {
+  for (const path of ['f', 'g'])
+    ok(sim.trackers.world.run('ann', 'lock', { group_id: 'g', path, life_ms: 86_400_000, automatic: false }));
+  sim.trackers.onChanged();
+  await sim.rest();
+  const { fs } = bob.computer;
+  fs.modify(fs.find('g')!, { isReadOnly: false });
+  ann.write({ f: 'new' });
+  await sim.rest();
+  assert.equal([bob.content().f, fs.find('f')!.isReadOnly, fs.find('g')!.isReadOnly], ['new', true, false]);
+});
+
+play('a deletion is published although a restless file has taken a deselected name', { 'd/f': 'f' }, async (script) => {
+  const { sim, ann, bob } = script;
+  bob.computer.fs.remove('d');
+  for (let count = 0; count < 80; count++) {
+    bob.write({ d: `text ${count}` });
+    await sim.drain();
+    sim.nowMs += 500;
+  }
+  await bob.configure({ selection: { only: [], skip: ['d'] } });
+  assert.not.ok('d/f' in ann.content());
+});
+
 play(
   'an entry stays in the group if the place of its refused name moves before a scan',
   { f: 'f', 'd/g': 'g' },

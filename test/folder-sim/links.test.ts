@@ -93,6 +93,22 @@ for (const [path, commands, live] of REPLACEMENTS) {
   }
 }
 
+play('a link ends although the former name of the file that replaced its own is published first', async (script) => {
+  const { sim, ann } = script;
+  const id = makeLink(sim, 'out/a', 'newest');
+  watchLinks(sim, [id]);
+  sh(ann, 'mv secret out/a');
+  ann.write({ secret: 'another' });
+  for (let count = 0; count < 10; count++) {
+    ann.write({ 'out/a': `secret ${count}` });
+    await sim.drain();
+    sim.nowMs += 500;
+  }
+  assert.is(sim.trackers.entryAt('secret')?.hash, hashOf('another'));
+  await sim.settle();
+  assert.is(standing(sim, id), 'ended');
+});
+
 const SILENT: Record<string, (script: Script, isSilent: boolean) => unknown> = {
   'a reader': ({ sim }, isSilent) => sim.trackers.setRole('ann', isSilent ? 'reader' : 'member'),
   'a keeper': ({ ann }, isSilent) => ann.configure({ mode: isSilent ? 'receive' : 'two-way' }),

@@ -135,4 +135,20 @@ play('a copy that a killed daemon has deleted is released at its next start', as
   assert.not(isCounted());
 });
 
+play('a purge in the millisecond of the last known revision holds after a rejoin', async ({ sim, bob, purge }) => {
+  const { trackers } = sim;
+  const { at } = trackers.world;
+  Object.defineProperty(trackers.world, 'at', { get: () => at, set: () => {}, configurable: true });
+  bob.write({ other: 'last' });
+  await sim.rest();
+  bob.computer.kill();
+  await purge();
+  Object.defineProperty(trackers.world, 'at', { value: at, writable: true });
+  trackers.remove('bob');
+  trackers.admit('bob');
+  bob.computer.start();
+  await sim.rest();
+  assert.equal([trackers.entryAt('keys'), bob.content()], [undefined, { other: 'last' }]);
+});
+
 test.run();

@@ -62,7 +62,7 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
   const past = params.items.map(({ path, hash, listed_at = 0 }) => {
     const hex = hash === null ? NO_CONTENT : toHex(hash);
     const purgedAt = state.purges.timeAt(group, hex, path);
-    if (purgedAt > 0) return purgedAt > listed_at;
+    if (purgedAt > 0) return purgedAt >= listed_at;
     // A revision of the same millisecond may be the next one, which the asker has not seen.
     const superseded = listed_at === 0 ? 0 : state.revisions.madeBy(group, listed_at - 1);
     return directories.at(parentOf(path)).some(({ dir, leftAtMs }) => {

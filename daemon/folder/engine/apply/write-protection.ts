@@ -95,8 +95,9 @@ export class WriteProtection {
     for (const { path, local } of rows)
       if ((field === 'inode' || local?.birth === file.birth) && this.#stat(path)?.[field] === file[field])
         paths.push(path);
+    if (paths.length === 0) return null;
     this.#handled.clear();
-    return paths.length > 0 ? paths.map((path) => this.#restore(path, file)).every(Boolean) : null;
+    return paths.map((path) => this.#restore(path, file)).every(Boolean);
   }
 
   #protect(path: string): void {

@@ -318,10 +318,7 @@ class Batch {
     this.#parts.guard.invalidate();
   }
 
-  /**
-   * By the times at which the asked rows were last seen listed, the revisions that the trackers' present log had before. One of the same
-   * millisecond may be the next one, which this folder has not seen.
-   */
+  /** For each `listedAtMs`, the present log's last revision before that millisecond. This folder may not have seen one within it. */
   async #revisionsWhenListed(): Promise<Map<number | undefined, number>> {
     const revisions = new Map<number | undefined, number>();
     for (const { remote, marks } of this.#asked) {

@@ -8,7 +8,7 @@ import { GITIGNORE_DIRECTIVE } from '../../../../codec/tracker/tree-rpc.ts';
 import { ancestorsOf, isMissingMount } from '../../core/ancestors.ts';
 import { hasContent, type Problem, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
-import { hasLeftGroup, isUnsettled } from '../../core/moves.ts';
+import { hasLeftGroup } from '../../core/moves.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import { isSelected, rootsLeftOut } from '../../core/selection.ts';
 import { RESTING, UNDER_WAY, WAITING } from '../../core/states.ts';
@@ -221,7 +221,7 @@ export class Loop {
     this.#hasUncheckedFreed = db.progress.selection.freed !== undefined;
     const isMissing = ({ local }: Row): boolean => !local || (local.kind === 'unsettled' && local.inode === '');
     const { isBaseChanged } = trees;
-    const isDirectoryGone = (row: Row): boolean => !row.local || isUnsettled(row);
+    const isDirectoryGone = ({ local }: Row): boolean => !local || local.kind === 'unsettled';
     for (const row of trees.below('')) {
       const { path, base, local, marks } = row;
       const isSelectedNow = isSelected(path, after);

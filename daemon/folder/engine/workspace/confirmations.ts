@@ -35,8 +35,8 @@ export class Confirmations {
 
   /** The mark for an entry that the scanner has found or that is about to be published. Another member's change does not end it. */
   markOfNew(row: Row): Pick<Marks, 'unapplied'> | null {
-    // Beside an entry of the group it may become a conflict copy, which is new. So is an edit of a file that the group has deleted.
-    if ((row.base && row.remote) || row.marks.unapplied) return null;
+    // Beside an entry of the group it may become a conflict copy, which is new. An edit of a file that the group has deleted is new too.
+    if ((row.base && (row.remote || row.marks.unpacked)) || row.marks.unapplied) return null;
     const unapplied = this.#markBeforeRename(row) ?? this.#exclusions.flawAbove(row.path);
     return unapplied && { unapplied };
   }
@@ -44,7 +44,8 @@ export class Confirmations {
   /** The .gitignore may have lost its flaw through another member since. */
   #markBeforeRename({ local }: Row): Unapplied | null {
     if (!local?.inode || !this.#exclusions.usesGitignore) return null;
-    const marks = this.#space.trees.withInode(local.inode).map((other) => other.marks.unapplied);
+    const rows = this.#space.trees.withInode(local.inode).filter((other) => other.local?.inode === local.inode);
+    const marks = rows.map((other) => other.marks.unapplied);
     return marks.find((mark) => typeof mark === 'object') ?? this.#exclusions.departures.of(local)?.unapplied ?? null;
   }
 

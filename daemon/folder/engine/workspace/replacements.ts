@@ -14,13 +14,20 @@ import type { Workspace } from './workspace.ts';
 
 /** Call it before the row's local entry becomes its base. */
 export function noteIfReplaced(space: Workspace, row: Row): void {
-  if (!row.remote?.id || !isReplaced(space, row)) return;
-  note(space, row.remote.id);
-  const { base } = row;
-  if (base?.local.kind !== 'directory') return;
-  // The former directory may have taken another entry's name, and only this base shows that.
-  for (const { local, remote } of successorsOf(row, space.trees))
-    if (remote?.id && remote.id !== base.remote.id && isSameFile(base.local, local!)) note(space, remote.id);
+  if (row.remote?.id && isReplaced(space, row)) note(space, row.remote.id);
+  for (const { remote } of overwrittenBy(space, row)) note(space, remote!.id);
+}
+
+/** The rows whose names the base's entry has taken while another one took its own. Only this base shows that. */
+function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
+  const { path, base, local } = row;
+  if (!base || !local || base.local.inode === local.inode || db.progress.staleIdentities) return [];
+  if (base.local.kind === 'link' || (base.local.kind === 'file' && isTemporaryName(lastName(path)))) return [];
+  return successorsOf(row, trees).filter((other) => {
+    const isHardLink = other.base !== null && isSameFile(other.base.local, other.local!);
+    const isOtherEntry = Boolean(other.remote?.id) && other.remote!.id !== base.remote.id;
+    return isOtherEntry && !isHardLink && isSameFile(base.local, other.local!);
+  });
 }
 
 /** Call it when a step for this row is queued for a commit. */
