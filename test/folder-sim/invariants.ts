@@ -122,7 +122,7 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
     // A keeper's disk was restored from a backup that is newer than that of the restored trackers.
     if (problem?.message === MESSAGES.editedAtKeeper && isUnknownBackup(sim, computer, path, local!.content))
       return false;
-    // A keeper has no default rules, so a file manager's file is in the way of an item there as any other file is.
+    // A keeper has no default rules, so even a file manager's file is in the way of an item there.
     const names = [...(computer.fs.find(path)?.children.keys() ?? [])];
     if (problem?.message === MESSAGES.editedAtKeeper && remote?.kind === 'bundle' && names.join() === IGNORED_NAME)
       return false;
