@@ -201,6 +201,33 @@ play(
   },
 );
 
+play('so it does if collections are slow', { other: 'one' }, async ({ sim, ann, bob }) => {
+  const portFor = sim.trackers.portFor.bind(sim.trackers);
+  let delayMs = 0;
+  sim.trackers.portFor = (...args) => {
+    const port = portFor(...args);
+    const checkContents: typeof port.checkContents = (hashes) => {
+      sim.nowMs += delayMs;
+      return port.checkContents(hashes);
+    };
+    return { ...port, checkContents };
+  };
+  bob.computer.kill();
+  bob.computer.start();
+  for (const desk of [ann, bob]) desk.write({ old: 'x'.repeat(SMALL_FILE_BYTES_MAX + 1) });
+  await sim.rest();
+  ann.write({ other: 'two' });
+  await sim.rest();
+  limit(bob, -1);
+  delayMs = 60_000;
+  ann.write({ new: 'new' });
+  await sim.run(200);
+  assert.equal(troubled(bob), ['new']);
+  bob.computer.configure({ selection: { only: [], skip: ['old'] } });
+  await sim.run(300);
+  assert.equal(Object.keys(bob.content()).sort(), ['new', 'other']);
+});
+
 for (const who of ['ann', 'bob'] as const) {
   play(
     `a locked file is writable again after new inode numbers and ${who}'s rename`,

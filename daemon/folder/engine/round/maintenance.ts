@@ -122,6 +122,8 @@ export class Maintenance {
     }
     if (loop.parts.archive.evictedCount !== this.#evictedCount) {
       this.#evictedCount = loop.parts.archive.evictedCount;
+      // A download that waits for this space must not wait fifty times as long as a slow collection took.
+      if (loop.parts.budget.isShort) this.#collectCostMs = 0;
       if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
     }
     if (loop.parts.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
