@@ -194,4 +194,32 @@ play('an unreadable file is no change that keeps its directory against a file of
   assert.equal([listing(ann), listing(bob)], ['d', 'd']);
 });
 
+for (const [before, commands, expected] of [
+  ['put old/f | mv old new', 'mv new old', 'old/f'],
+  ['put old | mv old new', 'mv new old', 'old'],
+  ['put old/f | rm old', 'put old/f', 'old/f'],
+] as const) {
+  for (const away of AWAYS) {
+    play(`after ${before}, an ignored ${commands} is published when the rule ends (${away})`, async (script) => {
+      const { ann, bob } = script;
+      await during(script, [bob, 'online'], ann, before);
+      await ann.configure({ localRules: ['old'] });
+      await during(script, [ann, away], ann, commands);
+      assert.is(listing(bob), '');
+      await ann.configure({ localRules: [] });
+      assert.equal([listing(ann), listing(bob)], [expected, expected]);
+    });
+  }
+}
+
+play('an ignored old copy that a new installation finds does not return when the rule ends', async (script) => {
+  const { ann, bob } = script;
+  await during(script, [bob, 'online'], ann, 'put old/f');
+  await bob.configure({ localRules: ['old'] });
+  bob.computer.reinstall();
+  await during(script, [bob, 'stopped'], ann, 'rm old');
+  await bob.configure({ localRules: [] });
+  assert.equal([listing(ann), listing(bob)], ['', '']);
+});
+
 test.run();

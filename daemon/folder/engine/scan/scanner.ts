@@ -281,11 +281,13 @@ export class Scanner {
     // A watch shares an old copy again, unless it was purged.
     const isAsked = policy.mode !== 'send' || this.#space.db.progress.purged !== undefined;
     const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && isAsked;
+    const isPlaced = local?.kind === 'ignored' && !row.base && !row.remote && !wasFile && !this.#mayBeOld(row);
     const marks: Marks = local
       ? {
           ...row.marks,
           spelling: spelled,
           corrupt: undefined,
+          placed: isPlaced || undefined,
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
@@ -324,10 +326,10 @@ export class Scanner {
     return isChange && !isOlder ? 'stays' : undefined;
   }
 
-  /** Whether the entry has been out of the engine's sight: in a safe first sync, or while it or a directory above it was ignored. */
+  /** Whether the entry may be an old copy: a safe first sync has found it, or an ignored directory above it. */
   #mayBeOld(row: Row): boolean {
     const { db, trees } = this.#space;
-    if (db.progress.firstScan !== null || row.local?.kind === 'ignored') return true;
+    if (db.progress.firstScan !== null || (row.local?.kind === 'ignored' && !row.marks.placed)) return true;
     const parent = parentOf(row.path);
     return parent !== '' && trees.get(parent).marks.unverified === true;
   }
