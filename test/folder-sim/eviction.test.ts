@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ok } from '../state/world.ts';
+import type { FileSystem, Node } from './file-system.ts';
 import { hashOf } from './ledger.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import type { Sim } from './sim.ts';
@@ -153,5 +154,43 @@ play('a directory that its copy has replaced leaves when it is deselected', { 'd
   await bob.configure({ isPaused: false });
   assert.equal([bob.content(), ann.content()['d/f']], [{}, 'f']);
 });
+
+for (const [name, replace] of Object.entries({
+  'is replaced by its copy': (fs: FileSystem, node: Node) => fs.copy(node),
+  'leaves and returns': (_: FileSystem, node: Node) => node,
+})) {
+  play(
+    `a directory that ${name} leaves if it is deselected during the debounce`,
+    { 'd/f': 'f', 'd/g': 'g' },
+    async ({ sim, ann, bob }) => {
+      const { fs } = bob.computer;
+      const directory = replace(fs, fs.find('d')!);
+      ann.computer.kill();
+      fs.remove('d');
+      bob.computer.configure({ selection: { only: [], skip: ['d'] } });
+      await sim.drain();
+      fs.add('d', directory);
+      await sim.rest();
+      fs.remove('d/g');
+      await sim.rest();
+      ann.computer.start();
+      await sim.rest();
+      assert.equal([bob.content(), ann.content()], [{}, { d: '', 'd/f': 'f', 'd/g': 'g' }]);
+    },
+  );
+}
+
+play(
+  '`mt free` of a directory that was just deleted still publishes the deletion',
+  { 'd/f': 'f' },
+  async ({ sim, ann, bob }) => {
+    bob.computer.fs.remove('d');
+    bob.computer.configure({ selection: { only: [], skip: ['d'] } });
+    await sim.drain();
+    assert.ok(bob.computer.command((engine) => engine.letLeave(['d'])));
+    await sim.rest();
+    assert.equal(ann.content(), {});
+  },
+);
 
 test.run();

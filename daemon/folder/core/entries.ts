@@ -116,9 +116,10 @@ export interface Marks {
   readonly stopped?: string | undefined;
   /**
    * For a path that is not selected. `stays`: the user has changed it there, so it syncs like a selected one. `leaves`: the change that is
-   * being debounced is older than the selection.
+   * being debounced is older than the selection. `vanishing`: so is the absence that is being debounced. It becomes `stays` if the entry is
+   * gone, so that the deletion is published, and counts as `leaves` otherwise.
    */
-  readonly deselected?: 'stays' | 'leaves' | undefined;
+  readonly deselected?: 'stays' | 'leaves' | 'vanishing' | undefined;
   /** The local content that the user confirmed to the guard; '' for a deletion. */
   readonly confirmed?: string | undefined;
   /** The new entry waits until the user repairs those .gitignore files, or confirms. */

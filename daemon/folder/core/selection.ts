@@ -1,7 +1,8 @@
 // Selective sync: which paths this computer holds.
 import { NO_PATH, type Selection } from '../../../codec/control/folder-api.ts';
 import { isBelow, parentOf } from '../../../codec/group-path.ts';
-import type { TreeView } from './entries.ts';
+import { ancestorsOf } from './ancestors.ts';
+import type { Marks, Row, TreeView } from './entries.ts';
 
 /** As a folder stores it. */
 export type OwnSelection = Selection & {
@@ -45,6 +46,16 @@ export function rootsLeftOut(before: Selection, after: Selection, view: TreeView
       return mixed.has(path) ? search(path) : [];
     });
   return search('');
+}
+
+/** The mark `deselected` for a row that a new selection leaves out. */
+export function markOfLeftOut({ path, base, local }: Row, view: TreeView): Marks['deselected'] {
+  // While a missing or replaced directory is debounced, the rows below it keep their last known entries.
+  const above = base ? ancestorsOf(path, view).map((ancestor) => ancestor.local) : [];
+  if (base && (!local || above.includes(null))) return 'stays';
+  if (above.some((directory) => directory!.kind === 'unsettled')) return 'vanishing';
+  if (local?.kind !== 'unsettled') return undefined;
+  return base && local.inode === '' ? 'vanishing' : 'leaves';
 }
 
 /** As the control API has it. */

@@ -4,6 +4,7 @@ import { hash as digest } from 'node:crypto';
 import type { Row } from '../../core/entries.ts';
 import { hasContent, isIdentical, stopStamp } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
+import { markOfLeftOut } from '../../core/selection.ts';
 import type { Parts } from '../round/parts.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -32,10 +33,12 @@ export function share({ space: { trees }, scanner }: Parts, path: string): boole
  */
 export function letLeave({ trees }: Workspace, path: string): void {
   for (const rows of [path === '' ? [] : [trees.get(path)], trees.below(path)]) {
-    for (const { path: member, local, marks } of rows) {
-      if (!local || (local.kind === 'unsettled' && local.inode === '')) continue;
-      const deselected = local.kind === 'unsettled' ? 'leaves' : undefined;
-      trees.update(member, { marks: { ...marks, deselected }, state: 'dirty' });
+    for (const row of rows) {
+      const deselected = markOfLeftOut(row, trees);
+      // The absence of a file that was already waiting to leave only frees its space.
+      const wasSyncing = row.marks.deselected === 'stays' || row.marks.deselected === 'vanishing';
+      if (!row.local || deselected === 'stays' || (deselected === 'vanishing' && !wasSyncing)) continue;
+      trees.update(row.path, { marks: { ...row.marks, deselected }, state: 'dirty' });
     }
   }
 }

@@ -10,7 +10,7 @@ import { hasContent, type Problem, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { hasLeftGroup } from '../../core/moves.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
-import { isSelected, rootsLeftOut } from '../../core/selection.ts';
+import { isSelected, markOfLeftOut, rootsLeftOut } from '../../core/selection.ts';
 import { RESTING, UNDER_WAY, WAITING } from '../../core/states.ts';
 import { FolderCloned, FolderMissing } from '../../rules/failures.ts';
 import { policyOf, rulesOf } from '../../rules/policy.ts';
@@ -219,25 +219,15 @@ export class Loop {
     const before = this.space.record.selection;
     db.progress.selection = after;
     this.#hasUncheckedFreed = db.progress.selection.freed !== undefined;
-    const isMissing = ({ local }: Row): boolean => !local || (local.kind === 'unsettled' && local.inode === '');
     const { isBaseChanged } = trees;
-    const isDirectoryGone = ({ local }: Row): boolean => !local || local.kind === 'unsettled';
     for (const row of trees.below('')) {
-      const { path, base, local, marks } = row;
+      const { path, base, marks } = row;
       const isSelectedNow = isSelected(path, after);
       if (!isSelectedNow && !isSelected(path, before)) continue;
       // No record says that a symlink or a directory was removed for the selection. A failed round may have done so.
       if (base && !hasContent(base.local) && !isSelected(path, before) && marks.deselected !== 'stays')
         trees.update(path, { base: unconfirmed(base), state: 'dirty' });
-      // While a missing or replaced directory is debounced, the rows below it keep their last known entries.
-      const isDeleted = base && (isMissing(row) || ancestorsOf(path, trees).some(isDirectoryGone));
-      const deselected = isSelectedNow
-        ? undefined
-        : isDeleted
-          ? 'stays'
-          : local?.kind === 'unsettled'
-            ? 'leaves'
-            : undefined;
+      const deselected = isSelectedNow ? undefined : markOfLeftOut(row, trees);
       if (deselected !== marks.deselected) trees.update(path, { marks: { ...marks, deselected } });
     }
     // An unconfirmed base claims nothing new about the disk, so the marker need not advance. The disk may be absent.

@@ -269,7 +269,8 @@ export class Scanner {
   #store(row: Row, local: Local | null, spelling: string | undefined): void {
     const { trees, policy } = this.#space;
     const spelled = spelling === lastName(row.path) ? undefined : spelling;
-    if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling)) return;
+    const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
+    if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling) && !isBack) return;
     this.#space.exclusions.departures.note(row, local);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
     // A removal may wait for this refused name (strays.ts), and no event may have told where it is now.
@@ -319,7 +320,8 @@ export class Scanner {
     const { policy, db } = this.#space;
     if (policy.mode !== 'two-way' || policy.isSelected(path)) return undefined;
     if (marks.deselected === 'stays') return 'stays';
-    const isOlder = marks.deselected === 'leaves' || db.progress.firstScan !== null;
+    if (marks.deselected === 'vanishing' && local.kind === 'unsettled' && local.inode === '') return 'vanishing';
+    const isOlder = marks.deselected !== undefined || db.progress.firstScan !== null;
     if (local.kind === 'unsettled') return isOlder ? 'leaves' : undefined;
     const isChange =
       !isSame(local, base?.local) && !isSame(local, before) && local.kind !== 'problem' && local.kind !== 'ignored';
@@ -381,5 +383,6 @@ export class Scanner {
 
 function marksOfMissing({ base, marks }: Row): Marks {
   const { incoming, formerIncoming, rule } = marks;
-  return { incoming, formerIncoming, ...(base && { rule, ...entryMarks(marks) }) };
+  const deletion = marks.deselected === 'vanishing' && ({ deselected: 'stays' } as const);
+  return { incoming, formerIncoming, ...(base && { rule, ...entryMarks(marks), ...deletion }) };
 }
