@@ -222,4 +222,14 @@ play('an ignored old copy that a new installation finds does not return when the
   assert.equal([listing(ann), listing(bob)], ['', '']);
 });
 
+play("a directory that was moved to an ignored name merges with the group's when the rule ends", async (script) => {
+  const { ann, bob } = script;
+  await during(script, [bob, 'online'], ann, 'put old/f | mv old new');
+  await ann.configure({ localRules: ['old'] });
+  await during(script, [ann, 'online'], bob, 'put old/g');
+  await during(script, [bob, 'online'], ann, 'mv new old');
+  await ann.configure({ localRules: [] });
+  assert.is(listing(bob), 'old/f old/g');
+});
+
 test.run();

@@ -282,7 +282,8 @@ export class Scanner {
     // A watch shares an old copy again, unless it was purged.
     const isAsked = policy.mode !== 'send' || this.#space.db.progress.purged !== undefined;
     const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && isAsked;
-    const isPlaced = local?.kind === 'ignored' && !row.base && !row.remote && !wasFile && !this.#mayBeOld(row);
+    const mayBeInstalled = row.marks.rule === undefined && Boolean(row.remote || row.marks.incoming);
+    const isPlaced = local?.kind === 'ignored' && !row.base && !mayBeInstalled && !this.#mayBeOld(row);
     const marks: Marks = local
       ? {
           ...row.marks,
