@@ -130,6 +130,20 @@ for (const [name, happen] of Object.entries(DOUBTS)) {
     assert.equal([ann.content(), bob.content()], [content, content]);
   });
 
+  play(`a removed item does not return into a new directory of its name with a folder that ${name}`, async (script) => {
+    const { sim, ann, bob, group } = script;
+    bob.computer.kill();
+    sh(bob, 'put s/a');
+    for (const command of ['rm s', 'put s/new']) {
+      sh(ann, command);
+      await sim.rest();
+    }
+    happen(script);
+    bob.computer.start();
+    await sim.rest();
+    assert.equal([group(), listing(bob)], ['s/a s/new', 's/a s/new']);
+  });
+
   play(`an item's file that was edited and then deleted does not return with a folder that ${name}`, async (script) => {
     const { sim, ann, bob, group } = script;
     bob.computer.kill();
@@ -498,21 +512,28 @@ for (const commands of ['put s/b', 'mv s t; put t/b']) {
   }
 }
 
-play(
-  'the files of a purged item that was edited meanwhile wait for confirmation if another item has its name',
-  async (script) => {
-    const { sim, ann, bob } = script;
-    const secret = bob.content()['s/a']!;
+for (const fate of ['removed', 'purged']) {
+  play(`of a ${fate} item whose name another item has, only the edit becomes a conflict copy`, async (script) => {
+    const { sim, bob, group } = script;
     bob.computer.kill();
     sh(bob, 'put s/b');
-    assert.ok(removePath(sim, 's') && sim.purges.purge('s') && uploadBundle(sim, 's'));
+    assert.ok(removePath(sim, 's') && (fate === 'removed' || sim.purges.purge('s')) && uploadBundle(sim, 's'));
     bob.computer.start();
     await sim.rest();
-    const texts = Object.values(ann.content());
-    assert.equal([texts.includes('bob s/b'), texts.includes(secret)], [true, false]);
-    assert.match(troubleOf(bob), /\/a: .*purged/);
-  },
-);
+    assert.equal([group(), bob.status().status], ['s s (bob 2023-11-14)/b', 'up_to_date']);
+    assert.is(bob.archived().length, fate === 'removed' ? 2 : 0);
+  });
+}
+
+play("a copy of a purged item's file waits for confirmation", async ({ sim, bob, group }) => {
+  bob.computer.kill();
+  bob.write({ copy: bob.content()['s/a']!, 's/b': 'edit' });
+  assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
+  bob.computer.start();
+  await sim.rest();
+  assert.is(group(), 's/b');
+  assert.match(troubleOf(bob), /^copy: .*purged/);
+});
 
 play('after a restore, its unchanged files are deleted', async (script) => {
   const { sim, bob, group } = script;

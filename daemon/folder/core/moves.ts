@@ -31,7 +31,8 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   if (isWithdrawn(source) && (!remote || base.remote.id !== 0)) return { op: 'rebase', from: source.path };
   // Only the edited files of a removed bundle return. A purge of the bundle does not know the others by their own hashes.
   const isEditedBundle = base.local.kind === 'bundle' && local.kind === 'directory';
-  if (!remote && isEditedBundle && !row.marks.unverified) return { op: 'rebase', from: source.path };
+  if ((!remote || isBundleSupplanted(source)) && isEditedBundle && !row.marks.unverified)
+    return { op: 'rebase', from: source.path };
   // The base of a new entry has no id until the change feed has been reconciled with it.
   const isKnown = base.remote.id === 0 ? remote?.began === base.remote.began : remote?.id === base.remote.id;
   if (policy.mode === 'receive' || policy.isReader || row.marks.unmovable || !remote || !isKnown) return null;
@@ -80,6 +81,12 @@ export function hasLeftDisk(row: Row): boolean {
 /** Whether the group no longer has the base's entry at this path. */
 export function hasLeftGroup({ base, remote }: Row): boolean {
   return base !== null && base.remote.id !== remote?.id;
+}
+
+/** Whether the group has removed the base's bundle, beyond doubt, and another entry has its name. */
+export function isBundleSupplanted({ base, remote, marks }: Row): boolean {
+  if (base?.local.kind !== 'bundle' || base.remote.began === UNCONFIRMED || marks.lost || marks.stopped) return false;
+  return remote !== null && base.remote.id !== 0 && base.remote.id !== remote.id;
 }
 
 /** Whether the user has moved this file here from a path where the group still has it. It is no old copy then, whatever this path once had. */

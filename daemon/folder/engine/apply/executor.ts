@@ -14,6 +14,7 @@ import {
   stopStamp,
 } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
+import { isBundleSupplanted } from '../../core/moves.ts';
 import type { Displace, LocalStep } from '../../core/steps.ts';
 import { directoryEntry, errnoOf, fileEntry, StaleScan, type Stat, symlinkEntry } from '../../ports/disk.ts';
 import { type Archive, freeConflictName, newName } from '../archive/archive.ts';
@@ -284,7 +285,8 @@ export class Executor {
     const path = freeConflictName(this.#space, row.path);
     const { deselected, lost, preexisting, unapplied } = row.marks;
     const stopped = row.marks.stopped && isIntact(row) ? stopStamp(row.local!) : undefined;
-    this.#move(row, path, false);
+    // With the base of a removed bundle, only the edited files stay in the copy.
+    this.#move(row, path, row.local!.kind === 'directory' && isBundleSupplanted(row));
     trees.update(path, {
       marks: { deselected, lost, preexisting, stopped, unapplied, ...(isUnshared && { unshared: true }) },
     });

@@ -2,25 +2,18 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { parentOf } from '../../../../codec/group-path.ts';
-import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
 import {
-  BUNDLED,
-  hasContent,
   isAsBundled,
   isDelayedEviction,
-  isLostCopy,
   isSame,
-  isUnpackedHere,
-  isUnpackedOnBoth,
   isUnpacking,
   lastingMarks,
   mayBeLostCopy,
   type Row,
 } from '../../core/entries.ts';
-import { isCurrentElsewhere } from '../../core/moves.ts';
-import { baseAfterAsking, reconcile, unconfirmed } from '../../core/reconcile.ts';
+import { reconcile, unconfirmed } from '../../core/reconcile.ts';
 import { isRemoval, type PublishStep, rest, type Step } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
@@ -30,6 +23,7 @@ import { onUnpackingQueued, prepareUnpacking } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
 import { inPurgedBundles } from '../workspace/bundle-origins.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
+import { askAboutCopies } from './old-copies.ts';
 import type { Parts } from './parts.ts';
 
 /** A row needs at most a step for each missing ancestor, and a few of its own. */
@@ -68,7 +62,7 @@ class Batch {
     if (!isMoveQueued && !directoryMoves.expandStuck()) await this.#reconcileRows();
     if (guard.admitsCommit()) await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
-    if (this.#asked.length > 0) await this.#ask();
+    if (this.#asked.length > 0) await askAboutCopies(this.#parts, this.#asked);
     if (this.#suspects.length > 0) await this.#checkSuspects();
   }
 
@@ -274,77 +268,6 @@ class Batch {
     if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');
     space.trees.update(row.path, { base, marks });
   }
-
-  async #ask(): Promise<void> {
-    const { space } = this.#parts;
-    const items = this.#asked.map((row) => {
-      const {
-        path,
-        base,
-        marks: { listedAtMs },
-      } = row;
-      const local = isUnpackedHere(row) ? base!.local : row.local;
-      const wasListed = isSame(local, base?.local) || isLostCopy(row);
-      return {
-        path,
-        hash: hasContent(local) ? hashBytesOf(local!.content) : null,
-        ...(listedAtMs && space.db.progress.cursor && wasListed && { listed_at: listedAtMs }),
-      };
-    });
-    space.disk.release();
-    const past = [...(await space.trackers.checkPast(items))];
-    if (space.policy.mode === 'send' && space.db.progress.purged !== undefined) await this.#keepOnlyPurged(items, past);
-    const revisions = await this.#revisionsWhenListed();
-    for (const [index, { path }] of this.#asked.entries()) {
-      const row = space.trees.get(path);
-      if (!row.local) continue;
-      past[index] &&= !isCurrentElsewhere(row, space.trees);
-      past[index] ||= isReplacedMember(row);
-      const outdated = past[index] ? true : undefined;
-      if (outdated) space.relyOn(space.diskPath(path), row.local.kind === 'file');
-      // The directory that succeeds a bundle may still have lost some of its files.
-      const lost = outdated && !isUnpackedOnBoth(row) ? undefined : row.marks.lost;
-      const answered = { unverified: undefined, listedAtMs: lost && row.marks.listedAtMs, formerIncoming: undefined };
-      // A change has ended stop_share, and the new base would hide that change.
-      const stopped = row.base && !isSame(row.local, row.base.local) ? undefined : row.marks.stopped;
-      const marks = { ...row.marks, ...answered, outdated, lost, stopped } as const;
-      const base = baseAfterAsking(row, past[index]!, revisions.get(row.marks.listedAtMs) ?? 0);
-      space.trees.update(path, { base, marks, state: 'dirty' });
-    }
-    // After the answers for the files below it, which would drop their new bases.
-    for (const row of this.#asked.map(({ path }) => space.trees.get(path)).filter(isUnpackedOnBoth)) {
-      noteIfReplaced(space, row);
-      this.#parts.bundles.unbundle(row, true);
-    }
-    this.#parts.guard.invalidate();
-  }
-
-  /** For each `listedAtMs`, the present log's last revision before that millisecond. This folder may not have seen one within it. */
-  async #revisionsWhenListed(): Promise<Map<number | undefined, number>> {
-    const revisions = new Map<number | undefined, number>();
-    for (const { remote, marks } of this.#asked) {
-      if (remote && marks.listedAtMs && !revisions.has(marks.listedAtMs))
-        revisions.set(marks.listedAtMs, await this.#parts.space.trackers.revisionAt(marks.listedAtMs - 1));
-    }
-    return revisions;
-  }
-
-  /** For a watch, a file without a base is an old copy only if it was purged. */
-  async #keepOnlyPurged(
-    items: readonly { path: string; hash: PurgeItem['hash'] | null }[],
-    past: boolean[],
-  ): Promise<void> {
-    const doubtful = [...items.keys()].filter((index) => past[index] && !this.#asked[index]!.base);
-    const files = doubtful.filter((index) => items[index]!.hash !== null);
-    const verdicts = await this.#parts.space.trackers.checkPurged(files.map((index) => items[index] as PurgeItem));
-    for (const index of doubtful) past[index] = false;
-    for (const [at, index] of files.entries()) past[index] = verdicts[at]!.at_path;
-  }
-}
-
-/** Whether the group has another entry in place of an unchanged part of a bundle. The trackers never had that part by itself. */
-function isReplacedMember({ base, local, remote }: Row): boolean {
-  return base?.remote.began === BUNDLED && remote !== null && isSame(local, base.local);
 }
 
 /** The step of a folder that was ended: it reports which of its files are unchanged, and nothing else. */

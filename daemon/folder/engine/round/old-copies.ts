@@ -1,0 +1,110 @@
+// Asks the trackers whether unverified local entries are old copies, and gives each the base that follows from the answer. Entries are
+// unverified in a safe first sync, after a rejoin and after a restore of the trackers.
+
+import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
+import {
+  BUNDLED,
+  hasContent,
+  isLostCopy,
+  isSame,
+  isUnpackedHere,
+  isUnpackedOnBoth,
+  type Row,
+} from '../../core/entries.ts';
+import { isCurrentElsewhere } from '../../core/moves.ts';
+import { baseAfterAsking } from '../../core/reconcile.ts';
+import { hashBytesOf } from '../../ports/trackers.ts';
+import { noteIfReplaced } from '../workspace/replacements.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+import type { Parts } from './parts.ts';
+
+interface Question {
+  readonly path: string;
+  readonly hash: PurgeItem['hash'] | null;
+  readonly listed_at?: number;
+}
+
+/** @throws MtError, before any row has changed. */
+export async function askAboutCopies({ space, bundles, guard }: Parts, asked: readonly Row[]): Promise<void> {
+  const { trees, trackers, policy, db } = space;
+  const questions = asked.map((row) => questionOf(space, row));
+  space.disk.release();
+  const past = [...(await trackers.checkPast(questions))];
+  if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(space, questions, past);
+  const revisions = await revisionsWhenListed(space, asked);
+  const unpacked = await unpackedInGroup(space, asked.filter(isUnpackedOnBoth));
+  for (const [index, { path }] of asked.entries()) {
+    const row = trees.get(path);
+    if (!row.local) continue;
+    const isPast = (past[index]! && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
+    if (isPast) space.relyOn(space.diskPath(path), row.local.kind === 'file');
+    // The directory that succeeds a bundle may still have lost some of its files.
+    const lost = isPast && !unpacked.has(path) ? undefined : row.marks.lost;
+    const answered = { unverified: undefined, listedAtMs: lost && row.marks.listedAtMs, formerIncoming: undefined };
+    // A change has ended stop_share, and the new base would hide that change.
+    const stopped = row.base && !isSame(row.local, row.base.local) ? undefined : row.marks.stopped;
+    const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped };
+    const base = baseAfterAsking(row, isPast, revisions.get(row.marks.listedAtMs) ?? 0);
+    trees.update(path, { base, marks, state: 'dirty' });
+  }
+  // After the answers for the files below it, which would drop their new bases.
+  for (const row of asked.map(({ path }) => trees.get(path)).filter(isUnpackedOnBoth)) {
+    noteIfReplaced(space, row);
+    bundles.unbundle(row, unpacked.has(row.path));
+  }
+  guard.invalidate();
+}
+
+function questionOf({ db }: Workspace, row: Row): Question {
+  const { path, base, marks } = row;
+  const local = isUnpackedHere(row) ? base!.local : row.local;
+  const wasListed = isSame(local, base?.local) || isLostCopy(row);
+  return {
+    path,
+    hash: hasContent(local) ? hashBytesOf(local!.content) : null,
+    ...(marks.listedAtMs && db.progress.cursor && wasListed && { listed_at: marks.listedAtMs }),
+  };
+}
+
+/** For each `listedAtMs`, the present log's last revision before that millisecond. This folder may not have seen one within it. */
+async function revisionsWhenListed(
+  { trackers }: Workspace,
+  asked: readonly Row[],
+): Promise<Map<number | undefined, number>> {
+  const revisions = new Map<number | undefined, number>();
+  for (const { remote, marks } of asked) {
+    if (remote && marks.listedAtMs && !revisions.has(marks.listedAtMs))
+      revisions.set(marks.listedAtMs, await trackers.revisionAt(marks.listedAtMs - 1));
+  }
+  return revisions;
+}
+
+/** The paths at which the group's directory may have come from unpacking the base's bundle. One that began after the bundle's end has not. */
+async function unpackedInGroup({ trackers }: Workspace, rows: readonly Row[]): Promise<Set<string>> {
+  const paths = new Set<string>();
+  if (rows.length === 0) return paths;
+  const { retired_at } = await trackers.checkContents(rows.map(({ base }) => hashBytesOf(base!.local.content)));
+  for (const [index, { path, remote }] of rows.entries()) {
+    const ended = retired_at[index] && (await trackers.revisionAt(retired_at[index]));
+    if (!ended || remote!.began <= ended) paths.add(path);
+  }
+  return paths;
+}
+
+/** For a watch, a file without a base is an old copy only if it was purged. */
+async function keepOnlyPurged(
+  { trees, trackers }: Workspace,
+  questions: readonly Question[],
+  past: boolean[],
+): Promise<void> {
+  const doubtful = [...questions.keys()].filter((index) => past[index] && !trees.get(questions[index]!.path).base);
+  const files = doubtful.filter((index) => questions[index]!.hash !== null);
+  const verdicts = await trackers.checkPurged(files.map((index) => questions[index] as PurgeItem));
+  for (const index of doubtful) past[index] = false;
+  for (const [at, index] of files.entries()) past[index] = verdicts[at]!.at_path;
+}
+
+/** Whether the group has another entry in place of an unchanged part of a bundle. The trackers never had that part by itself. */
+function isReplacedMember({ base, local, remote }: Row): boolean {
+  return base?.remote.began === BUNDLED && remote !== null && isSame(local, base.local);
+}
