@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { withFreedFile } from '../../daemon/folder/core/selection.ts';
 import { ok } from '../state/world.ts';
+import { hashOf } from './ledger.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
 
@@ -231,5 +232,40 @@ play("a directory that was moved to an ignored name merges with the group's when
   await ann.configure({ localRules: [] });
   assert.is(listing(bob), 'old/f old/g');
 });
+
+/** Ann has the only copy of `d/f`. She renames it to `g`, which she may not publish, while Bob renames `d`. */
+async function renameOnBothSides(script: Script): Promise<void> {
+  const { sim, ann, bob } = script;
+  await bob.configure({ selection: { only: [], skip: ['d/f'] } });
+  await during(script, [bob, 'online'], ann, 'put d/f');
+  ann.computer.kill();
+  sim.trackers.setRole('ann', 'reader');
+  sh(ann, 'mv d/f g; rm d; put d');
+  await during(script, [ann, 'stopped'], bob, 'mv d e');
+}
+
+play('a last copy is served under a new name that cannot be published', async (script) => {
+  await renameOnBothSides(script);
+  await script.bob.configure({ selection: { only: [], skip: [] } });
+  assert.equal(script.bob.content(), { e: '', 'e/f': 'ann d/f' });
+});
+
+play(
+  'an unpublished file counts as a copy only while it has a content that the folder had from the group',
+  async (script) => {
+    const { sim, ann, bob } = script;
+    const { holdings } = ann.computer.engine!.view;
+    const isCounted = () => sim.trackers.holdersOf('f', hashOf('ann f')).includes(ann.computer);
+    await during(script, [bob, 'online'], ann, 'put f');
+    sim.trackers.setRole('ann', 'reader');
+    await during(script, [bob, 'online'], ann, 'mv f g; put f');
+    ann.write({ f: 'private' });
+    await sim.rest();
+    assert.equal([isCounted(), holdings.read(hashOf('private'))], [true, null]);
+    assert.equal(ann.computer.engine!.confirm([{ hash: hashOf('ann f'), path: null }]), [false]);
+    await during(script, [bob, 'online'], ann, 'put g');
+    assert.not.ok(isCounted());
+  },
+);
 
 test.run();

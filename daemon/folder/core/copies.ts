@@ -33,6 +33,12 @@ export function withheldBy(row: Row): string | null {
   return isPending ? base.local.content : null;
 }
 
+/** Whether the row has a new or changed content that nothing marks as private or corrupt. */
+export function isOfferedChange(row: Row): boolean {
+  const { stopped, corrupt, purge } = row.marks;
+  return hasContent(row.local) && !isIntact(row) && !stopped && !corrupt && !purge?.waits;
+}
+
 /** The group's content at this path, if the row has come to rest without it. */
 export function wantedBy(row: Row): string | null {
   const { remote, state } = row;

@@ -8,7 +8,7 @@ import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { hashBytes, hashedFrom } from '../../../disk/hash-bytes.ts';
 import { isErrno } from '../../../system/disk-error.ts';
-import { type Local, mtimeMsOf } from '../../core/entries.ts';
+import { isIntact, type Local, mtimeMsOf } from '../../core/entries.ts';
 import { ARCHIVE_SHARE_DEFAULT, reserveOf } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Hasher } from '../scan/hasher.ts';
@@ -133,7 +133,7 @@ export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCo
   const needed = new Set([...records.all].flatMap(([id, names]) => (alive.has(id) ? names : [])));
   const ended = [...new Set([...records.all.values()].flat())].filter((name) => !needed.has(name));
   const isInFolder = ({ path, diskPath, local }: Holding): boolean =>
-    path !== null && holdings.isUnchanged(diskPath, local);
+    path !== null && isIntact(trees.get(path)) && holdings.isUnchanged(diskPath, local);
   for (let start = 0; start < ended.length; start += BATCH_ITEMS_MAX) {
     const files = ended.slice(start, start + BATCH_ITEMS_MAX).flatMap((name) => archived.get(name) ?? []);
     const { retired_at, pinned } = await trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));

@@ -384,7 +384,7 @@ export class Loop {
 
   async #step(): Promise<void> {
     const { space } = this;
-    const { trees, contents } = space;
+    const { trees } = space;
     const { fetcher } = this.parts;
     const sourceless = fetcher.collect();
     // The remote tree and the stamps of staged bundles are durable before a step installs any, so that a crashed run's files can be recognised.
@@ -406,9 +406,7 @@ export class Loop {
     const isDrained = !trees.has('dirty') && !trees.has('removing');
     if (isDrained) {
       if (this.#wokenAt === trees.changeCount && !space.fullScan.isRunning) this.parts.guard.releaseIfEmpty();
-      for (const hash of contents.abandoned)
-        if (!this.parts.holdings.has(hash) && !trees.withholds(hash)) this.parts.holdings.deleteManifest(hash);
-      contents.abandoned.clear();
+      this.parts.holdings.dropAbandoned();
       space.stale.clear();
       if (this.#hasUncheckedFreed && !space.db.progress.anchors) {
         this.#hasUncheckedFreed = false;

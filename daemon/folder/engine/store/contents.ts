@@ -108,7 +108,9 @@ export class Contents {
     return this.#isUploaded.get(Buffer.from(hash, 'hex')) === 1;
   }
 
+  /** An unpublished file no longer has this content. The trackers may have counted that file as a copy. */
   abandon(hash: string): void {
+    if (this.isClaimed(hash)) this.claim(hash);
     this.abandoned.add(hash);
   }
 

@@ -7,6 +7,9 @@ import type { Sqlite } from '../../../store/store.ts';
 /** Files of the group whose local entry differs from its base. */
 export const CHANGED_HERE = `size IS NOT NULL AND base IS NOT NULL AND local IS NOT '='`;
 
+/** Rows whose local entry differs from its base, and is not published for now. */
+export const STALLED = `local <> '=' AND state IN ('problem', 'waiting', 'moving', 'held', 'queued', 'queued-large', 'fetching')`;
+
 /** As release 0.3.0 made it. Never change it: add a migration. */
 const VERSION_1 = `
   CREATE TABLE progress (value TEXT NOT NULL) STRICT; -- one row: Progress as JSON
@@ -131,6 +134,7 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   },
   (sql) => {
     sql.exec(END_DEFERRED_MOVE);
+    sql.exec(`CREATE INDEX entries_stalled ON entries (local ->> 1) WHERE ${STALLED}`);
   },
 ];
 

@@ -29,7 +29,7 @@ import {
   type Stored,
 } from './row-codec.ts';
 import { RowWriter } from './row-writer.ts';
-import { CHANGED_HERE } from './schema.ts';
+import { CHANGED_HERE, STALLED } from './schema.ts';
 import { halvesOf, IS_PLAIN, isPlain, type Side, type Split, SplitMoves } from './split-moves.ts';
 
 const PAGE_ROWS = 1_000;
@@ -159,6 +159,11 @@ export class Trees implements TreeView {
   /** Rows for which the trackers count this content. */
   holding(hash: string): Row[] {
     return this.#select(`held = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).filter((row) => heldBy(row) === hash);
+  }
+
+  /** Rows that have this content as a change which is not published for now. */
+  stalledWith(hash: string): Row[] {
+    return this.#select(`${STALLED} AND local ->> 1 = ? LIMIT ${MATCHES_MAX}`, hash);
   }
 
   /** Whether a change that may still be published has replaced this content. */

@@ -2,7 +2,7 @@
 
 import { join } from '../../../../codec/group-path.ts';
 import type { Claim } from '../../../copies/holder.ts';
-import { heldBy } from '../../core/copies.ts';
+import { heldBy, isOfferedChange } from '../../core/copies.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIntact, isSame, type Local } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
@@ -30,13 +30,31 @@ export class Holdings {
   }
 
   has(hash: string): boolean {
-    return this.#space.trees.holding(hash).length > 0 || this.#space.archived.withContent(hash).length > 0;
+    const { trees, archived } = this.#space;
+    return trees.holding(hash).length > 0 || archived.withContent(hash).length > 0 || this.#renamed(hash).length > 0;
+  }
+
+  /**
+   * The files that have a content of the group under a name which cannot be published. No base may be left for such a file, as when the
+   * group has moved its entry too, and it may be the last copy. It only keeps a claim alive, so it never discloses a new content.
+   */
+  #renamed(hash: string): Row[] {
+    const rows = this.#space.trees.stalledWith(hash).filter(isOfferedChange);
+    return rows.length > 0 && this.#space.contents.isClaimed(hash) ? rows : [];
   }
 
   /** Deletes the manifest of a content that is not held. That of a lost bundle stays: unlike a file's, it cannot be computed again. */
   deleteManifest(hash: string): void {
     const { contents, trees } = this.#space;
     if (!contents.get(hash)?.tree || !trees.hasLost(hash)) contents.delete(hash);
+  }
+
+  /** Deletes the manifests that only unpublished files had. A claimed content keeps its own until it is released. */
+  dropAbandoned(): void {
+    const { contents, trees } = this.#space;
+    for (const hash of contents.abandoned)
+      if (!contents.isClaimed(hash) && !this.has(hash) && !trees.withholds(hash)) this.deleteManifest(hash);
+    contents.abandoned.clear();
   }
 
   /** The places that had the content when they were last scanned. Unpublished contents are never among them. */
@@ -50,6 +68,7 @@ export class Holdings {
     for (const { name, local } of space.archived.withContent(hash)) {
       yield { diskPath: join(space.archiveDirectory, name), path: null, local };
     }
+    for (const { path, local } of this.#renamed(hash)) yield { diskPath: space.diskPath(path), path, local: local! };
   }
 
   /** Fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
