@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMIT_STEPS_USUAL } from '../../codec/tracker/tree-rpc.ts';
+import { ok } from '../state/world.ts';
 import { uploadBundle } from './bundles.ts';
 import { hashOf } from './ledger.ts';
 import { removePath } from './people.ts';
@@ -29,7 +30,7 @@ function play(name: string, body: (script: Script & { group(): string }) => Prom
           .join(' '),
     });
   };
-  test(name, scripted({}, withBundle, guardWeight));
+  if (name.includes(process.env.CASE ?? '')) test(name, scripted({}, withBundle, guardWeight));
 }
 
 const troubleOf = (desk: Desk) =>
@@ -607,5 +608,37 @@ play(
   },
   50,
 );
+
+for (const isNameTaken of [false, true]) {
+  for (const isRunning of [false, true]) {
+    play(
+      `an item that left with its member returns whole after a rename and an edit (${isNameTaken}, ${isRunning})`,
+      async ({ sim, ann, bob, group }) => {
+        await ann.configure({ selection: { only: [], skip: ['s'] } });
+        ok(sim.trackers.world.run('owner', 'stop_share', { group_id: 'g', file_name: 's' }));
+        assert.equal(sim.lastCopies.removeMember(bob.computer), ['s']);
+        if (!isRunning) bob.computer.kill();
+        sh(bob, 'mv s t; put t/b');
+        if (isNameTaken) uploadBundle(sim, 's');
+        await sim.rest();
+        sim.trackers.admit('bob');
+        bob.computer.start();
+        await sim.rest();
+        assert.is(group(), `${isNameTaken ? 's ' : ''}t/a t/b t/c/a`);
+      },
+    );
+  }
+}
+
+play('of a removed item that was renamed and edited, a member who rejoins publishes only the edit', async (script) => {
+  const { sim, bob, group } = script;
+  bob.computer.kill();
+  sh(bob, 'mv s t; put t/b');
+  assert.ok(removePath(sim, 's'));
+  DOUBTS.rejoins(script);
+  bob.computer.start();
+  await sim.rest();
+  assert.is(group(), 't/b');
+});
 
 test.run();

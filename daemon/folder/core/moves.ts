@@ -29,6 +29,7 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   const { remote } = source;
   // The group has dropped a file whose last holder stopped sharing it. Under its new name it stays unshared.
   if (isWithdrawn(source) && (!remote || base.remote.id !== 0)) return { op: 'rebase', from: source.path };
+  if (isRemovalInDoubt(source, view)) return rest('moving');
   // Only the edited files of a removed bundle return. A purge of the bundle does not know the others by their own hashes.
   const isEditedBundle = base.local.kind === 'bundle' && local.kind === 'directory';
   if ((!remote || isBundleSupplanted(source)) && isEditedBundle && !row.marks.unverified)
@@ -119,6 +120,11 @@ export function successorsOf({ path, base }: Row, view: TreeView): Row[] {
 /** Whether a missing bundle is a directory under another name now, so that it was also edited. */
 export function isEditedElsewhere(row: Row, view: TreeView): boolean {
   return row.base!.local.kind === 'bundle' && successorsOf(row, view).some(({ local }) => local!.kind === 'directory');
+}
+
+/** Whether such a bundle has left its path in the group, and only the trackers can tell a removal from a loss. */
+export function isRemovalInDoubt(row: Row, view: TreeView): boolean {
+  return !row.local && row.marks.unverified === true && hasLeftGroup(row) && isEditedElsewhere(row, view);
 }
 
 /** Whether a missing entry has another name on the disk now. */

@@ -35,6 +35,7 @@ import {
   awaitsDestination,
   awaitsMove,
   isEditedElsewhere,
+  isRemovalInDoubt,
   isRenamed,
   localMove,
   remoteMove,
@@ -53,6 +54,7 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   const situation = { row, ancestors: ancestorsOf(row.path, view), view, policy };
   const excluded = exclude(situation);
   if (excluded) return excluded;
+  if (isRemovalInDoubt(row, view)) return { op: 'ask' };
   if (!local && !remote && base && (marks.stopped || isEditedElsewhere(row, view)) && awaitsDestination(row, view))
     return rest('waiting');
   if (!local && !remote) return { op: 'rest', state: 'synced', forget: true };
@@ -91,8 +93,8 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
  */
 export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: number): Base | null {
   const { base, local, remote } = row;
-  if (isUnpackedHere(row)) return isPast ? base : null;
-  if (isPast) return { local: local!, remote: assumedRemote(local!) };
+  if (!local || isUnpackedHere(row)) return isPast ? base : null;
+  if (isPast) return { local, remote: assumedRemote(local) };
   if (!remote || !base) return null;
   if (isSame(base.remote, remote)) return base;
   // The group went back to an entry that the base had replaced. A later one may be a newer text that somebody has published again.

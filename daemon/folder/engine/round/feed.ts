@@ -171,8 +171,10 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
       lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(row, space.record.mode),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
+    // A missing bundle may have been renamed and edited.
+    const isAsked = row.local !== null || row.base?.local.kind === 'bundle';
     const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs);
-    const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(row.local && doubt) };
+    const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(isAsked && doubt) };
     trees.update(row.path, {
       base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
       remote: null,

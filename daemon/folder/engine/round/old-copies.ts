@@ -35,9 +35,8 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
   const unpacked = await unpackedInGroup(space, asked.filter(isUnpackedOnBoth));
   for (const [index, { path }] of asked.entries()) {
     const row = trees.get(path);
-    if (!row.local) continue;
     const isPast = (past[index]! && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
-    if (isPast) space.relyOn(space.diskPath(path), row.local.kind === 'file');
+    if (isPast) space.relyOn(space.diskPath(path), row.local?.kind === 'file');
     // The directory that succeeds a bundle may still have lost some of its files.
     const lost = isPast && !unpacked.has(path) ? undefined : row.marks.lost;
     const answered = { unverified: undefined, listedAtMs: lost && row.marks.listedAtMs, formerIncoming: undefined };
@@ -52,12 +51,13 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
     noteIfReplaced(space, row);
     bundles.unbundle(row, unpacked.has(row.path));
   }
+  if (asked.some(({ local }) => !local)) trees.wake(['moving']);
   guard.invalidate();
 }
 
 function questionOf({ db }: Workspace, row: Row): Question {
   const { path, base, marks } = row;
-  const local = isUnpackedHere(row) ? base!.local : row.local;
+  const local = !row.local || isUnpackedHere(row) ? base!.local : row.local;
   const wasListed = isSame(local, base?.local) || isLostCopy(row);
   return {
     path,

@@ -383,7 +383,8 @@ export class Scanner {
 }
 
 function marksOfMissing({ base, marks }: Row): Marks {
-  const { incoming, formerIncoming, rule } = marks;
+  const { incoming, formerIncoming, rule, unverified, listedAtMs } = marks;
+  const doubt = base?.local.kind === 'bundle' && { unverified, listedAtMs };
   const deletion = marks.deselected === 'vanishing' && ({ deselected: 'stays' } as const);
-  return { incoming, formerIncoming, ...(base && { rule, ...entryMarks(marks), ...deletion }) };
+  return { incoming, formerIncoming, ...(base && { rule, ...entryMarks(marks), ...deletion, ...doubt }) };
 }
