@@ -2,13 +2,14 @@
 // trackers have applied is undone by no daemon. Each exception ends the claim for single texts, and later deletions bind again.
 import type { LoggedStep } from '../../cluster/state/log/commit-payload.ts';
 import type { Change } from '../../codec/tracker/tree-rpc.ts';
+import { isIntact } from '../../daemon/folder/core/entries.ts';
 import { isSelected } from '../../daemon/folder/core/selection.ts';
 import { hasStamp } from '../../daemon/folder/ports/disk.ts';
 import { markerPath } from '../../daemon/folder/rules/ignore.ts';
 import { bundleOf, filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
-import { hashOf } from './ledger.ts';
+import { hashOf, namedAsLost } from './ledger.ts';
 import { hasAccess } from './people.ts';
 import { type Sim, Violation } from './sim.ts';
 import { RULED_NAME, visibleEntries } from './users.ts';
@@ -154,7 +155,12 @@ export class Deletions {
       // The empty text is not unique: directories have it, and so does any file that a power cut has emptied.
       for (const [path, { text }] of visibleEntries(computer).filter(([, node]) => node.text !== '')) {
         const which = this.#applied.has(hashOf(text)) ? 'removed' : this.#pending.has(hashOf(text)) && 'deleted';
-        if (which) throw new Violation(`invariant 5: the ${which} ${text} is back as ${computer.name}'s ${path}`);
+        // An earlier version keeps its name until its successor arrives, and users may have destroyed that one.
+        const hasNeverLeft = () =>
+          namedAsLost(computer).includes(path.normalize()) &&
+          isIntact(computer.engine!.view.rows.get(path.normalize()));
+        if (which && !hasNeverLeft())
+          throw new Violation(`invariant 5: the ${which} ${text} is back as ${computer.name}'s ${path}`);
       }
     }
   }

@@ -3,7 +3,7 @@ import { checkPast } from '../../cluster/state/queries/tree-queries.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { MESSAGES } from '../../daemon/folder/core/messages.ts';
 import type { Computer } from './computer.ts';
-import { hashesOnDisks, hashOf } from './ledger.ts';
+import { hashesOnDisks, hashOf, namedAsLost } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
 import { IGNORED_NAME, visibleEntries } from './users.ts';
 
@@ -108,7 +108,8 @@ export function requireCopies(sim: Sim): void {
 function requireNothingSilent(sim: Sim, computer: Computer): number {
   const trees = computer.engine!.view.rows;
   const rows = [...trees.below('')];
-  const problems = rows.filter(({ problem }) => problem !== null);
+  const lost = namedAsLost(computer);
+  const problems = rows.filter(({ path, problem }) => problem !== null || lost.includes(path));
   const existing = new Set(sim.computers.flatMap((other) => visibleEntries(other).map(([, { text }]) => hashOf(text))));
   const awaitsPerson = (path: string) =>
     sim.computers.some(
@@ -127,7 +128,7 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
     if (problem?.message === MESSAGES.editedAtKeeper && remote?.kind === 'bundle' && names.join() === IGNORED_NAME)
       return false;
     // One user destroyed the only copy while another renamed the entry.
-    if (problem?.code === 'NO_COPY') return sim.scenario.isAlone || existing.has(remote!.content);
+    if (lost.includes(path)) return sim.scenario.isAlone || existing.has(remote!.content);
     if (
       computer.record.mode === 'send' &&
       (problem ? WATCH_PROBLEMS.includes(problem.message) : state === 'unselected')

@@ -4,6 +4,7 @@
 import { RETIRED_MS } from '../../codec/limits.ts';
 import type { Claim } from '../../daemon/copies/holder.ts';
 import { hashBytes } from '../../daemon/disk/hash-bytes.ts';
+import { MESSAGES } from '../../daemon/folder/core/messages.ts';
 import { bundleOf } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
@@ -26,6 +27,15 @@ export function filesOn({ fs, unplugged }: Computer): [string, Node][] {
 
 export function hashesOnDisks({ computers }: Sim): Set<string> {
   return new Set(computers.flatMap(filesOn).map(([, { text }]) => hashOf(text)));
+}
+
+/** The paths of which the status says that no computer has their current version. */
+export function namedAsLost({ engine }: Computer): string[] {
+  const isLoss = ({ message }: { message: string }) => message === MESSAGES.lost || message === MESSAGES.missingThere;
+  return engine!
+    .status(0)
+    .troubles.filter(isLoss)
+    .map(({ file }) => file!);
 }
 
 /** The content of files such as `.DS_Store`, which are deleted with their directory. It begins as an AppleDouble file does. */
