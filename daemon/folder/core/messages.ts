@@ -68,7 +68,7 @@ export const MESSAGES = {
   uncovered: (rule: string): string =>
     `It was ignored by ${rule}, until another member changed that file or its directory was deleted`,
   unapplied: ({ flaw }: { readonly flaw: string }): string =>
-    `It is new, and may be meant to be ignored: ${flaw}. It is judged again when you save that file as readable UTF-8 text`,
+    `The group does not have it, and it may be meant to be ignored: ${flaw}. It is judged again when you save that file as readable UTF-8 text`,
   purged: 'Its content was purged from the group',
   waitsForConfirm: (groupId: string): string =>
     `To publish it: mt sync ${groupId} --confirm. To keep it here, add a rule with mt ignore --local`,

@@ -75,7 +75,7 @@ export class IgnoreRules {
   readonly rules: readonly IgnoreRule[];
   /** The group's setting, or the one that was kept over a restore. */
   readonly usesGitignore: boolean;
-  /** Whether a local rule names a directory above what it matches, so that a rename can take an entry away from it. */
+  /** Whether `isPathRule` holds for a local rule. */
   readonly hasLocalPathRule: boolean;
   readonly #sources: RuleSources;
   /** Matches every path that a default rule may concern. One expression is much faster than the matcher's forty. */
@@ -98,7 +98,7 @@ export class IgnoreRules {
     this.#sources = sources;
     const { kept = [] } = sources;
     this.usesGitignore = [sources.group, ...kept].some((list) => list.includes(GITIGNORE_DIRECTIVE));
-    this.hasLocalPathRule = [...sources.local, ...kept.flat()].some((pattern) => /^[^!].*\/./.test(pattern));
+    this.hasLocalPathRule = [...sources.local, ...kept.flat()].some(isPathRule);
     this.rules = [
       ...from('fixed', FIXED),
       ...from('default', [...junk, ...hidden]),
@@ -173,6 +173,11 @@ export class IgnoreRules {
     if (!this.#mayMatchDefault.test(path)) return custom;
     return this.#junk.judge(path, isDirectory) || (custom ?? this.#hidden.judge(path, isDirectory));
   }
+}
+
+/** Whether a pattern names a directory above what it ignores, so that a rename can take an entry away from it. */
+export function isPathRule(pattern: string): boolean {
+  return !pattern.startsWith('!') && /.\/./.test(pattern.replace(/^\*\*\//, ''));
 }
 
 /** Whether a level is one of the path's last `depth`, of which the path itself is the first. */

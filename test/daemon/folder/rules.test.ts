@@ -7,7 +7,7 @@ import { pathProblem } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { isSelected, withDeselected, withSelected } from '../../../daemon/folder/core/selection.ts';
 import { flawOf, GITIGNORE_BYTES_MAX, parseGitignore } from '../../../daemon/folder/rules/gitignore.ts';
-import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
+import { IgnoreRules, isPathRule, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
 import { type KeptRules, keepLostRules } from '../../../daemon/folder/rules/kept-rules.ts';
 import { conflictName, originalOf } from '../../../daemon/system/conflict-name.ts';
 import { fc } from '../../harness/fast-check.ts';
@@ -239,6 +239,11 @@ test('the shortcut past the default rules gives the answer of all rules', () => 
       );
     }
   }
+});
+
+test('a path rule names a directory above what it ignores', () => {
+  const patterns = ['a', 'a/', '/a', '**/a', '!a/b', 'a/b', '/a/b', '**/a/b', 'a/**', '*/a'];
+  assert.equal(patterns.filter(isPathRule), ['a/b', '/a/b', '**/a/b', 'a/**', '*/a']);
 });
 
 test.run();

@@ -13,6 +13,7 @@ import { unconfirmed } from '../../core/reconcile.ts';
 import { isSelected, markOfLeftOut, rootsLeftOut } from '../../core/selection.ts';
 import { RESTING, UNDER_WAY, WAITING } from '../../core/states.ts';
 import { FolderCloned, FolderMissing } from '../../rules/failures.ts';
+import { isPathRule } from '../../rules/ignore.ts';
 import { policyOf, rulesOf } from '../../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
 import { anchorSelection, followAnchors } from '../apply/anchors.ts';
@@ -323,7 +324,7 @@ export class Loop {
     if (!fullScan.isOfNewFolder || record.mode === 'receive' || purged !== undefined) return false;
     const { only, skip } = record.selection;
     // A rule that names a path follows a rename only after the scan has seen its entry, and syncing would delay the scan.
-    const namesPath = (rule: string): boolean => rule === GITIGNORE_DIRECTIVE || rule.slice(1, -1).includes('/');
+    const namesPath = (rule: string): boolean => rule === GITIGNORE_DIRECTIVE || isPathRule(rule);
     return only.length + skip.length === 0 && ![...record.localRules, ...settings!.rules].some(namesPath);
   }
 
