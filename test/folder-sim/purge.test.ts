@@ -151,4 +151,22 @@ play('a purge in the millisecond of the last known revision holds after a rejoin
   assert.equal([trackers.entryAt('keys'), bob.content()], [undefined, { other: 'last' }]);
 });
 
+play("what happened while the trackers' clock was behind holds after a rejoin", async ({ sim, ann, bob, purge }) => {
+  const { trackers } = sim;
+  ann.write({ deleted: 'd', edited: 'e' });
+  await sim.rest();
+  const at = bob.computer.database.prepare("SELECT value ->> 'revisionAtMs' FROM progress").pluck().get() - 1_000;
+  bob.computer.kill();
+  Object.defineProperty(trackers.world, 'at', { get: () => at, set: () => {}, configurable: true });
+  sh(ann, 'rm deleted; put edited; put other');
+  sh(bob, 'put other');
+  await purge();
+  Object.defineProperty(trackers.world, 'at', { value: at, writable: true });
+  trackers.remove('bob');
+  trackers.admit('bob');
+  bob.computer.start();
+  await sim.rest();
+  assert.equal(ann.content(), { edited: 'ann edited', other: 'ann other', 'other (bob 2023-11-14)': 'bob other' });
+});
+
 test.run();

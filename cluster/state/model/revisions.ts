@@ -49,6 +49,13 @@ export class Revisions {
     );
   }
 
+  /** As `madeBy` the millisecond before, but never a revision that follows one of `atMs`: a new leader's clock may be behind. */
+  madeBefore(group: Group, atMs: number): number {
+    const condition = 'tree = ? AND at >= ? ORDER BY at, revision LIMIT 1';
+    const later = [this.#table, this.#old].flatMap((table) => table.first('time', condition, group.number, atMs) ?? []);
+    return Math.min(this.madeBy(group, atMs - 1), ...later.map(({ revision }) => revision - 1));
+  }
+
   /** Forgets revisions below one, within the command's budget. @returns whether all are gone. */
   forget(tree: number, below: number): boolean {
     const state = this.#state;

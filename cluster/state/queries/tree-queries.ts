@@ -64,7 +64,7 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
     const purgedAt = state.purges.timeAt(group, hex, path);
     if (purgedAt > 0) return purgedAt >= listed_at;
     // A revision of the same millisecond may be the next one, which the asker has not seen.
-    const superseded = listed_at === 0 ? 0 : state.revisions.madeBy(group, listed_at - 1);
+    const superseded = listed_at === 0 ? 0 : state.revisions.madeBefore(group, listed_at);
     return directories.at(parentOf(path)).some(({ dir, leftAtMs }) => {
       // The content came to the path after this directory had left it, as in a copy.
       if (leftAtMs < listed_at) return false;

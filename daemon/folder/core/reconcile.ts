@@ -98,7 +98,8 @@ export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: numbe
   if (!remote || !base) return null;
   if (isSame(base.remote, remote)) return base;
   // The group went back to an entry that the base had replaced. A later one may be a newer text that somebody has published again.
-  const isOlder = remote.kind === base.remote.kind && remote.revision <= listedRevision;
+  // `listedRevision` comes from a clock that may have gone back, so the base's own revision bounds it.
+  const isOlder = remote.kind === base.remote.kind && remote.revision <= Math.min(listedRevision, base.remote.revision);
   return isOlder ? baseOfEdit(remote) : null;
 }
 

@@ -48,6 +48,8 @@ export async function readFeed(space: Workspace): Promise<void> {
     if (ownMove && !isMoveTaken) await forgetRemote(space, ownMove.to);
     delete db.progress.ownMove;
     if (move && !isMoveTaken) continue;
+    // A purge that this page brings counts as later than the loss. The trackers go by its time, and their clock may have gone back.
+    if (isForgotten) delete db.progress.isPurgedSinceLoss;
     if (page.purged !== undefined) notePurge(space, page.purged, isOtherLog);
     if (isForgotten) await distrustGroup(space, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
@@ -83,7 +85,7 @@ export async function readFeed(space: Workspace): Promise<void> {
 function notePurge({ db: { progress }, trees, clock }: Workspace, revision: number, isOtherLog: boolean): void {
   if (revision === progress.purged && progress.purgeSeenAtMs !== undefined && !isOtherLog) return;
   progress.purgeSeenAtMs = Math.floor(clock.wallMs());
-  progress.isPurgedSinceLoss = true;
+  if (revision !== progress.purged || !isOtherLog) progress.isPurgedSinceLoss = true;
   // The trackers refuse a purged content as stale until the folder has seen the purge.
   trees.wake(['waiting']);
 }
@@ -154,7 +156,6 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   Object.assign(db.progress, { revision: 0, intent: null, applied: 0, reported: '', token: 0 });
   delete db.progress.isForgotten;
   delete db.progress.cleanAfter;
-  delete db.progress.isPurgedSinceLoss;
   space.purgeBacklog.reset();
   if (isOtherLog)
     Object.assign(db.progress, { hasStaleClaims: true, isCorrectingClaims: true, hasOlderLogSettings: true });
