@@ -100,6 +100,7 @@ const FOUND = {
   876352: 'a deselected symlink that a failed round has removed is fetched when it is selected again',
   9880129: 'a deletion is published although the file that replaced its directory is freed at once',
   2876355: 'a locked file gets its write bits back after its directory took the name of another',
+  9120044: 'an edit of a stopped file releases its content, also if it replaces a lost version',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

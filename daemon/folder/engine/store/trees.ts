@@ -525,7 +525,8 @@ export class Trees implements TreeView {
     }
     if (heldBefore !== null && held !== heldBefore) this.#contents.claim(heldBefore);
     // stop_share released only this name. The trackers may count the content for others, until it is gone.
-    if (before.marks.stopped && !row.marks.stopped && hasContent(before.base?.local) && !isIntact(before))
+    const isStopOver = before.marks.stopped && !(row.marks.stopped && isSame(before.base?.local, row.base?.local));
+    if (isStopOver && hasContent(before.base?.local) && !isIntact(before))
       this.#contents.claim(before.base!.local.content);
     // The content is back, or is gone now.
     const withheld = heldBefore === null ? withheldBy(before) : null;
