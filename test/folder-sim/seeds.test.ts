@@ -101,6 +101,7 @@ const FOUND = {
   9880129: 'a deletion is published although the file that replaced its directory is freed at once',
   2876355: 'a locked file gets its write bits back after its directory took the name of another',
   9120044: 'an edit of a stopped file releases its content, also if it replaces a lost version',
+  7140075: 'no row keeps a local entry below a file that has taken the name of a moved directory',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

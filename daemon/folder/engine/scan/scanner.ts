@@ -240,6 +240,7 @@ export class Scanner {
     if (local?.kind === 'bundle') this.#bundles.onSeen(diskPath, local);
     if (local?.kind === 'ignored' && !row.base && !row.marks.lost && this.#isInIgnored(row)) local = null;
     if (local?.kind === 'directory') this.#followRename(row, local);
+    else if (!row.local && row.base?.local.kind === 'directory') this.#forgetOrphans(row.path);
     if (this.#isVanishing(row, local) && this.debounce.missing(row.path) !== 'quiet') {
       local = NO_LOCAL;
     } else if (local?.kind !== 'unsettled') {
@@ -264,6 +265,13 @@ export class Scanner {
       const own = base ? { spelling: marks.spelling } : { ...marks, incoming: undefined };
       space.trees.update(row.path + path.slice(source.path.length), { local, marks: own, state: 'dirty' });
     }
+  }
+
+  /** A split move takes a plain directory's local entry away at once. The irregular rows below it keep theirs until its path is scanned. */
+  #forgetOrphans(directory: string): void {
+    const { trees } = this.#space;
+    for (const { path, local } of trees.irregularBelow(directory))
+      if (local) this.#store(trees.get(path), null, undefined);
   }
 
   #store(row: Row, local: Local | null, spelling: string | undefined): void {
