@@ -171,9 +171,12 @@ export class Trees implements TreeView {
     return this.#select(`withheld = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).some((row) => withheldBy(row) === hash);
   }
 
-  /** Whether a row is marked as a copy of this content that the group may have lost. Reads every row that is not synced. */
-  hasLost(hash: string): boolean {
-    return this.#select(`state <> 'synced' AND marks ->> '$.lost.content' = ? LIMIT 1`, hash).length > 0;
+  /** Whether a row has this bundle as its base, or as the entry that the group may have lost. Reads every row that is not synced. */
+  needsBundle(hash: string): boolean {
+    return (
+      this.#select(`state <> 'synced' AND ? IN (base ->> '$[0][1]', marks ->> '$.lost.content') LIMIT 1`, hash).length >
+      0
+    );
   }
 
   /** The paths at which the group has this content and this folder has not. */

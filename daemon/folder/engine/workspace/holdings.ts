@@ -43,10 +43,10 @@ export class Holdings {
     return rows.length > 0 && this.#space.contents.isClaimed(hash) ? rows : [];
   }
 
-  /** Deletes the manifest of a content that is not held. That of a lost bundle stays: unlike a file's, it cannot be computed again. */
+  /** Deletes the manifest of a content that is not held. That of a lost or changed bundle stays: unlike a file's, it cannot be computed again. */
   deleteManifest(hash: string): void {
     const { contents, trees } = this.#space;
-    if (!contents.get(hash)?.tree || !trees.hasLost(hash)) contents.delete(hash);
+    if (!contents.get(hash)?.tree || !trees.needsBundle(hash)) contents.delete(hash);
   }
 
   /** Deletes the manifests that only unpublished files had. A claimed content keeps its own until it is released. */
