@@ -641,4 +641,36 @@ play('of a removed item that was renamed and edited, a member who rejoins publis
   assert.is(group(), 't/b');
 });
 
+play('an item that was edited in an ended folder keeps its ignored files in the group', async ({ sim, bob, group }) => {
+  await bob.configure({ localRules: ['c'] });
+  await bob.configure({ isActive: false });
+  sh(bob, 'put s/b');
+  await sim.rest();
+  await bob.configure({ isActive: true });
+  assert.is(group(), FILES);
+});
+
+play(
+  'the guard counts the files of an item that was overwritten in an ended folder',
+  async ({ sim, bob, group }) => {
+    await bob.configure({ isActive: false });
+    sh(bob, 'put s/a; put s/b');
+    await sim.rest();
+    await bob.configure({ isActive: true });
+    assert.equal([group(), bob.status().status], ['s', 'held']);
+  },
+  50,
+);
+
+play('a purge of one file reaches an archived item that the trackers do not know', async ({ sim, ann, bob }) => {
+  const before = bob.content();
+  sh(ann, 'put s/b');
+  await sim.rest();
+  sim.trackers.forgetVersions();
+  assert.ok(removePath(sim, 's/a') && sim.purges.purge('s/a'));
+  await sim.rest();
+  const has = (path: string) => bob.computer.fs.entries().some(([, { text }]) => text === before[path]);
+  assert.equal([has('s/a'), has('s/b'), bob.status().status], [false, true, 'up_to_date']);
+});
+
 test.run();

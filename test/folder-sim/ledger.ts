@@ -152,6 +152,7 @@ export class Ledger {
     if (computer.fs.handle === node) return 'which a program has open';
     if (has(computer).some(([path]) => path.startsWith('.mt-kept/'))) return null;
     if (this.#sim.purges.mayBeDestroyed(hash)) return null;
+    if (this.#sim.purges.mayBeDestroyed(hashOf(node.text)) && !trackers.wasNeeded(computer, hash)) return null;
     // The purge of an item reaches those of its files that the group does not need by themselves.
     if (bundle && this.#sim.purges.mayBeDestroyed(bundle) && !trackers.wasNeeded(computer, hash)) return null;
     const isLinkEnded = this.linkCopies.has(hash) && trackers.world.state.gateway.links.size === 0;

@@ -79,6 +79,18 @@ export class Archive {
     }
   }
 
+  /** Adds a copy of one file of an archived bundle. @throws NodeJS.ErrnoException */
+  extract(bundle: Archived, inner: string, hash: string): void {
+    const { disk, stagingDirectory } = this.#space;
+    const [staged, name] = [join(stagingDirectory, '0'), newName({ ...NO_LOCAL, content: hash })];
+    // A partial copy in the archive would pass for an edited file. The next start deletes a staged one.
+    disk.removeTree(staged);
+    disk.copy(join(this.diskPathOf(bundle), inner), staged);
+    disk.rename(staged, this.diskPathOf({ name }));
+    const local = fileEntry(disk.stat(this.diskPathOf({ name }))!, hash);
+    this.#add(name, { path: join(bundle.path, inner), local, marks: {} }, bundle.fate);
+  }
+
   /** Replaces the files of an archived bundle that have other names by copies. @returns the bundle with its new stamp. */
   #unlinkMembers(root: string, bundle: Local): Local {
     const { disk } = this.#space;

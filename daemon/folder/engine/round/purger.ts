@@ -2,9 +2,11 @@
 // Each file is deleted right after the trackers were asked about it, so a content that was published again meanwhile stays.
 import { join, pathProblem } from '../../../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import { isErrno } from '../../../system/disk-error.ts';
 import { isPurged } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Archived } from '../store/archive-store.ts';
+import type { Member } from '../store/contents.ts';
 import { inPurgedBundles } from '../workspace/bundle-origins.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Parts } from './parts.ts';
@@ -25,7 +27,8 @@ export async function deletePurged(parts: Parts): Promise<void> {
 }
 
 /** @returns the purged files that are still there. */
-async function purgeArchived({ space, archive, destroyer }: Parts, files: readonly Archived[]): Promise<Archived[]> {
+async function purgeArchived(parts: Parts, files: readonly Archived[]): Promise<Archived[]> {
+  const { space, archive, destroyer } = parts;
   const { disk, trackers, inUse, archived, clock } = space;
   disk.release();
   const items = files.map(({ path, local }) => ({
@@ -38,15 +41,53 @@ async function purgeArchived({ space, archive, destroyer }: Parts, files: readon
     files.map(({ local }) => local.content),
   );
   const purged = files.filter((file, index) => isPurged(file, verdicts[index]!) || bundled.has(file.local.content));
+  const partly = await partlyPurged(
+    space,
+    files.filter((file) => file.local.kind === 'bundle' && !purged.includes(file)),
+  );
+  purged.push(...partly.keys());
   inUse.reset();
   for (const file of purged) {
-    if (file.isVerified || archive.verifyOne(file)) destroyer.destroy(file, { retiredAtMs: 0, isPurged: true });
+    const isReady = (file.isVerified || archive.verifyOne(file)) && keepMembers(parts, file, partly.get(file) ?? []);
+    if (isReady) destroyer.destroy(file, { retiredAtMs: 0, isPurged: true });
     space.relyOn(archive.diskPathOf(file));
     if (!clock.isSliceOver()) continue;
     await space.pause();
     inUse.reset();
   }
   return purged.filter(({ name }) => archived.get(name) !== undefined);
+}
+
+/**
+ * The archived bundles that have a purged file, each with its other files. One that the trackers still know is a version of its own path, and
+ * only a purge of that path ends it.
+ */
+async function partlyPurged(
+  { contents, trackers }: Workspace,
+  bundles: readonly Archived[],
+): Promise<Map<Archived, Member[]>> {
+  const found = new Map<Archived, Member[]>();
+  for (const bundle of bundles) {
+    const { retired_at, pinned } = await trackers.checkContents([hashBytesOf(bundle.local.content)]);
+    if (retired_at[0] !== 0 || pinned[0]) continue;
+    const files = contents.members(bundle.local.content).filter(([, kind, , size]) => kind === 'file' && size > 0);
+    const verdicts = await trackers.checkPurged(files.map(([, , hash]) => ({ path: null, hash: hashBytesOf(hash) })));
+    const others = files.filter((_, index) => !verdicts[index]!.purged);
+    if (others.length < files.length) found.set(bundle, others);
+  }
+  return found;
+}
+
+/** Archives these files of an archived bundle by themselves. @returns false if that has failed, so that the bundle must stay for now. */
+function keepMembers({ space, archive }: Parts, bundle: Archived, members: readonly Member[]): boolean {
+  try {
+    for (const [inner, , hash] of members)
+      if (space.archived.withContent(hash).length === 0) archive.extract(bundle, inner, hash);
+    return true;
+  } catch (error) {
+    if (!isErrno(error)) throw error;
+    return false;
+  }
 }
 
 /** Unfinished transfers are named by their hash. A keeper has those for its archive in a subdirectory. */
