@@ -268,4 +268,17 @@ play(
   },
 );
 
+play('what a crashed run has removed is not published as deleted when the group brings it back', async (script) => {
+  const { sim, ann, bob } = script;
+  await during(script, [bob, 'online'], ann, 'put d/f; put d/g; mkdir d/z');
+  await bob.configure({ localRules: ['away'] });
+  const crash = () => bob.computer.fs.find('d/g') || bob.computer.kill();
+  sim.onStep.add(crash);
+  sh(ann, 'mv d away');
+  await sim.rest();
+  sim.onStep.delete(crash);
+  await during(script, [bob, 'stopped'], ann, 'mv away d');
+  assert.equal([listing(ann), listing(bob)], ['d/f d/g d/z/', 'd/f d/g d/z/']);
+});
+
 test.run();

@@ -106,6 +106,8 @@ export interface Marks {
   readonly formerIncoming?: readonly FormerEntry[] | undefined;
   /** The bundle that was staged for this path. A run that crashed may have installed it, and only this stamp tells it from a user's directory. */
   readonly staged?: Local | undefined;
+  /** A run that crashed was about to remove the entry, so its absence may be no deletion by the user. */
+  readonly interrupted?: true | undefined;
   /** A conflict copy that stays on this computer. */
   readonly unshared?: true | undefined;
   /** The trackers or the disk refused a move to this path, so it is done as a creation and a removal. */

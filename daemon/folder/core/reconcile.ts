@@ -240,7 +240,8 @@ function missingHere(situation: Situation, remote: Remote, isRemoteChanged: bool
   const { row, view, policy } = situation;
   // An edit survives a deletion, and so does a version that was restored since the base.
   const isGone = row.base !== null && !isRemoteChanged && isBaseOf(row.base, remote);
-  const isDeleted = isGone && policy.mode === 'two-way' && !policy.isReader;
+  const isByUser = isGone && (!row.marks.interrupted || isRenamed(row, view));
+  const isDeleted = isByUser && policy.mode === 'two-way' && !policy.isReader;
   if (policy.want(row) === 'evict' && !(isDeleted && isRenamed(row, view)))
     return notWanted(situation, remote, isDeleted);
   if (isDeleted) {

@@ -24,6 +24,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { runBatch } from './batch.ts';
 import { collectArchive } from './collector.ts';
 import { claimCounted, readFeed } from './feed.ts';
+import { markInterrupted } from './interrupted.ts';
 import { reviewLostInArchive } from './lost-in-archive.ts';
 import type { Parts } from './parts.ts';
 import { deletePurged } from './purger.ts';
@@ -278,6 +279,7 @@ export class Loop {
     this.parts.fetcher.stop();
     if (hasMarker) this.parts.fetcher.prepare();
     if (hasMarker) this.parts.names.restart();
+    if (hasMarker) markInterrupted(this.space);
     if (hasMarker) this.parts.archive.sweep();
     checkDiskIdentity(this.space);
     this.space.fullScan.isOfNewFolder = db.progress.firstScan === 'new' && !trees.hasBelow('');

@@ -297,6 +297,7 @@ export class Scanner {
           ...row.marks,
           spelling: spelled,
           corrupt: undefined,
+          interrupted: local.kind === 'unsettled' ? row.marks.interrupted : undefined,
           placed: isPlaced || undefined,
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
@@ -391,8 +392,8 @@ export class Scanner {
 }
 
 function marksOfMissing({ base, marks }: Row): Marks {
-  const { incoming, formerIncoming, rule, unverified, listedAtMs } = marks;
+  const { incoming, formerIncoming, rule, interrupted, unverified, listedAtMs } = marks;
   const doubt = base?.local.kind === 'bundle' && { unverified, listedAtMs };
   const deletion = marks.deselected === 'vanishing' && ({ deselected: 'stays' } as const);
-  return { incoming, formerIncoming, ...(base && { rule, ...entryMarks(marks), ...deletion, ...doubt }) };
+  return { incoming, formerIncoming, ...(base && { rule, interrupted, ...entryMarks(marks), ...deletion, ...doubt }) };
 }

@@ -1,0 +1,22 @@
+// Finds the removals that a crashed run may have made without recording them. The group can bring such an entry back unchanged, by a move,
+// and its absence would then be published as the user's deletion.
+
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import { isErrno } from '../../../system/disk-error.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** Call it at a restart, before any row is woken. A checkpoint precedes each batch, so only the next batch's rows are in doubt. */
+export function markInterrupted(space: Workspace): void {
+  const { trees } = space;
+  for (const { path, base, local, marks } of trees.inState('removing', BATCH_ITEMS_MAX, 'DESC'))
+    if (base && local && mayBeMissing(space, path)) trees.update(path, { marks: { ...marks, interrupted: true } });
+}
+
+function mayBeMissing(space: Workspace, path: string): boolean {
+  try {
+    return space.disk.stat(space.diskPath(path)) === null;
+  } catch (error) {
+    if (isErrno(error)) return true;
+    throw error;
+  }
+}
