@@ -324,6 +324,8 @@ export const treeReads = {
           hash: v.nullable(sha256Schema),
           /** A `revision_at` of the feed, of any log, at which the path had this content. Nothing earlier makes it past. Since protocol 5. */
           listed_at: v.optional(countSchema),
+          /** In that log, the revision at which the asker's version began. No earlier version makes it past. Since protocol 6. */
+          began: v.optional(countSchema),
         }),
       ),
     }),

@@ -10,7 +10,7 @@ import { listing, sh } from './shell.ts';
 const test = suite('folders after a restore');
 
 function play(name: string, content: Record<string, string>, body: (script: Script) => Promise<void>): void {
-  test(name, scripted(content, body));
+  if (name.includes(process.env.CASE ?? '')) test(name, scripted(content, body));
 }
 
 async function restore({ sim }: Script, isFoundedAnew = true): Promise<void> {
@@ -329,6 +329,35 @@ playKeeper('a keeper that rejoins gives back what left the group with it', async
   bob.computer.engine!.onGap();
   await ann.configure(EVERYTHING);
   assert.is(ann.content()['d/new'], 'new');
+});
+
+for (const first of ['ann', 'bob'] as const) {
+  play(
+    `a file that went back to the backup's text keeps that text if ${first} returns first`,
+    { p: 'one' },
+    async (script) => {
+      const { sim, ann, bob } = script;
+      sim.trackers.takeBackup();
+      await write(script, ann, { p: 'two' });
+      bob.computer.kill();
+      await write(script, ann, { p: 'one' });
+      ann.computer.kill();
+      await restore(script);
+      for (const desk of [script[first], ann, bob]) await start(script, desk);
+      assert.equal([texts(ann), bob.content().p], [['one', 'two'], first === 'ann' ? 'one' : 'two']);
+    },
+  );
+}
+
+play("a folder that has the backup's text publishes nothing, and follows a later one", { p: 'one' }, async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.takeBackup();
+  bob.computer.kill();
+  await write(script, ann, { p: 'two' });
+  ann.computer.kill();
+  await restore(script);
+  for (const desk of [bob, ann]) await start(script, desk);
+  assert.equal(bob.content(), { p: 'two' });
 });
 
 test.run();

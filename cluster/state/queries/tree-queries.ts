@@ -54,12 +54,13 @@ interface PastItem {
   readonly path: string;
   readonly hash: Uint8Array | null;
   readonly listed_at?: number | undefined;
+  readonly began?: number | undefined;
 }
 
 export function checkPast(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PastItem[] }) {
   const group = syncedGroup(state, actor, params.group_id);
   const directories = new FormerDirectories(state, group);
-  const past = params.items.map(({ path, hash, listed_at = 0 }) => {
+  const past = params.items.map(({ path, hash, listed_at = 0, began = 0 }) => {
     const hex = hash === null ? NO_CONTENT : toHex(hash);
     const purgedAt = state.purges.timeAt(group, hex, path);
     if (purgedAt > 0) return purgedAt >= listed_at;
@@ -78,7 +79,8 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
         .at(-1);
       // A lost content leaves the past, and returns to it with an edit that was made of it.
       if (version && wasLost(state, version)) return hasPast(entry?.past ?? '', hex);
-      if (version) return true;
+      // A file may have gone back to an earlier text, in commits that the trackers have lost.
+      if (version) return version.began > superseded || began <= superseded;
       if (hasPast(entry?.past ?? '', hex)) return !isLostElsewhere(state, group, hex);
       // It has left the path with its directory.
       return (

@@ -97,7 +97,9 @@ export interface Marks {
   /** With `unverified` or `lost`: Unix ms, by the trackers' clock, at which the group still had the base's content at this path. */
   readonly listedAtMs?: number | undefined;
   /** The base's entry when the group may have lost it, in a restore or with a member. While the local entry equals it, even a keeper publishes it. */
-  readonly lost?: Pick<Remote, 'kind' | 'content' | 'publisher'> | undefined;
+  readonly lost?: (Pick<Remote, 'kind' | 'content' | 'publisher'> & { readonly began?: number }) | undefined;
+  /** The file went back to the group's text in commits that a restore has lost. A new revision keeps the texts in between from replacing it. */
+  readonly reverted?: true | undefined;
   /** The trackers confirmed that it is an old copy, or the user has undone the change. */
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */
@@ -201,6 +203,12 @@ export function isDelayedEviction({ code }: Problem): boolean {
 /** Whether the local entry is unchanged since the group had it, before a restore or a member's leaving. */
 export function isLostCopy({ local, marks }: Row): boolean {
   return marks.lost !== undefined && isSame(local, marks.lost);
+}
+
+/** Whether the group has the text of a lost file, but perhaps as an earlier version. */
+export function mayBeReverted(row: Row): boolean {
+  const { local, remote, marks } = row;
+  return local?.kind === 'file' && isLostCopy(row) && isSame(local, remote) && (marks.lost!.began ?? 0) > remote!.began;
 }
 
 /** Whether the local file is an edit of one that the group may have lost. An editor that had an earlier version open has not seen that one. */

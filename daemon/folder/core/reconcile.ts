@@ -21,6 +21,7 @@ import {
   isUnpacking,
   isWithdrawn,
   type Local,
+  mayBeReverted,
   mtimeMsOf,
   NO_LOCAL,
   type Remote,
@@ -67,7 +68,7 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   if (hasLostMembers(row)) return { op: 'mark-lost' };
   if (isUnbundled(row)) return { op: 'unbundle' };
   // If the group's directory succeeds the bundle, the bundle's files are still the bases of those below.
-  if (marks.unverified && isUnpackedOnBoth(row)) return { op: 'ask' };
+  if (marks.unverified && (isUnpackedOnBoth(row) || mayBeReverted(row))) return { op: 'ask' };
   if (local && remote && isSame(local, remote)) return agree(situation, local, remote);
   const installed = marks.incoming?.find((version) => isSame(version, local) && !isSame(local, base?.local));
   if (local && installed) return { op: 'record', base: { local, remote: installed } };
@@ -195,6 +196,8 @@ function isStopped({ base, local, remote, marks }: Row): boolean {
 /** Both sides have the same content. What remains are the attributes, the base, and the selection. */
 function agree(situation: Situation, local: Local, remote: Remote): Step {
   const { row, policy } = situation;
+  if (row.marks.reverted && mayBeReverted(row) && policy.mayEdit(remote))
+    return { op: 'touch', executable: executableOf(row, local) };
   const attributes = local.kind === 'file' ? mergeAttributes(situation, local, remote) : null;
   if (attributes) return attributes;
   if (!row.base || !isIdentical(row.base.local, local) || !isIdentical(row.base.remote, remote)) {

@@ -34,7 +34,7 @@ export interface FolderTrackers {
   /** What the trackers have of this folder's last commit; null if only a commit can tell. */
   checkFolder(id: string): Promise<Result<typeof treeReads, 'check_folder'>['folder']>;
   checkPast(
-    items: { path: string; hash: Uint8Array<ArrayBuffer> | null; listed_at?: number }[],
+    items: { path: string; hash: Uint8Array<ArrayBuffer> | null; listed_at?: number; began?: number }[],
   ): Promise<readonly boolean[]>;
   /** The group's revision at a time of the trackers' clock; 0 if their history does not cover that time. */
   revisionAt(atMs: number): Promise<number>;

@@ -138,7 +138,11 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
       const isKnown = (client.connection?.version ?? 0) >= CROWD_PROTOCOL;
       return isKnown ? (await client.read('check_folder', { group_id, id }, call)).folder : null;
     },
-    checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
+    checkPast: async (asked) => {
+      const isKnown = (client.connection?.version ?? PUBLISHER_PROTOCOL) >= PUBLISHER_PROTOCOL;
+      const items = isKnown ? asked : asked.map(({ began: _, ...item }) => item);
+      return (await client.read('check_past', { group_id, items }, call)).past;
+    },
     revisionAt: async (at) => {
       const resolved = client.read('resolve_moment', { group_id, moment: { at } }, call);
       return (await resolved.catch(nullOn('INVALID_ARGUMENT')))?.revision ?? 0;

@@ -9,6 +9,7 @@ import {
   isSame,
   isUnpackedHere,
   isUnpackedOnBoth,
+  mayBeReverted,
   type Row,
 } from '../../core/entries.ts';
 import { isCurrentElsewhere } from '../../core/moves.ts';
@@ -22,6 +23,7 @@ interface Question {
   readonly path: string;
   readonly hash: PurgeItem['hash'] | null;
   readonly listed_at?: number;
+  readonly began?: number;
 }
 
 /** @throws MtError, before any row has changed. */
@@ -35,6 +37,12 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
   const unpacked = await unpackedInGroup(space, asked.filter(isUnpackedOnBoth));
   for (const [index, { path }] of asked.entries()) {
     const row = trees.get(path);
+    const listedRevision = revisions.get(row.marks.listedAtMs) ?? 0;
+    if (mayBeReverted(row)) {
+      const reverted = row.remote!.revision <= listedRevision || undefined;
+      trees.update(path, { marks: { ...row.marks, unverified: undefined, reverted }, state: 'dirty' });
+      continue;
+    }
     const isPast = (past[index]! && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
     if (isPast) space.relyOn(space.diskPath(path), row.local?.kind === 'file');
     // The directory that succeeds a bundle may still have lost some of its files.
@@ -43,7 +51,7 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
     // A change has ended stop_share, and the new base would hide that change.
     const stopped = row.base && !isSame(row.local, row.base.local) ? undefined : row.marks.stopped;
     const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped };
-    const base = baseAfterAsking(row, isPast, revisions.get(row.marks.listedAtMs) ?? 0);
+    const base = baseAfterAsking(row, isPast, listedRevision);
     trees.update(path, { base, marks, state: 'dirty' });
   }
   // After the answers for the files below it, which would drop their new bases.
@@ -62,7 +70,9 @@ function questionOf({ db }: Workspace, row: Row): Question {
   return {
     path,
     hash: hasContent(local) ? hashBytesOf(local!.content) : null,
-    ...(marks.listedAtMs && db.progress.cursor && wasListed && { listed_at: marks.listedAtMs }),
+    ...(marks.listedAtMs &&
+      db.progress.cursor &&
+      wasListed && { listed_at: marks.listedAtMs, began: marks.lost?.began ?? 0 }),
   };
 }
 
