@@ -329,4 +329,12 @@ playGitignore('patterns ignore case on a disk that does', async (script) => {
   assert.equal(published(script), ['p/.gitignore', 'p/ann.LOG', 'p/main']);
 });
 
+playGitignore('the status names a flawed .gitignore by its present path', async ({ sim, ann, bob }) => {
+  bob.write({ 'p/.gitignore': APPENDED, 'p/.env': 'secret' });
+  await sim.rest();
+  ann.computer.fs.rename('p', 'q');
+  await sim.rest();
+  assert.match(bob.status().troubles.find(({ file }) => file === 'q/.env')!.message, 'q/.gitignore');
+});
+
 test.run();

@@ -500,7 +500,8 @@ export class Trees implements TreeView {
     const wasUnpublished = hasContent(before.local) && !isSame(before.local, before.base?.local);
     if (wasUnpublished && !isSame(before.local, row.local)) this.#contents.abandon(before.local!.content);
     if (row.state === 'problem') this.#reviewedDirectory = '';
-    if (isChanged || before.base !== row.base) this.#wakeDependents(before, row);
+    if (isChanged || before.base !== row.base || (isDecided && row.state === 'ignored'))
+      this.#wakeDependents(before, row);
     return row;
   }
 

@@ -110,7 +110,7 @@ export class Confirmations {
     const { unapplied, purge } = row.marks;
     const isNew = !row.remote && !isLostCopy(row);
     if (typeof unapplied === 'object' && isNew && this.#exclusions.usesGitignore)
-      return { cause: 'unapplied', text: MESSAGES.unapplied(unapplied) };
+      return { cause: 'unapplied', text: MESSAGES.unapplied(this.#exclusions.flawAbove(row.path) ?? unapplied) };
     return purge?.waits && purge.content === row.local?.content ? { cause: 'purged', text: MESSAGES.purged } : null;
   }
 
