@@ -56,7 +56,7 @@ export class Ledger {
   readonly restored = new Set<string>();
   /** `<hash> <entry id>`: a user destroyed a copy of that entry. Without an id: of any entry. */
   readonly #excused = new Set<string>();
-  /** By entry id, the hash of an ignored copy that a user has renamed. */
+  /** By entry id, the hash of a copy that a user has renamed. */
   readonly #moved = new Map<number, string>();
   /** By hash, when a user last destroyed a copy. */
   readonly #destroyedAtMs = new Map<string, number>();
@@ -90,8 +90,8 @@ export class Ledger {
     this.#destroyedAtMs.set(hash, this.#sim.nowMs);
   }
 
-  /** A user renames an ignored file. The group keeps its entry at the old path, and the user may then destroy its copy at the new one. */
-  onIgnoredCopyMoved(text: string, path: string): void {
+  /** A user renames a file. While that is ignored or held, the group keeps its entry at the old path, and the user may destroy its copy. */
+  onCopyMoved(text: string, path: string): void {
     const entry = this.#sim.trackers.entryAt(path.normalize());
     if (entry?.hash === hashOf(text)) this.#moved.set(entry.id, entry.hash);
   }

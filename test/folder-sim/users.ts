@@ -102,12 +102,10 @@ export class User {
   }
 
   rename(from: string, to: string): void {
-    const { fs, record } = this.computer;
+    const { fs } = this.computer;
     const node = fs.find(from)!;
-    const isRuled = record.localRules.length + this.sim.trackers.rules.length > 0;
-    for (const [path, { text }] of isRuled ? visibleEntries(this.computer) : [])
-      if (`${path}/`.startsWith(`${from}/`) && path.split('/').includes(RULED_NAME))
-        this.sim.ledger.onIgnoredCopyMoved(text, path);
+    for (const [path, { text }] of [[from, node] as const, ...fs.entries(node, `${from}/`)])
+      this.sim.ledger.onCopyMoved(text, path);
     fs.rename(from, to);
     this.entangle(node);
   }
