@@ -281,4 +281,20 @@ play('what a crashed run has removed is not published as deleted when the group 
   assert.equal([listing(ann), listing(bob)], ['d/f d/g d/z/', 'd/f d/g d/z/']);
 });
 
+for (const [name, change] of [
+  ['ended', { isActive: false }],
+  ['a watch', { mode: 'send' }],
+] as const) {
+  play(`a keeper catches up with the time in which it was ${name}`, async (script) => {
+    const { ann, bob } = script;
+    await bob.configure({ mode: 'receive' });
+    ann.write({ edited: 'old' });
+    await during(script, [bob, 'online'], ann, 'put deleted');
+    await bob.configure(change);
+    await during(script, [bob, 'online'], ann, 'put edited; rm deleted');
+    await bob.configure({ mode: 'receive', isActive: true });
+    assert.equal(bob.content(), { edited: 'ann edited' });
+  });
+}
+
 test.run();

@@ -284,6 +284,7 @@ export class Loop {
     checkDiskIdentity(this.space);
     this.space.fullScan.isOfNewFolder = db.progress.firstScan === 'new' && !trees.hasBelow('');
     trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
+    if (this.space.isActive) trees.wakeDiffering(hasMarker);
     this.parts.scanner.request('', true);
     this.#policyKey = '';
   }

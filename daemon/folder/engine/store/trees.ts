@@ -337,6 +337,16 @@ export class Trees implements TreeView {
     return waiting.reduce((count, state) => count + wake.run(state).changes, 0);
   }
 
+  /**
+   * Marks the rows dirty that are `synced` although they are unverified or their trees differ, as a watch and an ended folder leave them. Reads the whole table.
+   * @param withMissing also those without a local entry.
+   */
+  wakeDiffering(withMissing: boolean): void {
+    const where = `state = 'synced' AND (local IS NOT '=' OR remote IS NOT '=' OR marks ->> 'unverified') AND (? OR local IS NOT NULL)`;
+    const paths = this.#prepare(`SELECT ${PATH} FROM entries WHERE ${where}`).pluck().all(Number(withMissing));
+    for (const path of paths as string[]) this.setState(path, 'dirty');
+  }
+
   has(state: RowState): boolean {
     return (
       this.#prepare(`SELECT 1 FROM entries WHERE state = ? AND state <> 'synced' LIMIT 1`).get(state) !== undefined
