@@ -100,7 +100,8 @@ export function requireCopies(sim: Sim): void {
   const present = hashesOnDisks(sim);
   for (const { path, kind, hash, id } of trackers.tree()) {
     const hex = kind === 'file' ? Buffer.from(hash!).toString('hex') : null;
-    if (hex && !present.has(hex) && !ledger.isExcused(hex, id)) throw new Violation(`invariant 9: no disk has ${path}`);
+    if (hex && !present.has(hex) && !ledger.isExcused(hex, id, path))
+      throw new Violation(`invariant 9: no disk has ${path}`);
   }
 }
 

@@ -54,10 +54,10 @@ export class Ledger {
   readonly confirmed = new Set<string>();
   /** `<computer> <hash>`: a backup of its folder has brought that text back. */
   readonly restored = new Set<string>();
-  /** `<hash> <entry id>`: a user destroyed a copy of that entry. Without an id: of any entry. */
+  /** `<hash> <entry id>`: a user destroyed a copy of that entry. With `/<path>` for the id: of one whose commit was under way. Alone: of any entry. */
   readonly #excused = new Set<string>();
-  /** By entry id, the hash of a copy that a user has renamed. */
-  readonly #moved = new Map<number, string>();
+  /** The copies that users have renamed, as in `#excused`. */
+  readonly #moved = new Set<string>();
   /** By hash, when a user last destroyed a copy. */
   readonly #destroyedAtMs = new Map<string, number>();
   /** By `<computer> <hash>`, when another daemon last confirmed its copy to that computer. */
@@ -86,14 +86,14 @@ export class Ledger {
     const entry = path === null ? null : this.#sim.trackers.entryAt(path.normalize());
     this.live.delete(text);
     this.#excused.add(entry?.hash === hash ? `${hash} ${entry.id}` : hash);
-    for (const [id, moved] of this.#moved) if (moved === hash) this.#excused.add(`${hash} ${id}`);
+    for (const moved of this.#moved) if (moved.startsWith(hash)) this.#excused.add(moved);
     this.#destroyedAtMs.set(hash, this.#sim.nowMs);
   }
 
   /** A user renames a file. While that is ignored or held, the group keeps its entry at the old path, and the user may destroy its copy. */
   onCopyMoved(text: string, path: string): void {
     const entry = this.#sim.trackers.entryAt(path.normalize());
-    if (entry?.hash === hashOf(text)) this.#moved.set(entry.id, entry.hash);
+    this.#moved.add(`${hashOf(text)} ${entry?.hash === hashOf(text) ? entry.id : `/${path.normalize()}`}`);
   }
 
   /** The owner purges the group's last use of a text. */
@@ -132,8 +132,10 @@ export class Ledger {
   }
 
   /** Whether a user's action or a restore explains that no disk has this version. */
-  isExcused(hash: string, id: number): boolean {
-    return this.#excused.has(hash) || this.#excused.has(`${hash} ${id}`) || this.#goneAtRestore.has(hash);
+  isExcused(hash: string, id: number, path: string): boolean {
+    return (
+      [hash, `${hash} ${id}`, `${hash} /${path}`].some((key) => this.#excused.has(key)) || this.#goneAtRestore.has(hash)
+    );
   }
 
   /** Invariant 9: one of the reasons in docs/undo.md must hold. @param whole what was unlinked: the file, or its item. */
