@@ -49,7 +49,7 @@ export class Deletions {
     if (listed?.path !== path || twin || this.#isChanged(hash) || !this.#isSynced(computer, diskPath, node)) return;
     const isWorking = !engine!.isBusy && !computer.isCommanded && fs.find(markerPath('g', record.id));
     const deletion = { computer, path, began: listed.entry.began };
-    if (!isWorking || record.mode !== 'two-way' || !isSelected(path, selection)) return;
+    if (!isWorking || !record.isActive || record.mode !== 'two-way' || !isSelected(path, selection)) return;
     if (!this.#unaware.has(computer) && this.#isAllowed(deletion)) this.#pending.set(hash, deletion);
   }
 

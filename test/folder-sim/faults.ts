@@ -62,6 +62,13 @@ function goBack(sim: Sim, isFoundedAnew: boolean): boolean {
   return true;
 }
 
+/** As `mt unsync` and its like, or naming the directory again. What was deleted in between is fetched. */
+function setActive(sim: Sim, computer: Computer, isActive: boolean): boolean {
+  if (computer.unplugged || !computer.configure({ isActive }, isActive)) return false;
+  sim.deletions.onFirstSync(computer);
+  return true;
+}
+
 export const FAULTS = {
   kill: (_, computer) => computer.kill(),
   killSoon: (sim, computer) => {
@@ -135,6 +142,7 @@ export const FAULTS = {
   stopShare,
   pause: (_, computer) =>
     computer.configure({ isPaused: !computer.record.isPaused }) && String(!computer.record.isPaused),
+  unsync: (sim, computer) => setActive(sim, computer, !computer.record.isActive) && String(computer.record.isActive),
   ignoreHere: ofPolicy((sim, computer) => {
     const localRules = computer.record.localRules.length > 0 ? [] : [RULED_NAME];
     if (!computer.configure({ localRules })) return false;
@@ -271,9 +279,9 @@ export function heal(sim: Sim): void {
     fs.capacity = Number.POSITIVE_INFINITY;
     for (const [, node] of fs.entries()) if (node.isUnreadable) fs.modify(node, { isUnreadable: false });
     editStopped(sim, computer);
-    const { selection, isPaused, localRules, keep } = DEFAULT_SETTINGS;
-    const plain = { selection, isPaused, localRules, keep };
-    if (!isDeepStrictEqual(record, { ...record, ...plain })) computer.configure(plain);
+    const { selection, isActive, isPaused, localRules, keep } = DEFAULT_SETTINGS;
+    const plain = { selection, isActive, isPaused, localRules, keep };
+    if (!isDeepStrictEqual(record, { ...record, ...plain })) computer.configure(plain, !record.isActive);
   }
   // Last, because a stopped file may have been edited under a rule that ends here.
   ledger.secrets.clear();

@@ -145,6 +145,21 @@ function gitignoreScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `gitignores ${scenario.theme}`, isAlone: false, actions: [...planting, ...work] };
 }
 
+/** A million seeds from here on are those of the other ranges, in which users also end their folders and name them again. */
+export const ENDINGS_FROM_SEED = 11_000_000;
+
+function endingScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const scenario = scenarioOf(prng.pick(RANGES.filter((from) => from < ENDINGS_FROM_SEED)) + prng.int(0, 999_999));
+  const computer = prng.int(0, 2);
+  const actions = scenario.actions.flatMap((action): Action[] =>
+    prng.chance(0.12)
+      ? [action, { kind: 'unsync', computer, seed: prng.uint32(), steps: prng.pick([3, 30]) }]
+      : [action],
+  );
+  return { ...scenario, theme: `${scenario.theme} endings`, isAlone: false, actions };
+}
+
 /** The first seed of each kind of scenario. */
 export const RANGES = [
   0,
@@ -154,9 +169,11 @@ export const RANGES = [
   LAST_COPIES_FROM_SEED,
   MARKS_FROM_SEED,
   GITIGNORES_FROM_SEED,
+  ENDINGS_FROM_SEED,
 ];
 
 export function scenarioOf(seed: number): Scenario {
+  if (seed >= ENDINGS_FROM_SEED && seed < ENDINGS_FROM_SEED + 1_000_000) return endingScenarioOf(seed);
   if (seed >= LAST_COPIES_FROM_SEED && seed < LAST_COPIES_FROM_SEED + 1_000_000) return lastCopiesScenarioOf(seed);
   if (seed >= GITIGNORES_FROM_SEED && seed < GITIGNORES_FROM_SEED + 1_000_000) return gitignoreScenarioOf(seed);
   if (seed >= MARKS_FROM_SEED && seed < MARKS_FROM_SEED + 1_000_000) return markScenarioOf(seed);

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from './run.ts';
 import {
+  ENDINGS_FROM_SEED,
   GITIGNORES_FROM_SEED,
   LAST_COPIES_FROM_SEED,
   MOVES_FROM_SEED,
@@ -45,6 +46,11 @@ test('so do the first seeds about last copies', async () => {
 
 test('so do the first seeds with .gitignore files', async () => {
   for (let seed = GITIGNORES_FROM_SEED; seed < GITIGNORES_FROM_SEED + 3; seed++)
+    assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
+});
+
+test('so do the first seeds that end folders', async () => {
+  for (let seed = ENDINGS_FROM_SEED; seed < ENDINGS_FROM_SEED + 4; seed++)
     assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
 });
 

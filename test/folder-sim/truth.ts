@@ -23,7 +23,9 @@ export async function checkTruth(sim: Sim): Promise<void> {
     if (sim.computers.some(mayPlan)) sim.nowMs += 500;
     await sim.drain();
   }
-  const members = sim.computers.filter((computer) => hasAccess(sim, computer) && computer.record.mode !== 'send');
+  const members = sim.computers.filter(
+    (computer) => hasAccess(sim, computer) && computer.record.isActive && computer.record.mode !== 'send',
+  );
   for (const computer of members) {
     const { name, engine } = computer;
     const { status, troubles, ...details } = engine!.status(trackers.revision);
