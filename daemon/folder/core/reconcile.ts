@@ -132,7 +132,8 @@ function exclude(situation: Situation): Step | null {
     (ancestor) => ancestor.state === 'ignored' && ancestor.local?.kind !== 'directory',
   );
   if (ignoredAbove && !local) return { op: 'ignore', rule: ignoredAbove.marks.rule ?? '' };
-  if (ancestors.some(hidesDescendants) && (row.base || local || remote)) return rest('waiting');
+  const mayExist = row.base || local || remote || row.marks.incoming || row.marks.formerIncoming;
+  if (ancestors.some(hidesDescendants) && mayExist) return rest('waiting');
   if (local?.kind === 'unsettled') return local.note === '' ? rest('unsettled') : problem('TIMEOUT', local.note);
   if (local?.kind === 'problem') return problem(local.content, local.note);
   if (ancestors.some(isStopped) || (isStopped(row) && policy.mode !== 'send')) {
