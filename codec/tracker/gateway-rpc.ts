@@ -106,6 +106,9 @@ export const uploadEntries = {
 };
 
 const hashesSchema = v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX));
+const spoolClaimSchema = v.strictObject({ group_id: idSchema, hash: sha256Schema });
+export type SpoolClaim = v.InferOutput<typeof spoolClaimSchema>;
+
 const ofSpool = { user_id: idSchema, group_id: idSchema };
 
 /** The commands of a spool that go into the log as they came. */
@@ -288,6 +291,14 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         ticket: v.instance(Uint8Array),
       }),
     },
+    /** Since protocol 6: the contents for which the trackers count this spool. A page has those of one group, and the last has none. */
+    list_spool_claims: {
+      params: v.strictObject({ user_id: idSchema, after: v.nullable(spoolClaimSchema) }),
+      result: v.strictObject({
+        held: v.nullable(v.strictObject({ group_id: idSchema, hashes: v.array(sha256Schema) })),
+        next: v.nullable(spoolClaimSchema),
+      }),
+    },
     spool_call_peer: { params: v.strictObject({ ...ofSpool, ...callEntries }), result: calledSchema },
     /** As `check_holders`, for the groups in which the caller has a spool. */
     spool_check_holders: {
@@ -312,4 +323,6 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
 export const PROOF_FILE_NAME = 'proof';
 /** With two of the longest paths for each, an answer fits a frame. */
 export const SPOOLED_CHECKED_MAX = 64;
+/** The protocol version that brought `list_spool_claims`. */
+export const SPOOL_LISTING_PROTOCOL = 6;
 export const SPOOLED_PATHS_MAX = 2;

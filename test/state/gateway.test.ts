@@ -19,10 +19,11 @@ import { locateFile } from '../../cluster/state/queries/locating.ts';
 import { listMembers } from '../../cluster/state/queries/queries.ts';
 import { history } from '../../cluster/state/queries/version-queries.ts';
 import { isWorkDue } from '../../cluster/state/rules/cluster/job-runner.ts';
-import { checkSpooled, mayReachMembers } from '../../cluster/state/rules/gateway/spools.ts';
+import { checkSpooled, listSpoolClaims, mayReachMembers } from '../../cluster/state/rules/gateway/spools.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { BROWSERS_PER_USER_MAX } from '../../codec/limits.ts';
+import type { SpoolClaim } from '../../codec/tracker/gateway-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
 import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, tokenOf, World } from './world.ts';
@@ -416,6 +417,23 @@ test('a browser renames a file onto the name of a deleted one, and an upload fol
   const { file, peers } = locateFile(world.state, world.actor('ann'), { ...G, file_name: 'secret' });
   assert.equal([file.manifest_hash, peers.map(({ fingerprint }) => fingerprint)], [hashOf('up'), [HOLDER.fingerprint]]);
   checkTree(world.state);
+});
+
+test('a spool lists its own contents, each once, while their other holders change', () => {
+  const { world, ann } = team();
+  for (const [at, text] of ['a', 'a', 'b', 'c'].entries()) ok(upload(world, 'bob', `up${at}`, text));
+  ok(upload(world, 'cat', 'other', 'other'));
+  const list = (after: SpoolClaim | null, key = HOLDER.fingerprint) =>
+    listSpoolClaims(world.state, key, { user_id: 'bob', after }, 2);
+  ann.commit([], { hold: ['b'] });
+  const first = list(null);
+  ann.commit([], { hold: ['a', 'c'] });
+  const second = list(first.next);
+  assert.equal(
+    [...first.held!.hashes, ...second.held!.hashes].map(String).sort(),
+    ['a', 'b', 'c'].map((text) => String(hashOf(text))).sort(),
+  );
+  assert.equal([list(second.next), list(null, fingerprintOf('bob'))], Array(2).fill({ held: null, next: null }));
 });
 
 test("a spool has none of its user's rights, and gives a content up only on proof", () => {

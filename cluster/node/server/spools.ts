@@ -18,7 +18,7 @@ import type { Payloads } from '../../state/log/types.ts';
 import { isMember, mayUse, standingOfBearer } from '../../state/lookups.ts';
 import { addressOf } from '../../state/model/records.ts';
 import { findLink } from '../../state/queries/link-queries.ts';
-import { checkSpooled, mayReachMembers, requireSpool } from '../../state/rules/gateway/spools.ts';
+import { checkSpooled, listSpoolClaims, mayReachMembers, requireSpool } from '../../state/rules/gateway/spools.ts';
 import { placeCall } from './call-peer.ts';
 import { isAnswered, proposeAs, requireMember, requireRules } from './commands.ts';
 import type { Handler, ServerContext } from './context.ts';
@@ -115,6 +115,11 @@ const check: Handler<'check_spooled'> = async (context, caller, params, { timeou
   return { ...checked, holders: holders.map(({ items }, at) => ({ peer: peers[at]!, items })), ticket };
 };
 
+const list: Handler<'list_spool_claims'> = async (context, { fingerprint }, params, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  return await inOwnTurn(() => listSpoolClaims(context.state(), fingerprint, params));
+};
+
 const callPeer: Handler<'spool_call_peer'> = async (context, { fingerprint, seen }, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
@@ -171,6 +176,7 @@ export const spoolHandlers = {
   release_spooled: logged('release_spooled'),
   end_spool: logged('end_spool'),
   check_spooled: check,
+  list_spool_claims: list,
   spool_call_peer: callPeer,
   spool_check_holders: checkBearers,
   check_senders: checkSenders,

@@ -15,11 +15,11 @@ import type { TrackerClient } from '../../trackers/client.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import type { Presence } from '../peers/presence.ts';
 import type { Spool, Upload } from './spool.ts';
+import { REFUSALS, StaleClaims } from './stale-claims.ts';
 
 /** A large spool that nobody fetches is checked for at most a tenth of the time, but at least once a minute. */
 const REST_FACTOR = 10;
 const REST_MS_MAX = 60_000;
-const REFUSALS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
 
 type Checked = Result<TrackerApi, 'check_spooled'>;
 type OfSpool = Pick<Upload, 'user_id' | 'group_id'>;
@@ -62,11 +62,13 @@ export class Drain {
   async #run(): Promise<void> {
     const { spool, client, presence, log } = this.#parts;
     const { signal } = this.#closing;
+    const staleClaims = new StaleClaims(spool, client);
     while (!signal.aborted) {
       try {
         const { spools } = await unlessAborted(presence.nextAnswer(), signal);
         const beganMs = performance.now();
         await this.#pass(spools.map(({ user_id }) => user_id));
+        for (const { user_id } of spools) await staleClaims.release(user_id, signal);
         for (const { user_id } of spools) if (!spool.hasAnyOf(user_id)) await client.command('end_spool', { user_id });
         await sleep(Math.min((performance.now() - beganMs) * REST_FACTOR, REST_MS_MAX), null, { signal });
       } catch (error) {

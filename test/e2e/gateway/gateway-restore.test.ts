@@ -12,7 +12,7 @@ import { inWorld } from '../../harness/world.ts';
 const test = suite('a gateway after a restore');
 
 test(
-  'uploads from after the backup are kept and reported, and can be rescued',
+  'uploads from after the backup are kept and reported, and can be rescued; those that have left the spool no longer count',
   inWorld(async (world) => {
     const trackerd = async (...args: string[]) => {
       const program = world.spawn(`mt-trackerd ${args[0]}`, BINS.trackerd, args);
@@ -25,8 +25,13 @@ test(
     const [browser, link] = [await gateway.browserOf(ann), await linkTo(new Folder(bob, 'lab'), '/', '--upload')];
     // The backup has a spool of ann's, and none of bob's.
     assert.is((await browser.upload('lab', 'before.txt', 'before')).status, 200);
+    await world.group('drained', ann, bob);
+    assert.is((await browser.upload('drained', 'left.txt', 'left')).status, 200);
     const backup = join(world.dir, 'lab.backup');
     await trackerd('backup', backup, '--with-key');
+    const b = await new Folder(bob, 'drained').sync();
+    await until('it has left the spool', () => gateway.filesIn('spool').length === 1);
+    await bob.program.stop();
     assert.is((await browser.upload('lab', 'member.txt', 'member')).status, 200);
     assert.is((await gateway.visitor().put(`${link.bytes}/visitor.txt`, 'visitor')).status, 201);
 
@@ -35,8 +40,11 @@ test(
     await trackerd('restore', backup, world.trackerInfo, '1');
     await world.startTracker(1);
     await until('both are stranded', async () => (await gateway.metric('spool_stranded_files')) === 2);
-    await settle(await a.sync());
+    await bob.start();
+    await settle(await a.sync(), b);
     await until('the one that the backup has is fetched', () => gateway.filesIn('spool').length === 2);
+
+    assert.match(JSON.stringify(await ann.ok('remove_member', 'drained', 'bob')), 'left.txt');
 
     const lines = gateway.program.stderr.split('\n').filter((line) => line.includes('an upload is stranded'));
     const warnings = lines.map((line) => JSON.parse(line));

@@ -2,11 +2,13 @@
 // accepts its id. Its key may only report presence, ask about what it holds, and give that up.
 import { isMtError, MtError } from '../../../../codec/errors.ts';
 import type { Address } from '../../../../codec/ids.ts';
-import { SPOOLED_PATHS_MAX } from '../../../../codec/tracker/gateway-rpc.ts';
+import { SPOOLED_PATHS_MAX, type SpoolClaim } from '../../../../codec/tracker/gateway-rpc.ts';
 import { SPOOL_NAME } from '../../../../codec/tracker/link-api.ts';
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { isBarred, requireGroup, requireMember } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import { toHex } from '../../base/bytes.ts';
+import { fromHex, toHex } from '../../base/bytes.ts';
+import { compareText } from '../../base/ordered.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { File } from '../../model/entry.ts';
 import { addressOf, type Daemon, type Group, Session, type User } from '../../model/records.ts';
@@ -15,6 +17,7 @@ import { samplesWith } from '../../model/state.ts';
 import { locateHolders } from '../../queries/proof-queries.ts';
 import { checkPurged } from '../../queries/purge-plan.ts';
 import { checkContents } from '../../queries/tree-queries.ts';
+import { LIMIT } from '../../storage/database.ts';
 import { isProven, release, shareWhole, unheldWith } from '../../tree/holding.ts';
 import { delegateOf, requireUnusedKey } from '../accounts/browser-sessions.ts';
 import { endSession } from '../accounts/end-session.ts';
@@ -222,6 +225,29 @@ export function checkSpooled(state: State, fingerprint: string, params: OfSpool 
     .filter(({ items, archived_items }) => items.length + archived_items.length > 0);
   return { index, contents, holders: computers, epoch: group.epoch };
 }
+
+/** A page of `list_spool_claims`. It goes by hash, since files change their paths and their other holders between two pages. */
+export function listSpoolClaims(
+  state: State,
+  fingerprint: string,
+  { user_id, after }: { user_id: string; after: SpoolClaim | null },
+  limit = BATCH_ITEMS_MAX,
+) {
+  const daemon = findSpool(state, fingerprint, user_id)?.daemon;
+  const groups = [...(daemon?.user.groups ?? [])].filter(({ id }) => !after || id >= after.group_id);
+  for (const group of groups.sort((a, b) => compareText(a.id, b.id))) {
+    const sets = new Set(talliesHeld(state, group, daemon!).map(({ sharers }) => sharers));
+    const from = group.id === after?.group_id ? toHex(after.hash) : '';
+    const found = [...sets].flatMap((id) => state.storage.query(HASHES_HELD, id, from, limit).flat() as string[]);
+    const hashes = [...new Set(found)].sort().slice(0, limit).map(fromHex);
+    if (hashes.length > 0)
+      return { held: { group_id: group.id, hashes }, next: { group_id: group.id, hash: hashes.at(-1)! } };
+  }
+  return { held: null, next: null };
+}
+
+const HASHES_HELD = `SELECT lower(hex(hash)) FROM entries INDEXED BY entries_sharers
+  WHERE sharers > 0 AND sharers = ? AND hash > unhex(?) GROUP BY hash ORDER BY hash ${LIMIT}`;
 
 function findSpool(state: State, fingerprint: string, userId: string): Session | undefined {
   const session = state.users.get(userId)?.daemons.get(fingerprint)?.session;

@@ -1,0 +1,46 @@
+// Releases the contents for which the trackers count this gateway though they have left its spool. Trackers that went back in time have
+// forgotten those evictions. That ends every connection to them, so the claims are checked once for each connection.
+import { nullOn } from '../../../codec/errors.ts';
+import { formatAddress } from '../../../codec/ids.ts';
+import { pagesOf } from '../../../codec/pages.ts';
+import { SPOOL_LISTING_PROTOCOL, type SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
+import { hexOf } from '../../system/hex.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import type { Spool } from './spool.ts';
+
+/** The trackers' answers once a spool was retired, or its user has left the group. */
+export const REFUSALS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
+
+export class StaleClaims {
+  readonly #spool: Spool;
+  readonly #client: TrackerClient;
+  /** By user, the connection on which the last complete check began. */
+  readonly #checked = new Map<string, string>();
+
+  constructor(spool: Spool, client: TrackerClient) {
+    this.#spool = spool;
+    this.#client = client;
+  }
+
+  /** @param user_id who has a spool here. @throws MtError */
+  async release(user_id: string, signal: AbortSignal): Promise<void> {
+    const [spool, client] = [this.#spool, this.#client];
+    const { connection, tracker } = client;
+    if (!connection || connection.version < SPOOL_LISTING_PROTOCOL) return;
+    const key = `${tracker?.clusterId} ${formatAddress(connection.local)}`;
+    if (this.#checked.get(user_id) === key) return;
+    const read = (after: SpoolClaim | null) => client.read('list_spool_claims', { user_id, after }, { signal });
+    for await (const { held } of pagesOf(read)) {
+      if (!held) break;
+      const { group_id, hashes } = held;
+      // An upload has its row before it is published.
+      await spool.exclusively(async () => {
+        const release = hashes.filter((hash) => spool.withContent(group_id, hexOf(hash)).length === 0);
+        if (release.length === 0) return;
+        const changes = { release, evict: [], hold: [], proof: { asked_at: 0, confirmers: [] } };
+        await client.command('release_spooled', { user_id, group_id, ...changes }).catch(nullOn(...REFUSALS));
+      });
+    }
+    this.#checked.set(user_id, key);
+  }
+}
