@@ -2,6 +2,7 @@
 
 import { lstat, realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
@@ -25,11 +26,21 @@ export function ignoreHandlers({
   folders,
   modes,
 }: ControlContext): Pick<Handlers<ControlApi>, 'ignore' | 'use_gitignore' | 'explain_ignore'> {
-  /** The group's folders on this computer, the receiving one first. */
+  /** The group's active folders on this computer, the receiving one first; without any, the ended ones. */
   const foldersOf = async (groupId: string): Promise<Folder[]> => {
     const active = (await folders.active()).filter(({ record }) => record.groupId === groupId);
-    return active.toSorted((a, b) => Number(a.record.mode === 'send') - Number(b.record.mode === 'send'));
+    const own = active.length > 0 ? active : folders.of(groupId);
+    return own.toSorted((a, b) => Number(a.record.mode === 'send') - Number(b.record.mode === 'send'));
   };
+  /** Ended folders too, since the next folder inherits from them. */
+  const changeLocalRules = (groupId: string, change: RuleChange): Promise<void> =>
+    folders.inTurn(async () => {
+      for (const folder of folders.of(groupId)) {
+        const localRules = applyChange(folder.record.localRules, change);
+        if (!isDeepStrictEqual(localRules, folder.record.localRules)) await folders.update(folder, { localRules });
+        await folder.engine.removeKeptRules(change.remove);
+      }
+    });
   /** If no tracker answers, the folder's cached rules. */
   const rulesFor = async (groupId: string, folder: Folder | undefined, wait: CallSettings): Promise<Rules> => {
     const known = folder?.view.progress.settings;
@@ -54,14 +65,13 @@ export function ignoreHandlers({
       const own = await foldersOf(group_id);
       if (local && own.length === 0) modes.requireReceiver(group_id);
       if (add.length + remove.length > 0) {
-        const change = resolveRemovals(await rulesFor(group_id, own[0], wait), local ? 'local' : 'group', add, remove);
-        if (!local) await client.command('change_ignore_rules', { group_id, ...change }, wait);
-        for (const folder of local ? own : []) {
-          await folders.inTurn(() =>
-            folders.update(folder, { localRules: applyChange(folder.record.localRules, change) }),
-          );
-          await folder.engine.removeKeptRules(change.remove);
-        }
+        const { rules } = await rulesFor(group_id, own[0], wait);
+        const ofAll = folders
+          .of(group_id)
+          .flatMap(({ view }) => view.rules().rules.filter(({ source }) => source === 'local'));
+        const change = resolveRemovals([...rules, ...ofAll], local ? 'local' : 'group', add, remove);
+        if (local) await changeLocalRules(group_id, change);
+        else await client.command('change_ignore_rules', { group_id, ...change }, wait);
       }
       return listingOf(await rulesFor(group_id, own[0], wait));
     },
@@ -72,7 +82,7 @@ export function ignoreHandlers({
       if (!local) await client.command('change_ignore_rules', { group_id, add, remove }, wait);
       const own = await foldersOf(group_id);
       if (local && own.length === 0) modes.requireReceiver(group_id);
-      for (const { engine } of on ? [] : own) await engine.removeKeptRules(remove);
+      if (!on) await changeLocalRules(group_id, { add, remove });
       return listingOf(await rulesFor(group_id, own[0], wait));
     },
     explain_ignore: async ({ group_id, path: typed, ...rest }, { signal }) => {
@@ -100,7 +110,7 @@ interface RuleChange {
 
 /** Removing a rule of an earlier source means overriding it with its negation. @throws MtError INVALID_ARGUMENT */
 function resolveRemovals(
-  { rules }: Rules,
+  rules: Rules['rules'],
   source: 'group' | 'local',
   add: readonly string[],
   remove: readonly string[],
@@ -126,7 +136,7 @@ function resolveRemovals(
 
 function applyChange(rules: readonly string[], { add, remove }: RuleChange): string[] {
   const next = [...rules.filter((rule) => !remove.includes(rule) && !add.includes(rule)), ...new Set(add)];
-  if (next.length <= IGNORE_RULES_MAX) return next;
+  if (next.length <= Math.max(IGNORE_RULES_MAX, rules.length)) return next;
   throw new MtError(
     'TOO_LARGE',
     `A folder can have at most ${IGNORE_RULES_MAX} rules of its own`,

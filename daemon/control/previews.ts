@@ -7,6 +7,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { FirstSync, previewApi } from '../../codec/control/preview-api.ts';
 import { pagesOf } from '../../codec/pages.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
+import { requireDirectory } from '../folder/disk/root.ts';
 import { GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../folder/rules/gitignore.ts';
 import { fixedRuleOf, IgnoreRules, PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
 import { patternMatcher } from '../folder/rules/matcher.ts';
@@ -40,14 +41,18 @@ export function previewHandlers({
 
   return {
     preview_sync: async ({ group_id, path, ...rest }, { signal }) => {
-      const records = await recordsOf(group_id);
-      const synced = records.find(({ mode }) => mode === 'two-way');
-      if (synced && (synced.path === path || existsSync(join(path, PRIVATE_DIRECTORY)))) return { first: null };
+      const own = (await folders.active()).filter(({ record }) => record.groupId === group_id);
       const wait = waitOf(rest, signal);
+      const settings = await modes.settingsOf(group_id, wait);
+      const current = own.filter((folder) => !folder.predates(settings));
+      const synced = current.find(({ record }) => record.mode === 'two-way')?.record;
+      if (synced && (synced.path === path || existsSync(join(path, PRIVATE_DIRECTORY)))) return { first: null };
       const members = await client.listAll('list_members', { group_id }, wait);
-      const { team, rules: group, owner, admin } = await modes.settingsOf(group_id, wait);
-      const local = records.find((record) => record.path === path)?.localRules ?? [];
-      const kept = folders.of(group_id).find(({ record }) => record.path === path)?.view.progress.keptRules;
+      const { team, rules: group, owner, admin } = settings;
+      const directory = await requireDirectory(path).catch(() => ({ path, inode: 0n }));
+      const { localRules: local, keptRules: kept } =
+        current.find(({ record }) => record.path === directory.path)?.view.inheritable() ??
+        (await modes.inheritanceAt(group_id, settings, directory, wait));
       const sources = { isTeam: team, group, local, kept, nested: [], data: folders.dataIn(path) };
       const rules = new IgnoreRules({ ...sources, mode: 'two-way', isDeep: true });
       const first: FirstSync = { files: 0, size: 0, is_complete: true, others: members.length - 1 };

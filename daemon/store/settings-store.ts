@@ -9,6 +9,15 @@ const limitSchema = v.nullable(countSchema);
 const sessionSchema = v.strictObject({ userId: idSchema, token: tokenSchema });
 export type StoredSession = v.InferOutput<typeof sessionSchema>;
 
+const rules = v.pipe(v.array(v.string()), v.readonly());
+const exclusionSchema = v.object({ kind: v.string(), path: v.string(), value: v.unknown(), isOfRule: v.boolean() });
+const removedFolderSchema = v.object({
+  ...{ userId: idSchema, groupId: idSchema, path: v.string(), inode: v.string(), state: v.literal('removed') },
+  ...{ localRules: rules, negations: rules, localNegations: rules },
+  keptRules: v.pipe(v.array(rules), v.readonly()),
+  records: v.pipe(v.array(exclusionSchema), v.readonly()),
+});
+
 const SETTINGS = {
   /** Who is logged in here. Kept until logout. */
   session: sessionSchema,
@@ -38,6 +47,8 @@ const SETTINGS = {
   port: portSchema,
   /** The client id under which the trackers deduplicate the outbox's commands. */
   outbox_client: tokenSchema,
+  /** What removed folders ignored, until another folder has inherited it (folder/rules/inheritance.ts). */
+  removed_folders: v.array(removedFolderSchema),
 } as const;
 export type SettingKey = keyof typeof SETTINGS;
 export type Setting<K extends SettingKey> = v.InferOutput<(typeof SETTINGS)[K]>;

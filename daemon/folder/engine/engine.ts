@@ -12,6 +12,7 @@ import type { Claim } from '../../copies/holder.ts';
 import type { Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
+import type { Inheritance } from '../rules/inheritance.ts';
 import { withoutRules } from '../rules/kept-rules.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { LinkKeeping } from './archive/link-copies.ts';
@@ -30,12 +31,14 @@ import { statusOf } from './status.ts';
 import type { Progress } from './store/folder-db.ts';
 import { FolderView } from './view.ts';
 import type { EnginePorts } from './workspace/engine-ports.ts';
+import { inherit } from './workspace/inherit.ts';
 import { Workspace } from './workspace/workspace.ts';
 
 export { type FolderStatus, rowOf } from './status.ts';
 export type { OfficeDocument, ScrubCursor } from './store/folder-db.ts';
 export { type FolderView, readRows } from './view.ts';
 export type { EnginePorts, MovePorts } from './workspace/engine-ports.ts';
+export { createDatabase } from './workspace/inherit.ts';
 
 /** The pause before a round that finds out what has taken the root's place. */
 const ROOT_CHANGED_MS = 200;
@@ -300,6 +303,14 @@ export class Engine {
       const released = this.#space.confirmations.confirm();
       for (const { path, cause } of released) if (cause === 'uncovered') this.#parts.scanner.request(path, true);
       return released;
+    });
+  }
+
+  /** Call it once the folder has the inherited local rules, without which it would release their entries. */
+  inherit(inheritance: Inheritance): Promise<void> {
+    return this.#turns.change(() => {
+      inherit(this.#space.db, inheritance);
+      this.#space.exclusions.reload();
     });
   }
 

@@ -11,6 +11,8 @@ import type { Policy } from '../core/steps.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Stat } from '../ports/disk.ts';
 import type { Rules } from '../rules/ignore.ts';
+import type { InheritanceSource } from '../rules/inheritance.ts';
+import { rulesOf } from '../rules/policy.ts';
 import type { FolderSettings } from '../rules/settings.ts';
 import type { KeptTotals } from './keeper/report.ts';
 import { keptTotals } from './keeper/report.ts';
@@ -79,7 +81,21 @@ export class FolderView {
   }
 
   /** `settings` are the group's; null until the feed has been read once. */
-  get progress(): Readonly<Pick<Progress, 'revision' | 'settings' | 'locks' | 'scrub' | 'documents' | 'keptRules'>> {
+  get progress(): Readonly<
+    Pick<
+      Progress,
+      | 'revision'
+      | 'settings'
+      | 'locks'
+      | 'scrub'
+      | 'documents'
+      | 'keptRules'
+      | 'epoch'
+      | 'cursor'
+      | 'isForgotten'
+      | 'hasOlderLogSettings'
+    >
+  > {
     return this.#space.db.progress;
   }
 
@@ -126,6 +142,17 @@ export class FolderView {
   /** @param group settings that are newer than the folder's. */
   rules(group?: GroupSettings): Rules {
     return this.#space.rules(group);
+  }
+
+  /** What other folders of the group inherit from this one. */
+  inheritable(): InheritanceSource {
+    const { record, settings, db, exclusions } = this.#space;
+    const { settings: group, keptRules = [], negations = [], localNegations = negations } = db.progress;
+    const records = exclusions.records(group && rulesOf(settings, group, keptRules));
+    return {
+      ...{ path: record.path, inode: String(record.inode), state: record.isActive ? 'active' : 'ended' },
+      ...{ localRules: record.localRules, keptRules, negations, localNegations, records },
+    };
   }
 
   /** The documents that an office lock file stands for, as far as that can be told. */

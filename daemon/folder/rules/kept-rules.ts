@@ -23,6 +23,10 @@ export function keepLostRules(kept: KeptRules, known: readonly string[], restore
   return tidy([...kept, [...lost.filter((rule) => !revived.includes(rule)), ...revived]]);
 }
 
+export function mergeKeptRules(all: readonly KeptRules[]): KeptRules {
+  return tidy(all.flat());
+}
+
 export function withoutRules(kept: KeptRules, removed: readonly string[]): KeptRules {
   return tidy(kept.map((list) => list.filter((rule) => !removed.includes(rule))));
 }
@@ -42,7 +46,7 @@ export function describeKeptRules(kept: KeptRules, groupId: string): string | nu
     ...(kept.flat().includes(GITIGNORE_DIRECTIVE) ? [`mt ignore ${groupId} --local --gitignore off`] : []),
   ];
   if (commands.length === 0) return null;
-  return `The trackers went back to an earlier state with other ignore rules. This computer still ignores what it did before, by local rules. To remove them: ${commands.join('; ')}`;
+  return `The trackers went back to an earlier state, or the group was created again, with other ignore rules. This computer still ignores what it did before, by local rules. To remove them: ${commands.join('; ')}`;
 }
 
 function oppositeOf(negation: string): string {

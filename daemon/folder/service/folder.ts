@@ -8,13 +8,14 @@ import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import { LIVE_LINKS_PROTOCOL } from '../../../codec/tracker/link-api.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
-import { PUBLISHER_PROTOCOL, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
+import { type GroupSettings, PUBLISHER_PROTOCOL, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { proofPortsOf } from '../../proof/ports.ts';
 import { computerName } from '../../session/computer-name.ts';
 import type { Ticker } from '../../system/ticks.ts';
 import { every } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
+import { isAnother } from '../../trackers/group-identity.ts';
 import { checkPurged } from '../../trackers/purged.ts';
 import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { RealDisk } from '../disk/real-disk.ts';
@@ -91,6 +92,11 @@ export class Folder {
 
   get signal(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** Whether it belongs to an earlier group of this group's name. */
+  predates(group: GroupSettings): boolean {
+    return isAnother(this.view.progress.settings?.created_at ?? this.record.groupMadeAt, group.created_at);
   }
 
   async close(): Promise<void> {

@@ -21,13 +21,15 @@ import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { diskPathWithin, pathWithin } from '../disk/root.ts';
-import { readRows } from '../engine/engine.ts';
+import { createDatabase, readRows } from '../engine/engine.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
+import type { Inheritance } from '../rules/inheritance.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { DEFAULT_SETTINGS } from '../rules/settings.ts';
 import { FolderFiles, listStopped } from './files.ts';
 import { Folder } from './folder.ts';
 import { FolderRecords } from './folder-records.ts';
+import { RemovedFolders } from './removed-folders.ts';
 import { ServedContents } from './served-contents.ts';
 
 export interface FoldersParts {
@@ -49,6 +51,7 @@ export type NewFolder = Pick<FolderRecord, 'groupId' | 'path' | 'inode' | 'mode'
 export class Folders implements FolderPort {
   readonly files: FolderFiles;
   readonly contents: ServedContents;
+  readonly removed: RemovedFolders;
   readonly #parts: FoldersParts;
   readonly #records: FolderRecords;
   /** Commands and changes of the user run one at a time. */
@@ -61,6 +64,7 @@ export class Folders implements FolderPort {
   constructor(parts: FoldersParts) {
     this.#parts = parts;
     this.#records = new FolderRecords(parts.db);
+    this.removed = new RemovedFolders(parts.db);
     this.files = new FolderFiles(() => this.#folders);
     this.contents = new ServedContents(() => this.#folders, this.files);
     mkdirSync(parts.directory, { recursive: true, mode: 0o700 });
@@ -160,11 +164,15 @@ export class Folders implements FolderPort {
     })) as T;
   }
 
-  async add(folder: NewFolder, group: GroupSettings): Promise<Folder> {
-    const record = { ...DEFAULT_SETTINGS, ...folder, id: randomBytes(16).toString('hex'), userId: this.#userId! };
+  async add(folder: NewFolder, group: GroupSettings, inheritance: Inheritance): Promise<Folder> {
+    const id = randomBytes(16).toString('hex');
+    const record = { ...DEFAULT_SETTINGS, ...folder, id, userId: this.#userId!, localRules: inheritance.localRules };
+    // Before the record, so that no crash leaves a folder without its rules.
+    createDatabase(this.#databasePath(record), inheritance);
     // The folders around it learn first, so that none of them publishes what arrives in it.
     await this.#updateNesting([...this.#allRecords(), record]);
     this.#records.put(record);
+    this.removed.onInherited(record);
     const started = this.#start(record, this.#allRecords(), group);
     this.#folders = [...this.#folders, started];
     this.#parts.log.info({ group: record.groupId, directory: record.path, mode: record.mode }, 'a folder was added');
@@ -178,6 +186,12 @@ export class Folders implements FolderPort {
     await folder.engine.configure(this.#settingsOf(record, records), isNamed);
     this.#records.put(record);
     await this.#updateNesting(records);
+  }
+
+  /** Call it before the folder starts again, or in another directory. */
+  async inherit(folder: Folder, inheritance: Inheritance): Promise<void> {
+    await this.update(folder, { localRules: inheritance.localRules });
+    await folder.engine.inherit(inheritance);
   }
 
   /** Forgets a folder with its base. Its files stay. */

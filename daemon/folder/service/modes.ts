@@ -10,7 +10,6 @@ import { shellWord } from '../../../codec/system/shell-word.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { DirectoryIdentity } from '../../system/directory-handle.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
-import { isAnother } from '../../trackers/group-identity.ts';
 import type { KeepOptions } from '../core/keeper-plan.ts';
 import type { Mode } from '../core/steps.ts';
 import {
@@ -21,9 +20,11 @@ import {
   requireDirectory,
   requireWritableDirectory,
 } from '../disk/root.ts';
+import { type Inheritance, inheritanceAt } from '../rules/inheritance.ts';
 import type { FolderRecord, MoveSource } from '../rules/settings.ts';
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
+import { sourceOf } from './inheritance-source.ts';
 import { requireMovable } from './move-check.ts';
 
 /** Each has a database and a stream of notifications. */
@@ -78,7 +79,7 @@ export class Modes {
       const isNew = known?.record.mode !== 'two-way';
       const directory = await requireWritableDirectory(typed);
       return {
-        folder: await this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, known),
+        folder: await this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, wait, known),
         isNew,
       };
     });
@@ -115,7 +116,7 @@ export class Modes {
             : 'receive';
       const movingFrom = known ? this.#moveSource(known, directory.path) : null;
       return {
-        folder: await this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, known),
+        folder: await this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known),
         isNew: !known,
       };
     });
@@ -139,7 +140,7 @@ export class Modes {
         mode: receives ? 'two-way' : 'send',
         isDeep: receives || (isDeep ?? before?.isDeep ?? false),
       } as const;
-      const folder = outer ?? (await this.#place(groupId, group, directory, change));
+      const folder = outer ?? (await this.#place(groupId, group, directory, change, wait));
       const { record, view } = folder;
       const subdirectories = record.isDeep ? await countSubdirectories(record.path, view.rules(group)) : null;
       return { folder, isNew: !outer && (before === null || before.mode === 'receive'), subdirectories };
@@ -203,6 +204,19 @@ export class Modes {
     throw notSynced(groupId);
   }
 
+  /** What a folder in this directory would ignore, apart from the group's rules. @throws MtError */
+  async inheritanceAt(
+    groupId: string,
+    group: GroupSettings,
+    { path, inode }: DirectoryIdentity,
+    wait: CallSettings,
+  ): Promise<Inheritance> {
+    const folders = this.#folders;
+    const sources = await Promise.all(folders.of(groupId).map((folder) => sourceOf(folder, group, this.#client, wait)));
+    const removed = folders.removed.of({ userId: folders.userId!, groupId });
+    return inheritanceAt({ path, inode: String(inode) }, [...sources, ...removed]);
+  }
+
   /** The group's settings. @throws MtError NO_SUCH_GROUP, NOT_MEMBER, PROTOCOL_VERSION; or as the trackers cannot be asked. */
   async settingsOf(groupId: string, wait: CallSettings): Promise<GroupSettings> {
     const since = Number.MAX_SAFE_INTEGER;
@@ -213,8 +227,9 @@ export class Modes {
   async #enterGroup(groupId: string, wait: CallSettings): Promise<GroupSettings> {
     const group = await this.settingsOf(groupId, wait);
     for (const folder of this.#folders.of(groupId)) {
-      const madeAt = folder.view.progress.settings?.created_at ?? folder.record.groupMadeAt;
-      if (isAnother(madeAt, group.created_at)) await this.#folders.remove(folder);
+      if (!folder.predates(group)) continue;
+      this.#folders.removed.add(folder.record, await sourceOf(folder, group, this.#client, wait));
+      await this.#folders.remove(folder);
     }
     return group;
   }
@@ -225,6 +240,7 @@ export class Modes {
     group: GroupSettings,
     { path, inode }: DirectoryIdentity,
     change: Partial<FolderRecord> & Pick<FolderRecord, 'mode'>,
+    wait: CallSettings,
     moved?: Folder,
   ): Promise<Folder> {
     if (this.#folders.dataIn(path).includes('')) {
@@ -234,17 +250,21 @@ export class Modes {
     this.#requireOwnEvictions({ ...(moved ?? there)?.record, groupId, path, ...change });
     const replaced = moved && there !== moved ? there : undefined;
     const inherited = replaced?.view.contents.hashes() ?? [];
-    if (replaced) await this.#folders.remove(replaced);
     const folder = moved ?? there;
+    const inheritance = await this.inheritanceAt(groupId, group, { path, inode }, wait);
+    const isStarting = !folder?.record.isActive || folder !== there;
+    if (folder && isStarting) await this.#folders.inherit(folder, inheritance);
+    if (replaced) await this.#folders.remove(replaced);
     const record = { groupId, path, inode, groupMadeAt: group.created_at, isActive: true, ...change };
     if (folder) {
       await this.#folders.update(folder, record, true);
+      if (isStarting) this.#folders.removed.onInherited(folder.record);
       // The trackers count the contents of the replaced folder until this one has declared whether it has them.
       if (inherited.length > 0) await folder.engine.declare(inherited);
       return folder;
     }
     if (this.#folders.all.filter((other) => other.record.isActive).length < FOLDERS_MAX)
-      return await this.#folders.add(record, group);
+      return await this.#folders.add(record, group, inheritance);
     throw new MtError(
       'TOO_LARGE',
       `At most ${FOLDERS_MAX} directories can be synced, kept or watched`,

@@ -58,6 +58,61 @@ runSideBySide('private files and files in use', [
     },
   },
   {
+    name: 'a new or restarted watch inherits the local rules, but not a removed one',
+    async run(scene) {
+      const [a, b] = await scene.pair({});
+      const watched = new Folder(b.member, b.group, `${b.root}-watched`);
+      const watch = async (name: string) => {
+        watched.write({ [name]: name });
+        await b.member.ok('watch', watched.root, b.group);
+        await a.untilHas(name, name);
+        await settle(b);
+        await b.member.ok('unwatch', watched.root);
+      };
+      await b.ok('ignore', '*.env', 'second', '--local');
+      watched.write({ 'a.env': 'secret' });
+      await watch('first');
+      assert.equal(await a.listed(), ['first']);
+      await b.ok('ignore', 'key', '--local');
+      await b.ok('unsync');
+      await b.ok('ignore', 'second', '--local', '--remove');
+      await b.sync();
+      watched.write({ key: 'secret' });
+      await watch('second');
+      assert.equal(await a.listed(), ['first', 'second']);
+    },
+  },
+  {
+    name: 'an ended folder that was moved inherits its rules, and the entries that a rename or another member uncovered',
+    async run(scene) {
+      const [a, b] = await scene.pair({ 'site/page': 'page', '.gitignore': 'pem' });
+      await a.ok('ignore', '--gitignore', 'on');
+      await b.ok('ignore', 'key', 'site/.env', '--local');
+      await settle(b);
+      b.write({ key: 'secret', pem: 'secret', 'site/.env': 'secret' });
+      a.rename('site', 'web');
+      await settle(a, b);
+      a.remove('.gitignore');
+      await b.untilTrouble('pem', /--confirm/);
+      await b.ok('unsync');
+      const moved = new Folder(b.member, b.group, `${b.root}-moved`);
+      fs.renameSync(b.root, moved.root);
+      moved.write({ new: 'new' });
+      await moved.sync();
+      await a.untilHas('new', 'new');
+      assert.equal(await a.listed(), ['new', 'web/page']);
+      await moved.untilTrouble('pem', /--confirm/);
+      await moved.ok('sync', '--confirm');
+      await settle(moved);
+      assert.equal(await a.listed(), ['new', 'pem', 'web/page']);
+      await moved.ok('ignore', '!web/.env', '--local');
+      await a.untilHas('web/.env', 'secret');
+      await moved.ok('unsync');
+      await settle(await moved.sync());
+      assert.is((await moved.ok('ignore', '--why', 'web/.env')).ignored, false);
+    },
+  },
+  {
     name: '.gitignore files count after --gitignore on, and what another member uncovers waits for --confirm',
     async run(scene) {
       const [a, b] = await scene.join();

@@ -58,6 +58,60 @@ const STORIES: readonly Story[] = [
     assert.equal((await b.status()).notes, []);
   },
 
+  /** A new watch gets the rules that were kept. */
+  async function* (scene) {
+    const [a, b] = await scene.pair({});
+    yield 'backup';
+    await a.ok('ignore', 'key');
+    await settle(b);
+    yield 'restore';
+    const watched = new Folder(b.member, b.group, `${b.root}-watched`);
+    watched.write({ key: 'secret', report: 'report' });
+    await b.member.ok('watch', watched.root, b.group);
+    await a.untilHas('report', 'report');
+    await settle(b);
+    assert.equal(await a.listed(), ['report']);
+  },
+
+  /** A group that is created again gets nothing that the former one ignored, even after a command has failed and the daemon was killed. */
+  async function* (scene) {
+    const members = [scene.ann, await scene.member('own')] as const;
+    yield 'backup';
+    const [a, b] = await scene.join({ members, team: false });
+    await a.ok('ignore', 'key', 'site/key');
+    b.write({ key: 'secret', '.env': 'secret', 'site/key': 'secret', 'site/page': 'page' });
+    await b.sync();
+    await b.ok('ignore', 'own', '--local');
+    b.write({ own: 'secret' });
+    await settle(b);
+    b.rename('site', 'web');
+    await settle(b);
+    yield 'restore';
+    await scene.join({ members });
+    await b.member.fails('INVALID_ARGUMENT', 'keep', b.group, b.path('key'));
+    await b.member.program.kill();
+    await b.member.start();
+    await settle(await b.sync());
+    assert.equal(await a.listed(), ['web/page']);
+    assert.match((await b.status()).notes.join(), "--local --remove '.*' key site/key");
+    await b.ok('ignore', '--local', '--remove', 'key', 'own');
+    await b.ok('unsync');
+    await settle(await b.sync());
+    assert.equal(await a.listed(), ['key', 'own', 'web/page']);
+  },
+
+  /** Syncing with a group that was created again is a first sync, and says what it publishes. */
+  async function* (scene) {
+    yield 'backup';
+    const [a, b] = await scene.pair({ one: 'one', two: 'two' });
+    await a.ok('ignore', 'key');
+    await settle(b);
+    b.write({ key: 'secret' });
+    yield 'restore';
+    await scene.join();
+    assert.match((await b.member.mt('sync', b.group, b.root)).stderr, 'publishes 2 files');
+  },
+
   /** A keeper gives back a file that its publisher has freed, and she may still edit it. */
   async function* (scene) {
     const [a, b] = await scene.join({ team: false });

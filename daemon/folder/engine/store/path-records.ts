@@ -3,12 +3,12 @@ import type { FolderDb } from './folder-db.ts';
 
 export class PathRecords<T> {
   readonly #db: FolderDb;
-  readonly #kind: string;
+  readonly kind: string;
   #values = new Map<string, T>();
 
   constructor(db: FolderDb, kind: string) {
     this.#db = db;
-    this.#kind = kind;
+    this.kind = kind;
     this.reload();
   }
 
@@ -20,14 +20,14 @@ export class PathRecords<T> {
     this.#db.begin();
     this.#db.sql
       .prepare('INSERT OR REPLACE INTO path_records VALUES (?, ?, ?)')
-      .run(this.#kind, path, JSON.stringify(value));
+      .run(this.kind, path, JSON.stringify(value));
     this.#values.set(path, value);
   }
 
   delete(path: string): void {
     if (!this.#values.delete(path)) return;
     this.#db.begin();
-    this.#db.sql.prepare('DELETE FROM path_records WHERE kind = ? AND path = ?').run(this.#kind, path);
+    this.#db.sql.prepare('DELETE FROM path_records WHERE kind = ? AND path = ?').run(this.kind, path);
   }
 
   deleteIf(isMeant: (value: T, path: string) => boolean): void {
@@ -37,7 +37,7 @@ export class PathRecords<T> {
   /** After a rollback. */
   reload(): void {
     const query = this.#db.sql.prepare('SELECT path, value FROM path_records WHERE kind = ?').raw();
-    const rows = query.all(this.#kind) as [string, string][];
+    const rows = query.all(this.kind) as [string, string][];
     this.#values = new Map(rows.map(([path, value]) => [path, JSON.parse(value) as T]));
   }
 }

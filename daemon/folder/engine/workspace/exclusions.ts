@@ -11,6 +11,7 @@ import { isSame, isSameFile, type Local, NO_BIRTH, type Row, type Unapplied } fr
 import { MESSAGES } from '../../core/messages.ts';
 import { describeFlaw, flawOf, GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
 import { type IgnoreRules, isWithinDepth, type Rules } from '../../rules/ignore.ts';
+import type { ExclusionRecord } from '../../rules/inheritance.ts';
 import { firstOfLevels, Matcher } from '../../rules/matcher.ts';
 import { PathRecords } from '../store/path-records.ts';
 import { Departures } from './departures.ts';
@@ -61,7 +62,21 @@ export class Exclusions {
     this.#retained = new PathRecords(space.db, 'retained');
     this.#moves = new PathRecords(space.db, 'move');
     this.#unread = new UnreadPaths(space);
-    for (const moves of this.#moves.all.values()) this.#lastOrder = Math.max(this.#lastOrder, moves.at(-1)!.order);
+    this.#noteOrders();
+  }
+
+  /** For another folder to inherit. @param rules a folder whose directory is missing has not adopted them. */
+  records(rules: IgnoreRules | null): ExclusionRecord[] {
+    const isReleased = rules && this.#releasedBy(rules);
+    const listed = <T>({ kind, all }: PathRecords<T>, isOfRule = (_value: T) => false) =>
+      [...all].map(([path, value]) => ({ kind, path, value, isOfRule: isOfRule(value) }));
+    return [
+      ...listed(this.#retained, ({ cause }) => cause === 'rules').filter(
+        ({ path, value }) => !isReleased?.(value, path),
+      ),
+      ...listed(this.#moves),
+      ...listed(this.#unread.records),
+    ];
   }
 
   /** These rules, with the folder's .gitignore files and what it has retained. */
@@ -85,23 +100,11 @@ export class Exclusions {
   /** Only people change these rules. That releases an entry whose rule has gone, or that a new `!` rule matches. The group's `!` rules release nothing that a local rule has ignored. */
   adopt(rules: IgnoreRules): Rules {
     const { progress } = this.#space.db;
-    const added = (source: 'group' | 'local', known: readonly string[] = []): Matcher =>
-      new Matcher(rules.negationsOf(source).filter((pattern) => !known.includes(pattern)));
-    const byGroup = added('group', progress.negations);
-    const byUser = added('local', progress.localNegations ?? progress.negations);
+    this.#retained.deleteIf(this.#releasedBy(rules));
     Object.assign(progress, { negations: rules.negationsOf('group'), localNegations: rules.negationsOf('local') });
     this.#rules = rules;
     if (!rules.usesGitignore) this.gitignores.clear();
     this.#unread.records.deleteIf(() => !rules.usesGitignore);
-    this.#retained.deleteIf((retained, path) => {
-      const { cause, origin, isDirectory, depth } = retained;
-      if (byUser.judge(path, isDirectory)) return true;
-      if (isLocal(rules, retained)) return false;
-      if (byGroup.judge(path, isDirectory)) return true;
-      return cause === 'rules'
-        ? rules.ignoredBy(origin, isDirectory, undefined, depth) === null
-        : cause !== 'link' && !rules.usesGitignore;
-    });
     return this.over(rules);
   }
 
@@ -307,9 +310,32 @@ export class Exclusions {
     return paths;
   }
 
-  onRollback(): void {
+  /** After a rollback, or after records were inherited. */
+  reload(): void {
     for (const records of [this.gitignores, this.#retained, this.#moves, this.#unread.records, this.departures.records])
       records.reload();
+    this.#noteOrders();
+  }
+
+  #releasedBy(rules: IgnoreRules): (retained: Retained, path: string) => boolean {
+    const { progress } = this.#space.db;
+    const added = (source: 'group' | 'local', known: readonly string[] = []): Matcher =>
+      new Matcher(rules.negationsOf(source).filter((pattern) => !known.includes(pattern)));
+    const byGroup = added('group', progress.negations);
+    const byUser = added('local', progress.localNegations ?? progress.negations);
+    return (retained, path) => {
+      const { cause, origin, isDirectory, depth } = retained;
+      if (byUser.judge(path, isDirectory)) return true;
+      if (isLocal(rules, retained)) return false;
+      if (byGroup.judge(path, isDirectory)) return true;
+      return cause === 'rules'
+        ? rules.ignoredBy(origin, isDirectory, undefined, depth) === null
+        : cause !== 'link' && !rules.usesGitignore;
+    };
+  }
+
+  #noteOrders(): void {
+    for (const moves of this.#moves.all.values()) this.#lastOrder = Math.max(this.#lastOrder, moves.at(-1)!.order);
   }
 
   /** After the disk has renumbered its inodes, only a directory's birth time shows where it was. */

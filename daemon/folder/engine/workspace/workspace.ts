@@ -176,7 +176,7 @@ export class Workspace {
   rollback(): void {
     this.db.rollback();
     this.trees.onRollback();
-    this.exclusions.onRollback();
+    this.exclusions.reload();
     this.purgeBacklog.reset();
   }
 

@@ -1,0 +1,27 @@
+// Writes what a folder inherits (rules/inheritance.ts) to its database. The local rules go to its record instead.
+
+import type { Inheritance } from '../../rules/inheritance.ts';
+import { mergeKeptRules } from '../../rules/kept-rules.ts';
+import { FolderDb } from '../store/folder-db.ts';
+import { PathRecords } from '../store/path-records.ts';
+
+/** Makes the database of a folder that has not started yet. */
+export function createDatabase(path: string, inheritance: Inheritance): void {
+  const db = new FolderDb(path);
+  try {
+    inherit(db, inheritance);
+    db.commit();
+  } finally {
+    db.sql.close();
+  }
+}
+
+/** The folder's own record of a path stays. */
+export function inherit(db: FolderDb, { keptRules, records, negations, localNegations }: Inheritance): void {
+  Object.assign(db.progress, { negations, localNegations });
+  db.progress.keptRules = mergeKeptRules([db.progress.keptRules ?? [], keptRules]);
+  for (const [kind, some] of Map.groupBy(records, ({ kind }) => kind)) {
+    const stored = new PathRecords(db, kind);
+    for (const { path, value } of some) if (!stored.all.has(path)) stored.set(path, value);
+  }
+}

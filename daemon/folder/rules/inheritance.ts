@@ -1,0 +1,61 @@
+// What a folder takes over from this computer's other folders of its group when it starts in a directory, so that starting one never
+// publishes what was ignored here.
+
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import { type KeptRules, keepLostRules, mergeKeptRules } from './kept-rules.ts';
+
+/** A stored record of engine/workspace/exclusions.ts: why a path is ignored though no rule matches it. */
+export interface ExclusionRecord {
+  readonly kind: string;
+  readonly path: string;
+  readonly value: unknown;
+  /** Like the rule that it stems from, it holds in any directory, such as a copy of the folder. */
+  readonly isOfRule: boolean;
+}
+
+export interface Inheritance {
+  readonly localRules: readonly string[];
+  readonly keptRules: KeptRules;
+  readonly records: readonly ExclusionRecord[];
+  /** The `!` rules that were in force beside those records, and so do not release them. As in `Progress`. */
+  readonly negations: readonly string[];
+  readonly localNegations: readonly string[];
+}
+
+/** An active, ended or removed folder. */
+export interface InheritanceSource extends Inheritance {
+  readonly path: string;
+  /** Decimal. */
+  readonly inode: string;
+  readonly state: 'active' | 'ended' | 'removed';
+}
+
+type Place = Pick<InheritanceSource, 'path' | 'inode'>;
+type GroupRules = Pick<GroupSettings, 'team' | 'rules'>;
+
+/**
+ * All folders of a group have the same local rules, unless a release before 0.5.0 has set them. Then only one folder's `!` rules count,
+ * and an ended folder elsewhere counts only if none is active: it may have a rule that the user has removed since.
+ */
+export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): Inheritance {
+  const isHere = ({ path, inode }: Place): boolean => path === place.path || inode === place.inode;
+  const hasActive = all.some(({ state }) => state === 'active');
+  const sources = [...all.filter(isHere), ...all.filter((source) => !isHere(source))];
+  const [first = [], ...others] = sources
+    .filter((source) => source.localRules.length > 0 && (source.state !== 'ended' || isHere(source) || !hasActive))
+    .map(({ localRules }) => localRules);
+  const records = sources.flatMap((source) => source.records.filter(({ isOfRule }) => isOfRule || isHere(source)));
+  return {
+    localRules: [...new Set([...first, ...others.flat().filter((rule) => !rule.startsWith('!'))])],
+    keptRules: mergeKeptRules(sources.map(({ keptRules }) => keptRules)),
+    records,
+    negations: [...new Set(sources.flatMap(({ negations }) => negations))],
+    localNegations: [...new Set(sources.flatMap(({ localNegations }) => localNegations))],
+  };
+}
+
+/** For a folder whose `known` settings are from another log, or of an earlier group of that name. */
+export function keepFormerRules(kept: KeptRules, known: GroupRules, present: GroupRules): KeptRules {
+  const hidden = present.team && !known.team ? ['.*'] : [];
+  return keepLostRules(kept, [...hidden, ...known.rules], present.rules);
+}

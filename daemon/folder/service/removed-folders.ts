@@ -1,0 +1,44 @@
+// Stores what removed folders ignored until another folder has inherited it. The command that removes them may fail or be killed before
+// it starts one, and it starts only one.
+
+import { type Setting, SettingsStore } from '../../store/settings-store.ts';
+import type { Sqlite } from '../../store/store.ts';
+import type { InheritanceSource } from '../rules/inheritance.ts';
+import type { FolderRecord } from '../rules/settings.ts';
+
+type OfGroup = Pick<FolderRecord, 'userId' | 'groupId'>;
+
+export class RemovedFolders {
+  readonly #settings: SettingsStore;
+
+  constructor(db: Sqlite) {
+    this.#settings = new SettingsStore(db);
+  }
+
+  of(group: OfGroup): InheritanceSource[] {
+    return this.#all().filter((removed) => isOf(group, removed));
+  }
+
+  add({ userId, groupId }: OfGroup, source: InheritanceSource): void {
+    this.#settings.set('removed_folders', [...this.#all(), { ...source, userId, groupId, state: 'removed' }]);
+  }
+
+  /** The heir has the rules now, and `mt ignore` changes them there. The records that hold only in another directory stay. */
+  onInherited(heir: FolderRecord): void {
+    if (this.of(heir).length === 0) return;
+    const left = this.#all().flatMap((removed) => {
+      if (!isOf(heir, removed)) return removed;
+      const records = removed.path === heir.path ? [] : removed.records.filter(({ isOfRule }) => !isOfRule);
+      return records.length > 0 ? { ...removed, localRules: [], keptRules: [], records } : [];
+    });
+    this.#settings.set('removed_folders', left);
+  }
+
+  #all(): Setting<'removed_folders'> {
+    return this.#settings.get('removed_folders') ?? [];
+  }
+}
+
+function isOf(group: OfGroup, { userId, groupId }: OfGroup): boolean {
+  return userId === group.userId && groupId === group.groupId;
+}
