@@ -50,7 +50,7 @@ type RowChange = Partial<Omit<Row, 'path'>>;
 export class Trees implements TreeView {
   /** A base has changed since the last checkpoint. */
   isBaseChanged = false;
-  /** A remote entry has changed since the last checkpoint. */
+  /** A remote entry has changed, or may be wanted now, since the last checkpoint. */
   isRemoteChanged = false;
   /** Rises with every change that a waiting row may depend on. */
   changeCount = 0;
@@ -332,6 +332,8 @@ export class Trees implements TreeView {
     const wake = this.#prepare(`UPDATE entries SET state = 'dirty', woken = 1 WHERE state = ? AND state <> 'synced'`);
     const waiting = states.filter((state) => this.has(state));
     if (waiting.length === 0) return 0;
+    // A row that is stored as unselected is known to have no entry that a crashed run has installed.
+    if (waiting.includes('unselected')) this.isRemoteChanged = true;
     this.#db.begin();
     this.#forgetCache();
     return waiting.reduce((count, state) => count + wake.run(state).changes, 0);
