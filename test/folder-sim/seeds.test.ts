@@ -112,6 +112,7 @@ const FOUND = {
   1140441: "a keeper's directory is judged again once a file deep inside it is ignored",
   11000052: 'a file that a crashed run has installed is recognised after its directory was debounced',
   11141346: 'a directory that a failed round has made for a newly wanted row is recognised',
+  8121308: "the directory around a removed item's ignored file is not published after a rejoin",
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -173,7 +173,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
     // A missing bundle may have been renamed and edited.
-    const isAsked = row.local !== null || row.base?.local.kind === 'bundle';
+    const isAsked = (row.local !== null && !isRemainder(row)) || row.base?.local.kind === 'bundle';
     const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs);
     const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(isAsked && doubt) };
     trees.update(row.path, {
@@ -188,6 +188,13 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     for (const file of page) archived.put({ ...file, fate: 'unreceived' });
   }
   space.contents.claimAll();
+}
+
+/** A directory that is known to be left over, as from a removed bundle. The trackers never had it, and would call it new. */
+function isRemainder({ base, local, remote, marks }: Row): boolean {
+  if (local?.kind !== 'directory' || !isSame(local, base?.local) || remote || marks.lost || marks.unpacked)
+    return false;
+  return base!.remote.id === 0 && base!.remote.began < 0;
 }
 
 /** @param listedAtMs when the remote tree was last complete. */
