@@ -157,4 +157,12 @@ play('a purge during the scan makes the rest wait for its end', { secret: 'secre
   assert.equal([isPurged, isListed('m40')], [true, true]);
 });
 
+play('with an inherited rule that names a path, the scan ends first', {}, async ({ newcomer, scan, isListed }) => {
+  newcomer.computer.database.exec(
+    `UPDATE progress SET value = json_set(value, '$.keptRules', json('[["z/site/env"]]'))`,
+  );
+  await scan(() => assert.not.ok(isListed('a/first')));
+  assert.ok(isListed('a/first'));
+});
+
 test.run();

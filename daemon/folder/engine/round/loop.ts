@@ -322,13 +322,16 @@ export class Loop {
   /** A safe first sync cannot go by its bases, unless the folder is new and has none. A purge or a selection needs all that was there before. */
   #maySyncDuringScan(): boolean {
     const { db, fullScan, isActive, record } = this.space;
-    const { firstScan, purged, settings } = db.progress;
+    const { firstScan, purged, settings, keptRules = [] } = db.progress;
     if (!isActive || firstScan === null) return isActive;
     if (!fullScan.isOfNewFolder || record.mode === 'receive' || purged !== undefined) return false;
     const { only, skip } = record.selection;
     // A rule that names a path follows a rename only after the scan has seen its entry, and syncing would delay the scan.
     const namesPath = (rule: string): boolean => rule === GITIGNORE_DIRECTIVE || isPathRule(rule);
-    return only.length + skip.length === 0 && ![...record.localRules, ...settings!.rules].some(namesPath);
+    return (
+      only.length + skip.length === 0 &&
+      ![...record.localRules, ...keptRules.flat(), ...settings!.rules].some(namesPath)
+    );
   }
 
   #updatePolicy(): void {
