@@ -9,7 +9,7 @@ import { markerPath } from '../../daemon/folder/rules/ignore.ts';
 import { bundleOf, filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
-import { hashOf, namedAsLost } from './ledger.ts';
+import { filesOn, hashOf, namedAsLost } from './ledger.ts';
 import { hasAccess } from './people.ts';
 import { type Sim, Violation } from './sim.ts';
 import { RULED_NAME, visibleEntries } from './users.ts';
@@ -127,7 +127,7 @@ export class Deletions {
     this.#applied = this.#applied.intersection(this.#appliedAtBackup);
     for (const computer of this.#sim.computers) {
       this.onFirstSync(computer);
-      for (const [path, node] of visibleEntries(computer)) {
+      for (const [path, node] of filesOn(computer).filter(([path]) => !path.startsWith('.mt-kept/'))) {
         const hash = hashOf(node.text);
         const isListed = files.some((file) => file.path === path.normalize() && file.hash === hash);
         if (!isListed && !this.#applied.has(hash)) this.onFileChanged(computer, node);

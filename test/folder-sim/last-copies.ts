@@ -18,6 +18,8 @@ const isIgnored = ({ engine }: Computer, path: string) => Boolean(engine?.view.r
 export class LastCopies {
   /** The contents that have left with a member. */
   readonly left = new Set<string>();
+  /** The entries that went back to an earlier version then, by id. */
+  readonly fallenBack = new Set<number>();
   /** By name, the contents of each snapshot that was ever taken. */
   readonly #snapshots = new Map<string, Set<string>>();
   /** `<computer> <hash>`: a snapshot had the content when that computer last asked who has it. */
@@ -70,11 +72,12 @@ export class LastCopies {
     const events = history(world.state, world.actor('owner'), after).events;
     const lost = events.flatMap(({ type, file_name }) => (type === 'lost' ? pathOfFileName(file_name!) : []));
     const visible = new Set(visibleEntries(computer).map(([, { text }]) => text));
-    for (const { path, hash } of before) {
+    for (const { path, hash, id } of before) {
       if (!hash || trackers.entryAt(path)?.hash === hexOf(hash)) continue;
       if (!named.includes(path)) this.#sim.fail(`${path} left with ${computer.name}, and the answer did not name it`);
       if (!lost.includes(path)) this.#sim.fail(`${path} left with ${computer.name}, and is not in the history as lost`);
       this.left.add(hexOf(hash));
+      if (trackers.entryAt(path)) this.fallenBack.add(id);
       // A computer that has the file publishes it again.
       for (const other of this.#sim.computers)
         if (filesOn(other).some(([, { text }]) => hashOf(text) === hexOf(hash))) this.#sim.onGivingBack(other);

@@ -183,6 +183,17 @@ class Run {
     lastCopies.left.clear();
   }
 
+  /** The owner who removes a last holder publishes an earlier version, as a second user would. The ledger still requires each text. */
+  #expectConflicts(): void {
+    const { trackers, lastCopies } = this.#sim;
+    const group = groupPicture(this.#sim);
+    for (const { path } of trackers.tree().filter(({ id }) => lastCopies.fallenBack.has(id))) {
+      const isOfFile = (line: string) => line.startsWith(`${path} `);
+      this.#expected = [...this.#expected.filter((line) => !isOfFile(line)), ...group.filter(isOfFile)];
+    }
+    lastCopies.fallenBack.clear();
+  }
+
   /** @returns false if the run cannot go on, because a problem waits for a person. */
   async #check(): Promise<boolean> {
     const sim = this.#sim;
@@ -202,6 +213,7 @@ class Run {
     // A stopped file has only now got its new name, if that was refused or its folder was paused.
     if (sim.computers.filter((computer) => editStopped(sim, computer)).length > 0) await sim.settle();
     this.#dropUnseenRevivals();
+    this.#expectConflicts();
     this.#expectReturned();
     const isClean = checkAtRest(sim, sim.scenario.isAlone ? this.#expected : null);
     // A change of one name of a file changes its other names.
