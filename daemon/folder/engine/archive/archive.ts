@@ -185,8 +185,8 @@ export class Archive {
       const evicted = name in evicting ? trees.get(evicting[name]!) : null;
       if (evicted?.base?.local.content === hash) {
         this.#add(name, { ...evicted, local: evicted.base.local }, 'evicted');
-        // The absence of the file is no deletion.
-        trees.update(evicted.path, { base: unconfirmed(evicted.base), state: 'dirty' });
+        // The absence of the file is no deletion, and another file at its path is no edit.
+        trees.update(evicted.path, { base: null, state: 'dirty' });
       } else if (stat.kind === 'file' && this.#isAlsoVisible(stat)) {
         // A second name of a file that is still visible: `replace` was interrupted before its rename.
         disk.unlink(this.diskPathOf({ name }));
