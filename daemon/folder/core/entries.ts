@@ -179,12 +179,13 @@ export function lastingMarks({ spelling, deselected, replacedWhileOpen }: Marks)
 }
 
 /** The marks that describe the entry and not its path. They stay with its base while it is missing, and follow it to a new path. */
-export function entryMarks({ stopped, deselected, replacedWhileOpen, unpacked }: Marks): Marks {
+export function entryMarks({ stopped, deselected, replacedWhileOpen, unpacked, outdated }: Marks): Marks {
   return {
     ...(stopped && { stopped }),
     ...(deselected === 'stays' && { deselected }),
     ...(replacedWhileOpen && { replacedWhileOpen }),
     ...(unpacked && { unpacked }),
+    ...(outdated && { outdated }),
   };
 }
 
