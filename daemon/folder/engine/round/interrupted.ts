@@ -3,13 +3,15 @@
 
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { isErrno } from '../../../system/disk-error.ts';
+import { isSame } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** Call it at a restart, before any row is woken. A checkpoint precedes each batch, so only the next batch's rows are in doubt. */
 export function markInterrupted(space: Workspace): void {
   const { trees } = space;
   for (const { path, base, local, marks } of trees.inState('removing', BATCH_ITEMS_MAX, 'DESC'))
-    if (base && local && mayBeMissing(space, path)) trees.update(path, { marks: { ...marks, interrupted: true } });
+    if (local && isSame(local, base?.local) && mayBeMissing(space, path))
+      trees.update(path, { marks: { ...marks, interrupted: true } });
 }
 
 function mayBeMissing(space: Workspace, path: string): boolean {
