@@ -116,6 +116,7 @@ const FOUND = {
   9121433: 'a file at the name that a crashed run has freed is a conflict, not an edit',
   10141670: 'an undone file stays in the archive for 30 days although its directory was renamed',
   142738: 'a directory that the user has replaced is deleted although the daemon crashes meanwhile',
+  11123285: 'a write to an archived item brings back only that file',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
-import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { assumedRemote, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Stat } from '../../ports/disk.ts';
 import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';
@@ -316,7 +316,10 @@ export class Archive {
     space.relyOn(space.diskPath(path));
     space.archived.delete(file);
     if (space.policy.ignoredBy(file.path, file.local.kind === 'bundle')) space.exclusions.onMoved(file.path, path);
-    trees.update(path, { local: NO_LOCAL, state: 'dirty' });
+    // With the base of a bundle that the group has replaced, only the changed files stay in the copy.
+    const isReplacedBundle = file.local.kind === 'bundle' && file.fate === 'retired';
+    const base = isReplacedBundle ? { local: file.local, remote: assumedRemote(file.local) } : null;
+    trees.update(path, { base, local: NO_LOCAL, state: 'dirty' });
     this.#scanner.request(path, true);
     this.returned.set(path, true);
   }
