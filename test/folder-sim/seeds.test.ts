@@ -117,6 +117,7 @@ const FOUND = {
   10141670: 'an undone file stays in the archive for 30 days although its directory was renamed',
   142738: 'a directory that the user has replaced is deleted although the daemon crashes meanwhile',
   11123285: 'a write to an archived item brings back only that file',
+  7123651: 'a full keeper says why it cannot give a file back',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -44,6 +44,8 @@ export const MESSAGES = {
     "The group has lost this version, and this keeper's account may not publish it. It stays here. To rescue it, copy it into the folder of a member who may, or ask the owner to let this account edit (mt change_role, mt allow_edits)",
   lostInArchive: (file: string): string =>
     `The group has lost a version of this path that this keeper has only in its archive. To rescue it, move ${file} into a folder that syncs. To give it up, delete it`,
+  belowDeferred:
+    'The group has a file with the name of its directory. It is published in a conflict copy once this keeper has room for that file',
   keeperRule: 'a keeper publishes nothing',
   changing: 'It has kept changing for 30 s, and syncs when it stays unchanged for 2 s',
   noSpace: (groupId: string): string =>

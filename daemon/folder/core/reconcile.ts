@@ -296,6 +296,8 @@ function changedHere(situation: Situation, local: Local): Step {
   }
   if (remote && !policy.mayEdit(remote)) return refusal(policy, remote);
   if (!mayPublishBelow(situation)) {
+    if (situation.ancestors.some(({ state }) => state === 'deferred'))
+      return { op: 'problem', problem: { code: 'FILE_EXISTS', message: MESSAGES.belowDeferred, retry: 'source' } };
     // A watch does not replace what others have published.
     const isTaken = ({ remote: above, state }: Row): boolean =>
       state === 'synced' && above !== null && above.kind !== 'directory';
