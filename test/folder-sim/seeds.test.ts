@@ -118,6 +118,7 @@ const FOUND = {
   142738: 'a directory that the user has replaced is deleted although the daemon crashes meanwhile',
   11123285: 'a write to an archived item brings back only that file',
   7123651: 'a full keeper says why it cannot give a file back',
+  1123760: 'a rename to a refused name deletes nothing after the disk has renumbered its inodes',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

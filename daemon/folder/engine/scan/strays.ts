@@ -3,13 +3,13 @@
 
 import { parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import type { Local, Row } from '../../core/entries.ts';
+import { type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export class Strays {
   readonly #space: Workspace;
-  /** By inode. Read when it is first needed. */
+  /** By inode and, where inodes may change, by birth time. Read when it is first needed. */
   #stats: Map<string, Stat[]> | null = null;
   /** One of those places has left its path since the scan, so any missing entry may have gone with it. */
   #hasMoved = false;
@@ -27,7 +27,8 @@ export class Strays {
       return stat.kind === local.kind && (isUnedited || (local.birth !== '' && stat.birth === local.birth));
     };
     this.#stats ??= this.#read();
-    return this.#hasMoved || (this.#stats.get(local.inode)?.some(isIt) ?? false);
+    const keys = [local.inode, `born ${local.kind === 'directory' ? local.ctime : local.birth}`];
+    return this.#hasMoved || keys.some((key) => this.#stats!.get(key)?.some(isIt));
   }
 
   #read(): Map<string, Stat[]> {
@@ -35,10 +36,9 @@ export class Strays {
     const rows = space.trees.isBlocked()
       ? space.trees.withProblem().filter(({ local }) => local?.kind === 'problem')
       : [];
-    return Map.groupBy(
-      rows.flatMap((row) => this.#statsBelow(row)),
-      ({ inode }) => inode,
-    );
+    const stats = rows.flatMap((row) => this.#statsBelow(row));
+    const born = space.disk.mayRenumber ? stats.filter(({ birth }) => birth !== '' && birth !== NO_BIRTH) : [];
+    return new Map([...Map.groupBy(stats, ({ inode }) => inode), ...Map.groupBy(born, ({ birth }) => `born ${birth}`)]);
   }
 
   #statsBelow({ path }: Row): Stat[] {
