@@ -119,6 +119,9 @@ const FOUND = {
   11123285: 'a write to an archived item brings back only that file',
   7123651: 'a full keeper says why it cannot give a file back',
   1123760: 'a rename to a refused name deletes nothing after the disk has renumbered its inodes',
+  1142272: "a directory that a crashed run has made in a moved one's place is recognised",
+  11121782: 'a keeper recognises a directory that it made before a crash and a restore',
+  7143776: 'a keeper gives back a conflict copy that it made just before a crash',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -174,7 +174,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     };
     // A missing bundle may have been renamed and edited.
     const isAsked = (row.local !== null && !isRemainder(row)) || row.base?.local.kind === 'bundle';
-    const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs);
+    const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs, space.record.mode);
     const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(isAsked && doubt) };
     trees.update(row.path, {
       base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
@@ -198,13 +198,13 @@ function isRemainder({ base, local, remote, marks }: Row): boolean {
 }
 
 /** @param listedAtMs when the remote tree was last complete. */
-function formerIncomingOf(row: Row, listedAtMs: number | undefined): Marks['formerIncoming'] {
+function formerIncomingOf(row: Row, listedAtMs: number | undefined, mode: Mode): Marks['formerIncoming'] {
   const { formerIncoming = [], incoming = [] } = row.marks;
   const entries = [
     ...formerIncoming,
     ...incoming.map((remote) => ({ remote })),
     ...(isUnapplied(row) ? [{ remote: row.remote!, listedAtMs }] : []),
-  ].filter(({ remote }) => remote.kind !== 'directory');
+  ].filter(({ remote }) => remote.kind !== 'directory' || mode === 'receive');
   return entries.length > 0 ? entries : undefined;
 }
 

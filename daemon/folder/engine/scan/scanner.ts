@@ -2,6 +2,7 @@
 // changed dirty. A request for the whole folder is served in steps, one for each round. It changes nothing on the disk and publishes nothing.
 
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { originalOf } from '../../../system/conflict-name.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import {
   entryMarks,
@@ -301,6 +302,7 @@ export class Scanner {
           placed: isPlaced || undefined,
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
+          ...this.#marksOfKeepersCopy(row),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
           ...this.#space.confirmations.markOfNew({ ...row, local }),
         }
@@ -317,6 +319,14 @@ export class Scanner {
     if (before === null || (base === null && typeof marks.unapplied !== 'object')) return false;
     const isNewDirectory = local?.kind === 'directory' && !isIdentical(before, local) && isReplaced({ base, local });
     return (local === null || isNewDirectory) && !isReplaced(this.#space.trees.get(parentOf(path)));
+  }
+
+  /** A keeper that crashed may have made a lost file a conflict copy. Without the mark, it would not give that back. */
+  #marksOfKeepersCopy({ path, base, local }: Row): Marks | undefined {
+    const { policy, trees } = this.#space;
+    const original = policy.mode === 'receive' && !base && !local ? originalOf(path) : null;
+    const lost = original === null ? undefined : trees.get(original).marks.lost;
+    return lost && { lost };
   }
 
   /** An ignored directory is read only for the entries that have a base, or that the group has lost. */

@@ -26,5 +26,8 @@ function maySupersede(remote: Remote, row: Row): boolean {
 
 /** Whether the row's remote entry is still to be installed, as far as the row knows. */
 export function isUnapplied({ base, remote, state }: Row): boolean {
-  return remote !== null && !isSame(remote, base?.remote) && state !== 'unselected';
+  if (!remote || state === 'unselected') return false;
+  if (!isSame(remote, base?.remote)) return true;
+  // All directories have the same content.
+  return remote.kind === 'directory' && base!.remote.id !== 0 && base!.remote.id !== remote.id;
 }
