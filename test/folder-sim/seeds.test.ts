@@ -122,6 +122,7 @@ const FOUND = {
   1142272: "a directory that a crashed run has made in a moved one's place is recognised",
   11121782: 'a keeper recognises a directory that it made before a crash and a restore',
   7143776: 'a keeper gives back a conflict copy that it made just before a crash',
+  11143113: 'a folder that was restored while it was ended gets its safe first sync when it starts again',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -282,6 +282,10 @@ export class Loop {
     if (hasMarker) markInterrupted(this.space);
     if (hasMarker) this.parts.archive.sweep();
     checkDiskIdentity(this.space);
+    if (this.space.isActive && db.progress.isFirstScanOwed) {
+      db.progress.firstScan ??= 'new';
+      delete db.progress.isFirstScanOwed;
+    }
     this.space.fullScan.isOfNewFolder = db.progress.firstScan === 'new' && !trees.hasBelow('');
     trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
     if (this.space.isActive) trees.wakeDiffering(hasMarker);
@@ -386,6 +390,7 @@ export class Loop {
     if (!scanner.hasRequests) this.space.exclusions.onScanned(isFull);
     if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
     const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
+    if (progress.firstScan !== null && !this.space.isActive) progress.isFirstScanOwed = true;
     if (!isCopying && !fullScan.isRunning) progress.firstScan = null;
   }
 

@@ -92,6 +92,8 @@ export interface Progress {
   reported: string;
   /** A safe first sync whose scan has not finished. `restored`: another program may still be copying files back. */
   firstScan: 'new' | 'restored' | null;
+  /** That scan ran while the folder was ended, and so left out the entries without a base. */
+  isFirstScanOwed?: true;
   /** The folder has ended and its directory is missing, so the trackers do not count its contents. */
   isWithdrawn?: true;
   /** Identifies the log from which the remote tree came. Present exactly when the trackers follow log rules 4. */
