@@ -123,6 +123,7 @@ const FOUND = {
   11121782: 'a keeper recognises a directory that it made before a crash and a restore',
   7143776: 'a keeper gives back a conflict copy that it made just before a crash',
   11143113: 'a folder that was restored while it was ended gets its safe first sync when it starts again',
+  10143912: 'a link ends if its directory is replaced again during an undo',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -75,6 +75,8 @@ function isReplaced(space: Workspace, row: Row): boolean {
     return formerRows(space, row).some(({ path }) => !isTemporaryName(lastName(path)));
   }
   if (local?.kind !== 'directory') return false;
+  // An undo has made the file that replaced the group's directory the base.
+  if (row.marks.outdated && before?.kind === 'file' && row.remote!.kind === 'directory') return true;
   const isKnown = (before?.kind === 'directory' || before?.kind === 'bundle') && before.inode !== '';
   if (isKnown && isSameDirectory(space.disk, before, local)) return false;
   return (isKnown && staleIdentities !== 'copied') || formerRows(space, row).length > 0;
