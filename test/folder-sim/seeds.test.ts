@@ -124,6 +124,7 @@ const FOUND = {
   7143776: 'a keeper gives back a conflict copy that it made just before a crash',
   11143113: 'a folder that was restored while it was ended gets its safe first sync when it starts again',
   10143912: 'a link ends if its directory is replaced again during an undo',
+  11141836: 'a missing folder says so again after the trackers went back',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

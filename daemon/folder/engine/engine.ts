@@ -356,7 +356,7 @@ export class Engine {
       this.#onFailure(error);
       const mayReport = space.failure !== null && epoch !== null && !this.#isCloned && !this.#isSuperseded;
       // After a failure the next tick tries again.
-      if (mayReport) await this.#loop.reportFailure().catch(() => {});
+      if (mayReport) await this.#maintenance.reportFailure().catch(() => {});
     }
   }
 

@@ -66,9 +66,10 @@ export class Loop {
    * Tells the trackers that the folder has failed, without touching its directory. An ended folder whose directory is missing also
    * releases every content. They are claimed again when it is back.
    */
-  async reportFailure(): Promise<void> {
+  async reportFailure(before: () => void): Promise<void> {
     const { db, contents, isActive, failure } = this.space;
     const report = async (): Promise<void> => {
+      before();
       if (!isActive && failure?.code === 'PATH_NOT_FOUND' && !db.progress.isWithdrawn) {
         contents.claimAll();
         db.progress.isWithdrawn = true;

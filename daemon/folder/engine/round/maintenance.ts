@@ -140,6 +140,16 @@ export class Maintenance {
     return isCollected;
   }
 
+  reportFailure(): Promise<void> {
+    return this.#loop.reportFailure(() => this.#forgetReportAfterGap());
+  }
+
+  /** The trackers may have forgotten this folder's state, because they were restored, or its user has left the group and come back. */
+  #forgetReportAfterGap(): void {
+    if (this.#mustReport) this.#space.db.progress.reported = '';
+    this.#mustReport = false;
+  }
+
   /** Collections take a small share of the time, however often they are asked for. */
   #collectSoon(delayMs: number): void {
     const earliestMs = this.#collectedAtMs + this.#collectCostMs / SCAN_SHARE;
@@ -148,9 +158,7 @@ export class Maintenance {
 
   async #before(nowMs: number): Promise<void> {
     const loop = this.#loop;
-    // The trackers may have forgotten this folder, because its user has left the group and come back.
-    if (this.#mustReport) this.#space.db.progress.reported = '';
-    this.#mustReport = false;
+    this.#forgetReportAfterGap();
     for (const kind of ['disk', 'source', 'tracker'] as const) {
       if (this.#problemCount === 0 || nowMs < this.#retryAtMs[kind]) continue;
       const perRowMs = kind === 'source' ? SOURCE_POLL_MS_PER_ROW : RETRY_MS_PER_ROW;
