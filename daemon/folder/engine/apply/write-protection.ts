@@ -42,7 +42,10 @@ export class WriteProtection {
     }
     db.progress.protected = files;
     if (due.length > 0) await this.#space.checkpoint();
-    for (const path of due) this.#protect(path);
+    // A file that an editor has saved during the checkpoint is recorded first, in the next round.
+    const isRecorded = (path: string): boolean =>
+      files.every((file) => file.path !== path || file.inode === this.#stat(path)?.inode);
+    for (const path of due.filter(isRecorded)) this.#protect(path);
   }
 
   /** Runs a step with the file writable: Windows replaces no read-only file, and neither archived files nor conflict copies are locked. */
