@@ -2,7 +2,7 @@
 // trackers have applied is undone by no daemon. Each exception ends the claim for single texts, and later deletions bind again.
 import type { LoggedStep } from '../../cluster/state/log/commit-payload.ts';
 import type { Change } from '../../codec/tracker/tree-rpc.ts';
-import { isIntact } from '../../daemon/folder/core/entries.ts';
+import { isIntact, isLostCopy } from '../../daemon/folder/core/entries.ts';
 import { isSelected } from '../../daemon/folder/core/selection.ts';
 import { hasStamp } from '../../daemon/folder/ports/disk.ts';
 import { markerPath } from '../../daemon/folder/rules/ignore.ts';
@@ -158,7 +158,7 @@ export class Deletions {
         // An earlier version keeps its name until its successor arrives, and users may have destroyed that one.
         const hasNeverLeft = () =>
           namedAsLost(computer).includes(path.normalize()) &&
-          isIntact(computer.engine!.view.rows.get(path.normalize()));
+          [isIntact, isLostCopy].some((is) => is(computer.engine!.view.rows.get(path.normalize())));
         if (which && !hasNeverLeft())
           throw new Violation(`invariant 5: the ${which} ${text} is back as ${computer.name}'s ${path}`);
       }

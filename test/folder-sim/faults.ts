@@ -66,7 +66,15 @@ function goBack(sim: Sim, isFoundedAnew: boolean): boolean {
 function setActive(sim: Sim, computer: Computer, isActive: boolean): boolean {
   if (computer.unplugged || !computer.configure({ isActive }, isActive)) return false;
   sim.deletions.onFirstSync(computer);
+  if (isActive) onNamedAgain(sim, computer);
   return true;
+}
+
+/** Watching a directory anew shares again what the group has removed. */
+function onNamedAgain(sim: Sim, computer: Computer): void {
+  if (computer.record.mode !== 'send') return;
+  sim.onUserChange(computer);
+  for (const [, node] of filesOn(computer)) sim.deletions.onFileChanged(computer, node);
 }
 
 export const FAULTS = {
@@ -177,6 +185,8 @@ export const FAULTS = {
   makeUnreadable: (sim, computer) => {
     const [path, node] = new User(sim, computer).pick('file') ?? [];
     if (node) computer.fs.modify(node, { isUnreadable: !node.isUnreadable });
+    // A new mode changes the stamp of an item.
+    if (node && isInBundle(sim, hashOf(node.text))) sim.onUserChange(computer);
     return path ?? false;
   },
   forgetVersions: (sim) => !sim.scenario.isAlone && sim.trackers.forgetVersions(),
@@ -279,6 +289,7 @@ export function heal(sim: Sim): void {
     fs.capacity = Number.POSITIVE_INFINITY;
     for (const [, node] of fs.entries()) if (node.isUnreadable) fs.modify(node, { isUnreadable: false });
     editStopped(sim, computer);
+    if (!record.isActive) onNamedAgain(sim, computer);
     const { selection, isActive, isPaused, localRules, keep } = DEFAULT_SETTINGS;
     const plain = { selection, isActive, isPaused, localRules, keep };
     if (!isDeepStrictEqual(record, { ...record, ...plain })) computer.configure(plain, !record.isActive);

@@ -16,6 +16,8 @@ interface Secret {
   readonly computer: Computer;
   readonly text: string;
   readonly isFlawed: boolean;
+  /** The directories that have been above it. Their rules follow it through a rename. */
+  readonly above: Set<Node>;
 }
 
 const hasLine = ({ children }: Node, line: string) => children.get('.gitignore')?.text.endsWith(line) === true;
@@ -51,7 +53,7 @@ export class Gitignores {
     fs.add(`${path}/.gitignore`, Object.assign(rules, { durableText: rules.text }));
     ledger.live.add(rules.text);
     const text = user.create(`${path}/${COVERED_NAME}`);
-    this.#secrets.push({ computer, text, isFlawed: line !== LINES[0] });
+    this.#secrets.push({ computer, text, isFlawed: line !== LINES[0], above: new Set() });
     this.#sim.onUserChange(computer);
     fs.flushNames();
     return `${path} ${text}${line === LINES[0] ? '' : ', flawed'}`;
@@ -66,7 +68,8 @@ export class Gitignores {
         ),
       );
     const before = this.#secrets.map(placesOf);
-    const covering = this.#secrets.map((secret) => directoriesAbove(secret).filter((one) => hasLine(one, LINES[0]!)));
+    for (const secret of this.#secrets) for (const one of directoriesAbove(secret)) secret.above.add(one);
+    const covering = this.#secrets.map(({ above }) => [...above].filter((one) => hasLine(one, LINES[0]!)));
     const done = work();
     const isUncovered = (secret: Secret, index: number) =>
       covering[index]!.some((one) => !hasLine(one, LINES[0]!)) &&

@@ -116,7 +116,7 @@ export class LastCopies {
       // A restore has brought the item back.
       if (groupPicture(this.#sim).includes(`${path} file ${hashOf(text).slice(0, 8)} false`)) continue;
       const isDone = computer.engine!.status(trackers.revision).status === 'up_to_date';
-      if (isDone && computer.fs.find(path)?.text === text)
+      if (isDone && visibleEntries(computer).some(([name, node]) => name.normalize() === path && node.text === text))
         throw new Violation(`invariant 2: ${path} left the group when ${computer.name} unpacked its bundle`);
     }
   }

@@ -114,10 +114,12 @@ export class Ledger {
   onConfirmed(asker: Computer, confirmer: Computer | undefined, { hash, path }: Claim): void {
     const members = this.#sim.bundles.get(hash)?.entries.filter(([, text]) => text !== null);
     const files = members?.map(([inner, text]) => [`${path}/${inner}`, hashOf(text!)]) ?? [[path, hash]];
+    const fold = (name: string) => (confirmer!.fs.ignoresCase ? name.toLowerCase() : name).normalize();
+    const isAt = (name: string, at: string) => fold(name) === fold(at);
     const isThere = ([at, content]: (typeof files)[number]) =>
       filesOn(confirmer!).some(
-        ([name, { text }]) =>
-          hashOf(text) === content && (path === null || name.normalize() === at || name.startsWith('.mt-kept/')),
+        ([name, node]) =>
+          hashOf(node.text) === content && (path === null || isAt(name, at!) || name.startsWith('.mt-kept/')),
       );
     const isTrue = !confirmer || (!confirmer.unplugged && files.every(isThere));
     if (!isTrue) this.#sim.fail(`invariant 9: ${confirmer.name} confirmed ${path}, which it has not`);

@@ -18,6 +18,14 @@ export function visibleEntries({ fs }: Computer): [string, Node][] {
   return fs.entries().filter(([path]) => !path.startsWith('.mt-kept'));
 }
 
+/** A crash may leave a second name of a visible file in the archive's directory. It has no row, and the next start removes it. */
+function isArchived({ database }: Computer, path: string): boolean {
+  return (
+    path.startsWith('.mt-kept/') &&
+    Boolean(database.prepare('SELECT 1 FROM archive WHERE name = ?').get(path.split('/')[2]))
+  );
+}
+
 export function foldName(path: string): string {
   return path.normalize().toLowerCase();
 }
@@ -71,7 +79,7 @@ export class User {
     if (
       path !== null &&
       node.archivedAtMs !== undefined &&
-      fs.entries().some(([name, other]) => other === node && name.startsWith('.mt-kept/'))
+      fs.entries().some(([name, other]) => other === node && isArchived(this.computer, name))
     )
       this.sim.fail(`invariant 9: an edit of ${path} changed ${node.text} in the archive`);
     ledger.onUserDestroys(node.text, fs.linkCount(node) === 1 ? path : null);
