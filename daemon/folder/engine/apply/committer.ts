@@ -238,10 +238,6 @@ export class Committer {
     for (const effect of effects) {
       if ('from' in effect) {
         recordMove(this.#space, { from: effect.from, to: effect.path, revision }, isFeedOlder);
-        for (const { path, local } of effect.parents ?? []) {
-          const base = { local, remote: { ...assumedRemote(local), began: revision } };
-          if (!trees.get(path).base) trees.update(path, { base, state: 'dirty' });
-        }
         continue;
       }
       if (isFeedOlder) delete db.progress.isRemoteExact;
@@ -254,6 +250,10 @@ export class Committer {
         problem: null,
         state: 'dirty',
       });
+    }
+    for (const { path, local } of effects.flatMap(({ parents = [] }) => parents)) {
+      const base = { local, remote: { ...assumedRemote(local), began: revision } };
+      if (!trees.get(path).base) trees.update(path, { base, state: 'dirty' });
     }
   }
 

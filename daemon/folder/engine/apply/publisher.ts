@@ -111,7 +111,12 @@ export class Publisher {
     const paths = [path];
     const becomes = (change: Partial<Remote>, isNewVersion: boolean): Effect => {
       const before = remote?.kind === local!.kind ? remote : assumedRemote(local!);
-      return { path, base: { local: local!, remote: { ...before, content: local!.content, ...change } }, isNewVersion };
+      return {
+        path,
+        base: { local: local!, remote: { ...before, content: local!.content, ...change } },
+        isNewVersion,
+        ...(!remote && this.#createdParents(path)),
+      };
     };
     switch (step.op) {
       case 'put':
@@ -152,14 +157,21 @@ export class Publisher {
       case 'move': {
         const { from } = step;
         const expect = this.#space.trees.get(from).remote!.revision;
-        const created = ancestorsOf(path, this.#space.trees).filter((above) => !above.remote);
         return {
           paths: [path, from],
-          effect: { path, from, parents: created.map((above) => ({ path: above.path, local: above.local! })) },
+          effect: { path, from, ...this.#createdParents(path) },
           step: { op: 'move', path: from, expect, to: path, ...into },
         };
       }
     }
+  }
+
+  /** The ancestors that the group lacks, and that have no step of their own. Without a base, one that the user removes would be fetched. */
+  #createdParents(path: string): Pick<Effect, 'parents'> | null {
+    const created = ancestorsOf(path, this.#space.trees).filter(
+      ({ remote, state }) => !remote && state !== 'publishing',
+    );
+    return created.length > 0 ? { parents: created.map((above) => ({ path: above.path, local: above.local! })) } : null;
   }
 
   /** Without it, a new entry would bring back the old name of a directory that somebody has just moved. Older trackers know no such field. */

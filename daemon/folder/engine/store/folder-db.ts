@@ -13,10 +13,13 @@ import { migrate } from './schema.ts';
 const CACHE_KIB = 8_192;
 
 /** What an applied commit changes in the base. A new version takes the revision of the commit as `began`. */
-export type Effect =
+export type Effect = (
   | { readonly path: string; readonly base: Base | null; readonly isNewVersion: boolean }
-  /** `parents`: the directories that the trackers create for the move. */
-  | { readonly path: string; readonly from: string; readonly parents?: readonly { path: string; local: Local }[] };
+  | { readonly path: string; readonly from: string }
+) & {
+  /** The directories that the trackers create for the step. */
+  readonly parents?: readonly { path: string; local: Local }[];
+};
 
 /** A commit that may have reached the trackers. It is stored before it is sent. */
 export interface Intent {
