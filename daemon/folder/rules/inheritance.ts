@@ -35,7 +35,7 @@ type GroupRules = Pick<GroupSettings, 'team' | 'rules'>;
 
 /**
  * All folders of a group have the same local rules, unless a release before 0.5.0 has set them. Then only one folder's `!` rules count,
- * and an ended folder elsewhere counts only if none is active: it may have a rule that the user has removed since.
+ * and an ended folder elsewhere counts only if none is active: it may have a rule that the user has removed since. Its `!` rules never count.
  */
 export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): Inheritance {
   const isHere = ({ path, inode }: Place): boolean => path === place.path || inode === place.inode;
@@ -43,7 +43,9 @@ export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): 
   const sources = [...all.filter(isHere), ...all.filter((source) => !isHere(source))];
   const [first = [], ...others] = sources
     .filter((source) => source.localRules.length > 0 && (source.state !== 'ended' || isHere(source) || !hasActive))
-    .map(({ localRules }) => localRules);
+    .map((source) =>
+      source.localRules.filter((rule) => source.state === 'active' || isHere(source) || !rule.startsWith('!')),
+    );
   const records = sources.flatMap((source) => source.records.filter(({ isOfRule }) => isOfRule || isHere(source)));
   return {
     localRules: [...new Set([...first, ...others.flat().filter((rule) => !rule.startsWith('!'))])],

@@ -212,7 +212,13 @@ export class Modes {
     wait: CallSettings,
   ): Promise<Inheritance> {
     const folders = this.#folders;
-    const sources = await Promise.all(folders.of(groupId).map((folder) => sourceOf(folder, group, this.#client, wait)));
+    const sources = await Promise.all(
+      folders.of(groupId).map(async (folder) => ({
+        ...(await sourceOf(folder, group, this.#client, wait)),
+        // The directory is that folder, or a copy of it.
+        ...(hasMarker(path, folder.record) && { path }),
+      })),
+    );
     const removed = folders.removed.of({ userId: folders.userId!, groupId });
     return inheritanceAt({ path, inode: String(inode) }, [...sources, ...removed]);
   }
@@ -247,10 +253,10 @@ export class Modes {
       throw new MtError('INVALID_ARGUMENT', `${path} holds the daemon's private data`, 'Name another directory.');
     }
     const there = this.#at(groupId, path);
-    this.#requireOwnEvictions({ ...(moved ?? there)?.record, groupId, path, ...change });
+    const folder = moved ?? there ?? this.#endedMovedTo(groupId, path);
+    this.#requireOwnEvictions({ ...folder?.record, groupId, path, ...change });
     const replaced = moved && there !== moved ? there : undefined;
     const inherited = replaced?.view.contents.hashes() ?? [];
-    const folder = moved ?? there;
     const inheritance = await this.inheritanceAt(groupId, group, { path, inode }, wait);
     const isStarting = !folder?.record.isActive || folder !== there;
     if (folder && isStarting) await this.#folders.inherit(folder, inheritance);
@@ -304,6 +310,13 @@ export class Modes {
       `${wanted.path} is in use for ${other.record.groupId} too, so a file that one group leaves out would be deleted in the other`,
       'Give each group a directory of its own, or do without --only, --skip, --room and --copies.',
     );
+  }
+
+  /** The ended folder that the user has moved to this directory. Its bases and marks are still true. */
+  #endedMovedTo(groupId: string, path: string): Folder | undefined {
+    const isMoved = ({ record }: Folder): boolean =>
+      !record.isActive && hasMarker(path, record) && !hasMarker(record.path, record);
+    return this.#folders.of(groupId).find(isMoved);
   }
 
   #at(groupId: string, path: string): Folder | undefined {

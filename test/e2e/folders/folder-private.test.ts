@@ -83,7 +83,22 @@ runSideBySide('private files and files in use', [
     },
   },
   {
-    name: 'an ended folder that was moved inherits its rules, and the entries that a rename or another member uncovered',
+    name: 'an ended folder that was moved keeps the only copy of a file whose sharing was stopped',
+    async run(scene) {
+      const [a, b] = await scene.pair({});
+      await a.ok('sync', '--skip', 'own');
+      b.write({ own: 'only copy' });
+      await settle(b);
+      await b.ok('stop_share', 'own');
+      await b.ok('unsync');
+      const moved = new Folder(b.member, b.group, `${b.root}-moved`);
+      fs.renameSync(b.root, moved.root);
+      await settle(await moved.sync());
+      assert.equal([fs.existsSync(`${moved.root}/own`), await a.listed()], [true, []]);
+    },
+  },
+  {
+    name: 'a copy of an ended folder inherits its rules, and the entries that a rename or another member uncovered',
     async run(scene) {
       const [a, b] = await scene.pair({ 'site/page': 'page', '.gitignore': 'pem' });
       await a.ok('ignore', '--gitignore', 'on');
@@ -96,7 +111,7 @@ runSideBySide('private files and files in use', [
       await b.untilTrouble('pem', /--confirm/);
       await b.ok('unsync');
       const moved = new Folder(b.member, b.group, `${b.root}-moved`);
-      fs.renameSync(b.root, moved.root);
+      fs.cpSync(b.root, moved.root, { recursive: true });
       moved.write({ new: 'new' });
       await moved.sync();
       await a.untilHas('new', 'new');
