@@ -673,4 +673,26 @@ play('a purge of one file reaches an archived item that the trackers do not know
   assert.equal([has('s/a'), has('s/b'), bob.status().status], [false, true, 'up_to_date']);
 });
 
+play(
+  'the unchanged files that a limit has delayed follow although a rule ignores them meanwhile',
+  async ({ sim, bob, group }) => {
+    sim.trackers.limitEntries(sim.trackers.tree().length + 1);
+    sh(bob, 'put s/b');
+    await sim.rest();
+    assert.is(group(), 's/a');
+    await bob.configure({ localRules: ['b', 'c'] });
+    sim.trackers.limitEntries(0);
+    await sim.rest();
+    assert.is(group(), 's/a s/c/a');
+  },
+);
+
+play('a purge of one file leaves an archived item that can still be restored', async ({ sim, ann, bob }) => {
+  sh(ann, 'put s/b');
+  await sim.rest();
+  assert.ok(removePath(sim, 's/a') && sim.purges.purge('s/a'));
+  await sim.rest();
+  assert.ok(bob.computer.engine!.view.holdings.counts([...sim.bundles.keys()][0]!));
+});
+
 test.run();

@@ -13,7 +13,6 @@ import { visibleEntries } from './users.ts';
 const PAGE = { group_id: 'g', after: null, limit: 1_000 };
 
 const hexOf = (hash: Change['hash']) => (hash ? Buffer.from(hash).toString('hex') : '');
-const isIgnored = ({ engine }: Computer, path: string) => Boolean(engine?.view.rules().ignoredBy(path, false));
 
 export class LastCopies {
   /** The contents that have left with a member. */
@@ -25,7 +24,7 @@ export class LastCopies {
   /** `<computer> <hash>`: a snapshot had the content when that computer last asked who has it. */
   readonly #askedInSnapshot = new Set<string>();
   /** The files of a bundle that the computer which has unpacked it has not published yet. */
-  #unpacked: { computer: Computer; path: string; text: string; wasIgnored: boolean }[] = [];
+  #unpacked: { computer: Computer; path: string; text: string }[] = [];
   readonly #sim: Sim;
 
   constructor(sim: Sim) {
@@ -93,7 +92,7 @@ export class LastCopies {
       const bundle = this.#sim.bundles.get(hexOf(before.find(({ path }) => path === root)?.hash ?? null));
       for (const [inner, text] of bundle?.entries ?? []) {
         const path = `${root}/${inner}`;
-        if (text !== null) this.#unpacked.push({ computer, path, text, wasIgnored: isIgnored(computer, path) });
+        if (text !== null) this.#unpacked.push({ computer, path, text });
       }
     }
     // Another member's entry at that path is an edit that was published first.
@@ -110,9 +109,7 @@ export class LastCopies {
   /** No unchanged file of a bundle leaves the group because the bundle is unpacked. */
   requireUnpacked(): void {
     const { trackers } = this.#sim;
-    for (const { computer, path, text, wasIgnored } of this.#unpacked) {
-      // A rule that came while the file waited for its turn keeps it private.
-      if (!wasIgnored && isIgnored(computer, path)) continue;
+    for (const { computer, path, text } of this.#unpacked) {
       // A restore has brought the item back.
       if (groupPicture(this.#sim).includes(`${path} file ${hashOf(text).slice(0, 8)} false`)) continue;
       const isDone = computer.engine!.status(trackers.revision).status === 'up_to_date';

@@ -85,6 +85,18 @@ export function onUnpackingQueued(space: Workspace, { path, remote }: Row): stri
   return members.sort();
 }
 
+/** Call it after a change of the rules, before the scan. A part that has the bundle's bytes still follows, as one that was ignored before. */
+export function keepOwedParts({ trees, contents, policy }: Workspace): void {
+  for (const { path, local, marks } of trees.owed()) {
+    if (local?.kind !== 'directory' && local?.kind !== 'file') continue;
+    const { kind, content, size, executable } = local;
+    const isUnchanged = content === marks.owed && (kind === 'directory' || contents.originOf(content) !== null);
+    if (!isUnchanged || policy.ignoredBy(path, kind === 'directory') === null) continue;
+    const base = baseOfMember([path, kind, content, size, executable], UNCONFIRMED);
+    trees.update(path, { base, marks: { ...marks, unpacked: true }, state: 'dirty' });
+  }
+}
+
 /**
  * For the guard, which counts a bundle file by file.
  * @returns by path, the files that the row's change destroys: whether each is a deletion. `files` counts all.

@@ -19,6 +19,7 @@ import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
 import { anchorSelection, followAnchors } from '../apply/anchors.ts';
 import { type Committer, NO_STEPS } from '../apply/committer.ts';
 import { resolveLost } from '../apply/lost-versions.ts';
+import { keepOwedParts } from '../apply/unpacking.ts';
 import { checkDiskIdentity } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { runBatch } from './batch.ts';
@@ -356,6 +357,7 @@ export class Loop {
       (directory) => trees.below(directory),
     );
     this.space.policy = policy;
+    keepOwedParts(this.space);
     this.parts.guard.invalidate();
     trees.wake([...WAITING, ...RESTING]);
     const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, keptRules, settings.nested, isDeep]);

@@ -185,6 +185,11 @@ export class Trees implements TreeView {
     return rows.flatMap(({ path, remote }) => (remote?.content === hash ? path : []));
   }
 
+  /** The parts of unpacked bundles that the group still lacks. Reads every row that is not synced. */
+  owed(): Row[] {
+    return this.#select(`state <> 'synced' AND base IS NULL AND remote IS NULL AND marks ->> 'owed' IS NOT NULL`);
+  }
+
   /** Whether a problem needs a person. */
   isBlocked(): boolean {
     return this.#prepare('SELECT 1 FROM entries WHERE blocked IS NOT NULL LIMIT 1').get() !== undefined;
