@@ -193,4 +193,20 @@ play(
   },
 );
 
+play(
+  '`mt free` does not turn the removal of a file that waits to leave into a deletion',
+  { f: 'text' },
+  async ({ sim, ann, bob }) => {
+    ann.computer.kill();
+    await skip(bob, 'f');
+    bob.computer.fs.remove('f');
+    bob.computer.command((engine) => engine.refresh('f'));
+    await sim.drain();
+    assert.ok(bob.computer.command((engine) => engine.letLeave(['f'])));
+    ann.computer.start();
+    await sim.rest();
+    assert.equal(ann.content(), { f: 'text' });
+  },
+);
+
 test.run();

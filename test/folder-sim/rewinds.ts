@@ -53,6 +53,12 @@ export async function checkRewind(sim: Sim): Promise<void> {
   if (trackers.trees.size === 0) return;
   const [revision, recorded] = prng.pick([...trackers.trees]);
   const present = trackers.tree();
+  // The names of one file cannot go back to different times.
+  const linked = new Set(
+    sim.computers.flatMap((one) =>
+      filesOn(one).flatMap(([, node]) => (one.fs.linkCount(node) > 1 ? hashOf(node.text) : [])),
+    ),
+  );
   const actor = () => world.actor('owner');
   const port: RewindTrackers = {
     resolve: async (moment) => resolveMoment(world.state, actor(), { ...G, moment }),
@@ -95,7 +101,7 @@ export async function checkRewind(sim: Sim): Promise<void> {
     String(
       tree
         .filter(({ path }) => !isKept(path))
-        .map(lineOf)
+        .map((entry) => lineOf(linked.has(hexOf(entry.hash)) ? { ...entry, mtime_ms: 0 } : entry))
         .sort(),
     );
   if (picture(trackers.tree()) === picture(recorded) && skipped.every(isKept)) return;
