@@ -128,7 +128,9 @@ for (const rename of ['mv d/f g', 'mv d/f d/g', 'mv d e']) {
         await sim.rest();
         sim.trackers.admit('bob');
         await sim.settle();
-        assert.equal(Object.values(ann.content()).filter(Boolean).sort(), ['newest', 'old']);
+        // Bob asks about the old name of `d/g` before he follows its rename, and publishes his text there.
+        const texts = rename === 'mv d/f d/g' ? ['newest', 'old'] : ['newest'];
+        assert.equal(Object.values(ann.content()).filter(Boolean).sort(), texts);
         assert.equal(ann.content(), bob.content());
       },
     );

@@ -360,4 +360,33 @@ play("a folder that has the backup's text publishes nothing, and follows a later
   assert.equal(bob.content(), { p: 'two' });
 });
 
+play('a reverted text outlasts a second restore of the same backup', { p: 'one' }, async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.takeBackup();
+  await write(script, ann, { p: 'two' });
+  bob.computer.kill();
+  await write(script, ann, { p: 'one' });
+  for (let count = 0; count < 2; count++) await restore(script);
+  await start(script, bob);
+  assert.is(ann.content().p, 'one');
+});
+
+for (const isEdited of [false, true]) {
+  play(
+    `a version that returns with its member replaces its fallback${isEdited ? ', but no edit of that' : ''}`,
+    { p: 'one' },
+    async (script) => {
+      const { sim, ann, bob } = script;
+      ann.computer.kill();
+      await write(script, bob, { p: 'two' });
+      sim.lastCopies.removeMember(bob.computer);
+      await start(script, ann);
+      if (isEdited) await write(script, ann, { p: 'three' });
+      sim.trackers.admit('bob');
+      await sim.rest();
+      assert.equal([ann.content().p, texts(bob)], isEdited ? ['three', ['three', 'two']] : ['two', ['two']]);
+    },
+  );
+}
+
 test.run();

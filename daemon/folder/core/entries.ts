@@ -97,7 +97,9 @@ export interface Marks {
   /** With `unverified` or `lost`: Unix ms, by the trackers' clock, at which the group still had the base's content at this path. */
   readonly listedAtMs?: number | undefined;
   /** The base's entry when the group may have lost it, in a restore or with a member. While the local entry equals it, even a keeper publishes it. */
-  readonly lost?: (Pick<Remote, 'kind' | 'content' | 'publisher'> & { readonly began?: number }) | undefined;
+  readonly lost?:
+    | (Pick<Remote, 'kind' | 'content' | 'publisher'> & Partial<Pick<Remote, 'began' | 'revision'>>)
+    | undefined;
   /** The file went back to the group's text in commits that a restore has lost. A new revision keeps the texts in between from replacing it. */
   readonly reverted?: true | undefined;
   /** The trackers confirmed that it is an old copy, or the user has undone the change. */
@@ -209,7 +211,12 @@ export function isLostCopy({ local, marks }: Row): boolean {
 /** Whether the group has the text of a lost file, but perhaps as an earlier version. */
 export function mayBeReverted(row: Row): boolean {
   const { local, remote, marks } = row;
-  return local?.kind === 'file' && isLostCopy(row) && isSame(local, remote) && (marks.lost!.began ?? 0) > remote!.began;
+  return (
+    local?.kind === 'file' &&
+    isLostCopy(row) &&
+    isSame(local, remote) &&
+    Math.max(marks.lost!.began ?? 0, marks.lost!.revision ?? 0) > remote!.revision
+  );
 }
 
 /** Whether the local file is an edit of one that the group may have lost. An editor that had an earlier version open has not seen that one. */

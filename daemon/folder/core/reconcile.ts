@@ -101,7 +101,10 @@ export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: numbe
   // The group went back to an entry that the base had replaced. A later one may be a newer text that somebody has published again.
   // `listedRevision` comes from a clock that may have gone back, so the base's own revision bounds it.
   const isOlder = remote.kind === base.remote.kind && remote.revision <= Math.min(listedRevision, base.remote.revision);
-  return isOlder ? baseOfEdit(remote) : null;
+  // In the same log, only a fallback to an earlier text follows a version without making it past.
+  const { id, version, began } = base.remote;
+  const isFallback = began > 0 && isLostCopy(row) && remote.id === id && remote.version === version + 1;
+  return isOlder || isFallback ? baseOfEdit(remote) : null;
 }
 
 /** A crashed run has installed an entry that the group may have lost since. The row becomes what it would be had that run recorded it. */
