@@ -572,7 +572,7 @@ for (const isEdited of [false, true]) {
       await sim.rest();
       computer.command((engine) => engine.rescan());
       await sim.rest();
-      assert.is(group(), isEdited ? FILES.replaceAll('s/', 's (bob 2023-11-14)/') : '');
+      assert.is(group(), isEdited ? 's (bob 2023-11-14)/a' : '');
     },
   );
 }

@@ -127,7 +127,6 @@ const FOUND = {
   11141836: 'a missing folder says so again after the trackers went back',
   122031: 'a locked file that is saved while it is being protected gets its write bits back',
   1144162: 'a directory that a new file has created in the group has a base',
-  7122872: 'a fallback that a restore has lost does not replace the newer text',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

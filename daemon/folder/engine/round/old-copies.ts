@@ -27,19 +27,17 @@ interface Question {
 }
 
 /** @throws MtError, before any row has changed. */
-export async function askAboutCopies(parts: Parts, asked: readonly Row[]): Promise<void> {
-  const { space, bundles, guard } = parts;
+export async function askAboutCopies({ space, bundles, guard }: Parts, asked: readonly Row[]): Promise<void> {
   const { trees, trackers, policy, db } = space;
   const questions = asked.map((row) => questionOf(space, row));
   space.disk.release();
   const past = [...(await trackers.checkPast(questions))];
   if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(space, questions, past);
   const revisions = await revisionsWhenListed(space, asked);
-  const fallbacks = await possibleFallbacks(parts, asked);
   const unpacked = await unpackedInGroup(space, asked.filter(isUnpackedOnBoth));
   for (const [index, { path }] of asked.entries()) {
     const row = trees.get(path);
-    const listedRevision = fallbacks.has(path) ? 0 : (revisions.get(row.marks.listedAtMs) ?? 0);
+    const listedRevision = revisions.get(row.marks.listedAtMs) ?? 0;
     if (mayBeReverted(row)) {
       const reverted = row.remote!.revision <= listedRevision || undefined;
       trees.update(path, { marks: { ...row.marks, unverified: undefined, reverted }, state: 'dirty' });
@@ -89,19 +87,6 @@ async function revisionsWhenListed(
       revisions.set(marks.listedAtMs, await trackers.revisionAt(marks.listedAtMs - 1));
   }
   return revisions;
-}
-
-/**
- * The paths at which this folder has an earlier text of the group, and not its current one. In the commits that a restore has lost, the
- * current text may have left with its holder, so the earlier one is no revert by a user.
- */
-async function possibleFallbacks({ space, holdings }: Parts, asked: readonly Row[]): Promise<Set<string>> {
-  const rows = asked.filter(
-    (row) => isLostCopy(row) && hasContent(row.local) && hasContent(row.remote) && !holdings.has(row.remote!.content),
-  );
-  if (rows.length === 0) return new Set();
-  const { retired_at } = await space.trackers.checkContents(rows.map(({ local }) => hashBytesOf(local!.content)));
-  return new Set(rows.flatMap(({ path }, index) => (retired_at[index] ? path : [])));
 }
 
 /** The paths at which the group's directory may have come from unpacking the base's bundle. One that began after the bundle's end has not. */
