@@ -127,6 +127,7 @@ const FOUND = {
   11141836: 'a missing folder says so again after the trackers went back',
   122031: 'a locked file that is saved while it is being protected gets its write bits back',
   1144162: 'a directory that a new file has created in the group has a base',
+  7220001: 'a text that another member has published again after a restore is no fallback',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

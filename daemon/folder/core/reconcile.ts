@@ -103,7 +103,8 @@ export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: numbe
   const isOlder = remote.kind === base.remote.kind && remote.revision <= Math.min(listedRevision, base.remote.revision);
   // In the same log, only a fallback to an earlier text follows a version without making it past.
   const { id, version, began } = base.remote;
-  const isFallback = began > 0 && isLostCopy(row) && remote.id === id && remote.version === version + 1;
+  const isFallback =
+    began > 0 && isSame(local, base.local) && isLostCopy(row) && remote.id === id && remote.version === version + 1;
   return isOlder || isFallback ? baseOfEdit(remote) : null;
 }
 
