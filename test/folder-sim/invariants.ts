@@ -2,6 +2,7 @@
 import { checkPast } from '../../cluster/state/queries/tree-queries.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { MESSAGES } from '../../daemon/folder/core/messages.ts';
+import { filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import { hashesOnDisks, hashOf, namedAsLost } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
@@ -55,7 +56,9 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
   for (const { kind, path, hash } of sim.trackers.tree())
     if (kind === 'bundle' && isTwin(path))
       for (const [, text] of sim.bundles.get(Buffer.from(hash!).toString('hex'))!.entries) visible.add(text ?? '');
-  const lost = [...sim.ledger.live].filter((text) => !visible.has(text));
+  // Such a file is in an archive, as `requireCopies` checks.
+  const isListedTwin = (text: string) => filesIn(sim).some(({ path, hash }) => hash === hashOf(text) && isTwin(path));
+  const lost = [...sim.ledger.live].filter((text) => !visible.has(text) && !isListedTwin(text));
   if (lost.length > 0) throw new Violation(`invariant 1: no folder shows ${lost}`);
 
   const tree = sim.trackers.tree();

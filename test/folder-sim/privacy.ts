@@ -53,6 +53,11 @@ export class Privacy {
     return `${isRemoval ? 'removes' : 'adds'} ${rule}`;
   }
 
+  /** A user who renames the file itself means to publish it, also onto another file of this name. */
+  onFileRenamed(text: string): void {
+    this.#texts.delete(hashOf(text));
+  }
+
   /** Users have removed their local rules. */
   release(): void {
     this.#texts.clear();

@@ -114,6 +114,7 @@ export class User {
     const node = fs.find(from)!;
     for (const [path, { text }] of [[from, node] as const, ...fs.entries(node, `${from}/`)])
       this.sim.ledger.onCopyMoved(text, path);
+    if (node.kind === 'file') this.sim.privacy.onFileRenamed(node.text);
     fs.rename(from, to);
     this.entangle(node);
   }
