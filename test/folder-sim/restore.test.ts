@@ -389,4 +389,16 @@ for (const isEdited of [false, true]) {
   );
 }
 
+play('a fallback that the restore has lost does not replace the newer text', { p: 'one' }, async (script) => {
+  const { sim, ann, bob } = script;
+  ann.computer.kill();
+  await write(script, bob, { p: 'two' });
+  sim.trackers.takeBackup();
+  sim.trackers.world.at = sim.tick();
+  sim.lastCopies.removeMember(bob.computer);
+  await start(script, ann);
+  await restore(script);
+  assert.equal([ann.content(), bob.content()], [{ p: 'two' }, { p: 'two' }]);
+});
+
 test.run();

@@ -21,6 +21,7 @@ import {
   isUnpacking,
   isWithdrawn,
   type Local,
+  lastingMarks,
   mayBeReverted,
   mtimeMsOf,
   NO_LOCAL,
@@ -206,11 +207,17 @@ function agree(situation: Situation, local: Local, remote: Remote): Step {
   const attributes = local.kind === 'file' ? mergeAttributes(situation, local, remote) : null;
   if (attributes) return attributes;
   if (!row.base || !isIdentical(row.base.local, local) || !isIdentical(row.base.remote, remote)) {
-    return { op: 'record', base: { local, remote } };
+    const marks = isRelisted(row, remote) && ({ ...lastingMarks(row.marks), relisted: true } as const);
+    return { op: 'record', base: { local, remote }, ...(marks && { marks }) };
   }
   if (policy.mode === 'send' || policy.want(row) !== 'evict') return rest('synced');
   if (hasContent(local)) return rest('leaving');
   return local.kind === 'directory' ? deleteDirectory(situation) : { op: 'delete' };
+}
+
+function isRelisted({ base, marks }: Row, remote: Remote): boolean {
+  if (!base || base.remote.began <= 0 || base.remote.id !== remote.id || !isSame(base.remote, remote)) return false;
+  return marks.relisted === true || (remote.began > base.remote.began && remote.version > base.remote.version + 1);
 }
 
 function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remote): Step | null {
