@@ -145,10 +145,12 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /**
    * For heartbeats: the shares and removed files that cannot be served completely, with their servable piece counts.
+   * A row names no version, so a file that is being replaced is left out: the trackers would apply the row to the new version.
    */
   shortfalls(): ReturnType<ShareFiles['shortfalls']> {
+    const isReported = (file: FileRef): boolean => !this.folders.has(file) && !this.versions.isReplacing(file);
     return [...this.files.shortfalls(this.records()), ...this.versions.shortfalls()]
-      .filter(({ group_id, file_name }) => !this.folders.has({ groupId: group_id, fileName: file_name }))
+      .filter(({ group_id, file_name }) => isReported({ groupId: group_id, fileName: file_name }))
       .slice(0, SHORTFALLS_MAX);
   }
 

@@ -36,6 +36,8 @@ export class ShareVersions {
   #checking: Promise<EarlierCopy[]> | null = null;
   /** The keys of contents that were published without an answer, and so may have become the newest version. */
   readonly #publishing = new Set<string>();
+  /** The files whose new version waits for the trackers' answer. */
+  readonly #replacing = new Set<string>();
   /** When versions were replaced from here, on the clock of performance.now(). */
   readonly #replacedAtMs = new Map<string, number>();
   /**
@@ -138,6 +140,7 @@ export class ShareVersions {
     const isNoted = this.#record(share, share.manifestHash) !== null;
     const key = copyKey(this.#owner.session!.userId, share, share.manifestHash);
     this.#publishing.add(key);
+    this.#replacing.add(userFileKey('', share));
     try {
       // The flush may take a while, since the disk may still be writing the file that was just saved.
       if (!isNoted) await this.#store.durably(() => this.add(share, true));
@@ -147,7 +150,13 @@ export class ShareVersions {
       this.#publishing.delete(key);
       if (!isNoted) this.release(share, share.manifestHash);
       throw error;
+    } finally {
+      this.#replacing.delete(userFileKey('', share));
     }
+  }
+
+  isReplacing(file: FileRef): boolean {
+    return this.#replacing.has(userFileKey('', file));
   }
 
   /**

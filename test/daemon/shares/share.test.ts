@@ -307,6 +307,22 @@ test('a file that was edited while it was removed from the group is no copy of t
   assert.equal(dropped, [Buffer.from(before.manifestHash).toString('hex')]);
 });
 
+test('a heartbeat does not report a changed file while its new version is being published', async () => {
+  const directory = temporary();
+  const { shares } = daemon(directory, [(await tracker({ share_file: () => ({ new_file: true }) })).address]);
+  const before = share(directory);
+  await shares.publish(before);
+  writeFileSync(before.path, 'edited');
+  await shares.checkFile(shares.record(FILE)!);
+  const next = { ...before, manifestHash: new Uint8Array(32) };
+  const publishing = shares.versions.whilePublishing(next, async () => {
+    assert.equal(shares.shortfalls(), []);
+    throw new MtError('OUTCOME_UNKNOWN', 'No answer');
+  });
+  await failsWith('OUTCOME_UNKNOWN', publishing);
+  assert.equal(shares.shortfalls(), [{ group_id: 'g', file_name: 'file.bin', pieces: 0 }]);
+});
+
 test('a copy that was deleted is forgotten, and any after 30 days', async () => {
   const { versions, place, shared, isKept } = await removed(temporary());
   writeFileSync(join(place, 'other'), 'its directory is there');
