@@ -183,13 +183,15 @@ class Run {
     lastCopies.left.clear();
   }
 
-  /** The owner who removes a last holder publishes an earlier version, as a second user would. The ledger still requires each text. */
+  /** The owner who removes a last holder publishes an earlier version, as a second user would. The worker's text may then be a conflict copy. */
   #expectConflicts(): void {
     const { trackers, lastCopies } = this.#sim;
     const group = groupPicture(this.#sim);
     for (const { path } of trackers.tree().filter(({ id }) => lastCopies.fallenBack.has(id))) {
       const isOfFile = (line: string) => line.startsWith(`${path} `);
-      this.#expected = [...this.#expected.filter((line) => !isOfFile(line)), ...group.filter(isOfFile)];
+      const lines = group.filter(isOfFile);
+      const isListed = (own: string) => lines.some((line) => contentOf(line) === contentOf(own));
+      this.#expected = [...this.#expected.filter((own) => !isOfFile(own) || !isListed(own)), ...lines];
     }
     lastCopies.fallenBack.clear();
   }
@@ -220,6 +222,11 @@ class Run {
     for (const computer of sim.computers) if (!hasHardLinks(computer)) sim.passive.add(computer);
     return isClean;
   }
+}
+
+/** A line of a picture without its path. */
+function contentOf(line: string): string {
+  return line.split(' ').slice(-3).join(' ');
 }
 
 function hasEntries(directoryLine: string, lines: readonly string[]): boolean {
