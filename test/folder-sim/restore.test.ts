@@ -398,7 +398,39 @@ play('a fallback that the restore has lost does not replace the newer text', { p
   sim.lastCopies.removeMember(bob.computer);
   await start(script, ann);
   await restore(script);
-  assert.equal([ann.content(), bob.content()], [{ p: 'two' }, { p: 'two' }]);
+  assert.equal([ann.content().p, texts(bob)], ['two', ['one', 'two']]);
 });
+
+/** Ann edits the file and puts it back as `cp -p` does, while Bob is offline. */
+async function revertUnseen(script) {
+  const { sim, ann, bob } = script;
+  const { fs } = ann.computer;
+  const { text, mtimeMs } = fs.find('p');
+  bob.computer.kill();
+  await write(script, ann, { p: 'typo' });
+  fs.modify(fs.find('p'), { text, mtimeMs });
+  await sim.rest();
+  await start(script, bob);
+  ann.computer.kill();
+}
+
+for (const isDeleted of [true, false]) {
+  play(
+    `a keeper that has missed a revert gives back a text that the backup ${isDeleted ? 'has as deleted' : 'lacks'}`,
+    { p: 'one' },
+    async (script) => {
+      const { sim, ann, bob } = script;
+      const text = isDeleted ? 'one' : 'two';
+      await bob.configure({ mode: 'receive' });
+      if (isDeleted) ann.computer.fs.remove('p');
+      await script.daysPass(1);
+      sim.trackers.takeBackup();
+      await write(script, ann, { p: text });
+      await revertUnseen(script);
+      await restore(script);
+      assert.equal(bob.content(), { p: text });
+    },
+  );
+}
 
 test.run();

@@ -102,7 +102,7 @@ export interface Marks {
     | undefined;
   /** The file went back to the group's text in commits that a restore has lost. A new revision keeps the texts in between from replacing it. */
   readonly reverted?: true | undefined;
-  /** The group came back to this text from one that this folder never had, perhaps because that one was lost. After a restore it is not the newer one. */
+  /** The group came back to this text from one that this folder never had, by a revert or because that one was lost. */
   readonly relisted?: true | undefined;
   /** The trackers confirmed that it is an old copy, or the user has undone the change. */
   readonly outdated?: true | undefined;

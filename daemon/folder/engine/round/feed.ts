@@ -166,7 +166,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   space.fullScan.isOfNewFolder = false;
   for (const row of trees.below('')) {
     noteIfOnlyArchived(space, row);
-    const isListed = row.remote !== null && isSame(row.remote, row.base?.local) && !row.marks.relisted;
+    const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
     const doubt = {
       unverified: true as const,
       lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(row, space.record.mode),
