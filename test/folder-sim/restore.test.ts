@@ -360,15 +360,17 @@ play("a folder that has the backup's text publishes nothing, and follows a later
   assert.equal(bob.content(), { p: 'two' });
 });
 
-play('a reverted text outlasts a second restore of the same backup', { p: 'one' }, async (script) => {
+play('a touch after the backup is no revert, so a later edit replaces the text', { p: 'one' }, async (script) => {
   const { sim, ann, bob } = script;
   sim.trackers.takeBackup();
-  await write(script, ann, { p: 'two' });
-  bob.computer.kill();
   await write(script, ann, { p: 'one' });
-  for (let count = 0; count < 2; count++) await restore(script);
+  bob.computer.kill();
+  await write(script, ann, { p: 'two' });
+  ann.computer.kill();
+  await restore(script);
   await start(script, bob);
-  assert.is(ann.content().p, 'one');
+  await start(script, ann);
+  assert.equal(ann.content(), { p: 'two' });
 });
 
 for (const isEdited of [false, true]) {

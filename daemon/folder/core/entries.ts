@@ -97,9 +97,7 @@ export interface Marks {
   /** With `unverified` or `lost`: Unix ms, by the trackers' clock, at which the group still had the base's content at this path. */
   readonly listedAtMs?: number | undefined;
   /** The base's entry when the group may have lost it, in a restore or with a member. While the local entry equals it, even a keeper publishes it. */
-  readonly lost?:
-    | (Pick<Remote, 'kind' | 'content' | 'publisher'> & Partial<Pick<Remote, 'began' | 'revision'>>)
-    | undefined;
+  readonly lost?: (Pick<Remote, 'kind' | 'content' | 'publisher'> & { readonly began?: number }) | undefined;
   /** The file went back to the group's text in commits that a restore has lost. A new revision keeps the texts in between from replacing it. */
   readonly reverted?: true | undefined;
   /** The group came back to this text from one that this folder never had, by a revert or because that one was lost. */
@@ -214,10 +212,7 @@ export function isLostCopy({ local, marks }: Row): boolean {
 export function mayBeReverted(row: Row): boolean {
   const { local, remote, marks } = row;
   return (
-    local?.kind === 'file' &&
-    isLostCopy(row) &&
-    isSame(local, remote) &&
-    Math.max(marks.lost!.began ?? 0, marks.lost!.revision ?? 0) > remote!.revision
+    local?.kind === 'file' && isLostCopy(row) && isSame(local, remote) && (marks.lost!.began ?? 0) > remote!.revision
   );
 }
 

@@ -211,8 +211,8 @@ function formerIncomingOf(row: Row, listedAtMs: number | undefined, mode: Mode):
 /** A keeper's outdated copy counts too: the trackers may have lost what they knew of it, and it would then pass for an edit. */
 function lostOf({ base, marks }: Row, mode: Mode): Marks['lost'] {
   if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
-  const { kind, content, publisher, began, revision } = base.remote;
-  return { kind, content, publisher, ...(began > 0 && { began, revision }) };
+  const { kind, content, publisher, began } = base.remote;
+  return { kind, content, publisher, ...(began > 0 && { began }) };
 }
 
 /** Has every content declared again for which the trackers count this daemon. @throws MtError */
