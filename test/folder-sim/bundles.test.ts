@@ -6,6 +6,7 @@ import { ok } from '../state/world.ts';
 import { uploadBundle } from './bundles.ts';
 import { hashOf } from './ledger.ts';
 import { removePath } from './people.ts';
+import { takeSnapshot } from './rewinds.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
 import { IGNORED_NAME } from './users.ts';
@@ -693,6 +694,19 @@ play('a purge of one file leaves an archived item that can still be restored', a
   assert.ok(removePath(sim, 's/a') && sim.purges.purge('s/a'));
   await sim.rest();
   assert.ok(bob.computer.engine!.view.holdings.counts([...sim.bundles.keys()][0]!));
+});
+
+play("a snapshot keeps an archived item's other files after a write to one", async ({ sim, bob, daysPass }) => {
+  const { 's/a': written, 's/b': other } = bob.content();
+  takeSnapshot(sim);
+  removePath(sim, 's');
+  await sim.rest();
+  const node = bob.archivedNodes().find(({ text }) => text === written);
+  bob.computer.fs.modify(node, { text: 'edit', mtimeMs: sim.tick() });
+  bob.computer.command((engine) => engine.rescan());
+  await daysPass(1);
+  await daysPass(40);
+  assert.ok(bob.archived().includes(other));
 });
 
 test.run();

@@ -8,6 +8,7 @@ import { ARCHIVE_SHARE_DEFAULT, chooseEvicted, chooseThinned, isUnreceived } fro
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { dropEndedLinkCopies } from '../archive/link-copies.ts';
 import type { Archived } from '../store/archive-store.ts';
+import { inPinnedBundles } from '../workspace/bundle-origins.ts';
 import type { Parts } from './parts.ts';
 
 interface Candidate extends Lifetime, Standing {
@@ -49,6 +50,9 @@ async function readCandidates({ space, archive }: Parts): Promise<Candidate[]> {
   for (const files of space.archived.pages(BATCH_ITEMS_MAX)) {
     space.disk.release();
     const answer = await space.trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
+    // The files of a changed bundle may be all that is left of it.
+    const unknown = files.flatMap(({ local }, index) => (answer.retired_at[index] === 0 ? local.content : []));
+    const inSnapshot = await inPinnedBundles(space, unknown);
     archive.check(files);
     for (const [index, file] of files.entries()) {
       const { local, archivedAtMs: untilMs } = file;
@@ -57,7 +61,7 @@ async function readCandidates({ space, archive }: Parts): Promise<Candidate[]> {
       candidates.push({
         file,
         retiredAtMs,
-        isPinned: answer.pinned[index]!,
+        isPinned: answer.pinned[index]! || inSnapshot.has(local.content),
         sizeBytes: local.size,
         // A bundle's mtime is a digest.
         fromMs: local.kind === 'file' ? mtimeMsOf(local) : 0,

@@ -25,3 +25,14 @@ export async function inPurgedBundles(
   const { retired_at, pinned } = await trackers.checkContents(members.map(hashBytesOf));
   return new Set(members.filter((_, index) => verdicts[index]!.purged && retired_at[index] === 0 && !pinned[index]));
 }
+
+/** Those of the contents that came from a bundle in a snapshot. @throws MtError */
+export async function inPinnedBundles(
+  { contents, trackers }: Workspace,
+  hashes: readonly string[],
+): Promise<Set<string>> {
+  const members = hashes.filter((hash) => contents.originOf(hash) !== null);
+  if (members.length === 0) return new Set();
+  const { pinned } = await trackers.checkContents(members.map((hash) => hashBytesOf(contents.originOf(hash)!)));
+  return new Set(members.filter((_, index) => pinned[index]));
+}
