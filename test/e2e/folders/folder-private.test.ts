@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import Database from 'better-sqlite3';
 import * as assert from 'uvu/assert';
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
@@ -95,6 +96,24 @@ runSideBySide('private files and files in use', [
       fs.renameSync(b.root, moved.root);
       await settle(await moved.sync());
       assert.equal([fs.existsSync(`${moved.root}/own`), await a.listed()], [true, []]);
+    },
+  },
+  {
+    name: 'a purged content waits in a folder that was moved by copying it without its times',
+    async run(scene) {
+      const [a, b] = await scene.pair({ key: 'secret', page: 'page' });
+      await b.ok('unsync');
+      b.write({ copy: 'secret' });
+      await a.ok('remove_file', 'key');
+      await a.ok('purge', 'key', '--yes');
+      // The ended folder learns of the purge before the copy is made.
+      await sleep(4_000);
+      const moved = new Folder(b.member, b.group, `${b.root}-moved`);
+      fs.cpSync(b.root, moved.root, { recursive: true });
+      fs.rmSync(b.root, { recursive: true });
+      await moved.sync();
+      await moved.untilTrouble('copy', /--confirm/);
+      assert.equal(await a.listed(), ['page']);
     },
   },
   {
