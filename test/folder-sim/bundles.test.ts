@@ -709,4 +709,14 @@ play("a snapshot keeps an archived item's other files after a write to one", asy
   assert.ok(bob.archived().includes(other));
 });
 
+play('a purge reaches a file of an archived item that never was an entry of its own', async ({ sim, ann, bob }) => {
+  const secret = bob.content()['s/a'];
+  sh(ann, 'rm s/a');
+  await sim.rest();
+  sim.trackers.forgetVersions();
+  assert.ok(bob.archived().includes(secret) && sim.purges.purge('s/a'));
+  await sim.rest();
+  assert.not(bob.archived().includes(secret));
+});
+
 test.run();

@@ -1,6 +1,7 @@
 // Deletes purged contents from the archive and the staging area. The reconciler first archives a visible file, as it does any removed one.
 // Each file is deleted right after the trackers were asked about it, so a content that was published again meanwhile stays.
 import { join, pathProblem } from '../../../../codec/group-path.ts';
+import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isPurged } from '../../core/retention.ts';
@@ -31,10 +32,7 @@ async function purgeArchived(parts: Parts, files: readonly Archived[]): Promise<
   const { space, archive, destroyer } = parts;
   const { disk, trackers, inUse, archived, clock } = space;
   disk.release();
-  const items = files.map(({ path, local }) => ({
-    path: pathProblem(path) === null ? path : null,
-    hash: hashBytesOf(local.content),
-  }));
+  const items = files.map(({ path, local }) => itemOf(path, local.content));
   const verdicts = await trackers.checkPurged(items);
   const bundled = await inPurgedBundles(
     space,
@@ -58,6 +56,10 @@ async function purgeArchived(parts: Parts, files: readonly Archived[]): Promise<
   return purged.filter(({ name }) => archived.get(name) !== undefined);
 }
 
+function itemOf(path: string, hash: string): PurgeItem {
+  return { path: pathProblem(path) === null ? path : null, hash: hashBytesOf(hash) };
+}
+
 /**
  * The archived bundles that have a purged file, each with its other files. One that the trackers still know is a version of its own path, and
  * only a purge of that path ends it.
@@ -71,7 +73,7 @@ async function partlyPurged(
     const { retired_at, pinned } = await trackers.checkContents([hashBytesOf(bundle.local.content)]);
     if (retired_at[0] !== 0 || pinned[0]) continue;
     const files = contents.members(bundle.local.content).filter(([, kind, , size]) => kind === 'file' && size > 0);
-    const verdicts = await trackers.checkPurged(files.map(([, , hash]) => ({ path: null, hash: hashBytesOf(hash) })));
+    const verdicts = await trackers.checkPurged(files.map(([inner, , hash]) => itemOf(join(bundle.path, inner), hash)));
     const others = files.filter((_, index) => !verdicts[index]!.purged);
     if (others.length < files.length) found.set(bundle, others);
   }
