@@ -142,6 +142,15 @@ test('a content that a computer serves only under another name is unavailable, a
   assert.equal(alice.picture(), ['h v2']);
 });
 
+test('a directory that has replaced an unavailable content keeps its files', async () => {
+  const { run, alice } = setUp();
+  const { revision } = alice.commit([alice.put('item', 'old')]);
+  alice.commit([alice.remove('item')], { release: ['old'] });
+  alice.commit([alice.put('item/sub/a'), alice.put('other')]);
+  const { unavailable, removed } = await run('alice', { to: { revision } });
+  assert.equal([unavailable, removed, alice.at('item/sub/a')?.kind], [['item'], 1, 'file']);
+});
+
 test('a restored file gets the holders of a folder, although a single share has the same content', async () => {
   const { world, run, alice } = setUp();
   ok(world.run('bob', 'share_file', { ...G, file_name: 'a', ...realContentOf('old') }));
