@@ -149,6 +149,25 @@ const STORIES: readonly Story[] = [
     for (const folder of [a, b])
       assert.equal(undated(folder.content()), { plan: 'v4', [`plan (${b.member.name} DATE)`]: 'v3' });
   },
+  /** A folder that was up to date at the backup is waited for, until it has published again. */
+  async function* (scene) {
+    const [a, b] = await scene.pair(
+      { plan: 'v1' },
+      { members: [await scene.member('own'), await scene.member('away')] },
+    );
+    yield 'backup';
+    await a.member.program.stop();
+    b.write({ later: 'later' });
+    await settle(b);
+    await b.member.program.stop();
+    yield 'restore';
+    await a.member.start();
+    await settle(a);
+    await a.member.fails('TIMEOUT', 'wait', a.group, '--everyone', '--timeout', '2');
+    await b.member.start();
+    await a.ok('wait', '--everyone');
+    assert.equal(await a.listed(), ['later', 'plan']);
+  },
 ];
 
 async function purgedAfterOfflineRename(scene: Scene): Promise<void> {

@@ -104,8 +104,15 @@ export const linkRules = {
     return {};
   },
 
-  /** After the backup, any link or app password may have ended, or its entry may have been replaced. */
+  /**
+   * After the backup, any link or app password may have ended, or its entry may have been replaced.
+   * Any folder may have changes to publish again, so none counts as up to date, and `mt wait` waits for it before a link is resumed.
+   */
   suspend_links(tx) {
+    for (const folder of tx.state.folders.values()) {
+      tx.state.records.update(folder);
+      folder.applied = 0;
+    }
     endAppPasswords(tx, tx.state.appPasswords.all());
     for (const link of tx.state.gateway.linksByEnd.values())
       if (link.terms.mode !== 'fixed') suspendLink(tx, link, { doubt: 'recovered' });
