@@ -336,4 +336,31 @@ play('a copy stays within its limits, and is never made of other bytes', async (
   assert.equal((await keepFor(sim, ann, ['ann out/sub/b'])).kept, []);
 });
 
+for (const [mode, change, path, expected] of [
+  ['receive', 'mv out old', 'out', 'ended'],
+  ['receive', 'rm out', 'out', 'ended'],
+  ['two-way', 'rm out', 'out', 'ended'],
+  ['two-way', 'mv out old', 'old', 'out'],
+  ['receive', 'put out/a', 'out', 'out'],
+]) {
+  play(`a link shows a returning member's file only in its own directory: ${mode}, ${change}`, async (script) => {
+    const { sim, ann, bob } = script;
+    await bob.configure({ mode });
+    await ann.configure({ selection: { only: [], skip: ['out/sub/b'] } });
+    sim.lastCopies.removeMember(bob.computer);
+    await sim.rest();
+    for (const command of [change, 'put out/new']) {
+      sh(ann, command);
+      await sim.rest();
+    }
+    const id = makeLink(sim, 'out', 'newest');
+    assert.not(sim.trackers.entryAt(`${path}/sub/b`));
+    sim.trackers.admit('bob');
+    bob.computer.engine.onGap();
+    await sim.rest();
+    assert.ok(sim.trackers.entryAt(`${path}/sub/b`));
+    assert.is(standing(sim, id), expected);
+  });
+}
+
 test.run();

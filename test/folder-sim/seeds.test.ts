@@ -128,6 +128,7 @@ const FOUND = {
   122031: 'a locked file that is saved while it is being protected gets its write bits back',
   1144162: 'a directory that a new file has created in the group has a base',
   7220001: 'a text that another member has published again after a restore is no fallback',
+  11300848: 'a deleted file does not return from an item that was never hashed',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

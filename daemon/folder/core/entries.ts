@@ -85,6 +85,12 @@ export interface FormerEntry {
   readonly listedAtMs?: number | undefined;
 }
 
+interface LostEntry extends Pick<Remote, 'kind' | 'content' | 'publisher'> {
+  readonly began?: number;
+  /** The ids of the directories that it was in. Absent after a restore, which gives ids another meaning. */
+  readonly above?: readonly number[] | undefined;
+}
+
 export interface Marks {
   /** The last name as the disk spells it, if that is not NFC. */
   readonly spelling?: string | undefined;
@@ -97,7 +103,7 @@ export interface Marks {
   /** With `unverified` or `lost`: Unix ms, by the trackers' clock, at which the group still had the base's content at this path. */
   readonly listedAtMs?: number | undefined;
   /** The base's entry when the group may have lost it, in a restore or with a member. While the local entry equals it, even a keeper publishes it. */
-  readonly lost?: (Pick<Remote, 'kind' | 'content' | 'publisher'> & { readonly began?: number }) | undefined;
+  readonly lost?: LostEntry | undefined;
   /** The file went back to the group's text in commits that a restore has lost. A new revision keeps the texts in between from replacing it. */
   readonly reverted?: true | undefined;
   /** The group came back to this text from one that this folder never had, by a revert or because that one was lost. */

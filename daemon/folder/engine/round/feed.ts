@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../system/hex.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Mode } from '../../core/steps.ts';
@@ -169,7 +170,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
     const doubt = {
       unverified: true as const,
-      lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(row, space.record.mode),
+      lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(space, row, isOtherLog),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
     // A missing bundle may have been renamed and edited.
@@ -209,10 +210,15 @@ function formerIncomingOf(row: Row, listedAtMs: number | undefined, mode: Mode):
 }
 
 /** A keeper's outdated copy counts too: the trackers may have lost what they knew of it, and it would then pass for an edit. */
-function lostOf({ base, marks }: Row, mode: Mode): Marks['lost'] {
+function lostOf(
+  { trees, record: { mode } }: Workspace,
+  { path, base, marks }: Row,
+  isOtherLog: boolean,
+): Marks['lost'] {
   if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
   const { kind, content, publisher, began } = base.remote;
-  return { kind, content, publisher, ...(began > 0 && { began }) };
+  const above = !isOtherLog && ancestorsOf(path, trees).flatMap((directory) => directory.base?.remote.id ?? []);
+  return { kind, content, publisher, ...(began > 0 && { began }), ...(above && { above }) };
 }
 
 /** Has every content declared again for which the trackers count this daemon. @throws MtError */

@@ -93,12 +93,13 @@ export class Bundles {
   }
 
   /**
-   * Without the hashes, every file in the directory counts as new.
+   * Without the hashes, only the trackers can tell which files the group has deleted or edited. The others count as new.
    * @param wasAsked after a restore or a departure, the trackers have confirmed that their directory succeeds the bundle.
    */
   unbundle({ path, base, local, marks: { outdated } }: Row, wasAsked = false): void {
     const { trees, contents, policy } = this.#space;
     const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
+    if (contents.lacksMembers(base!.local.content)) this.#doubtBelow(path);
     for (const member of contents.members(base!.local.content)) {
       const row = trees.get(join(path, member[0]));
       // The group may have lost a file that nobody deleted. It stays new, and is published.
@@ -117,10 +118,16 @@ export class Bundles {
     });
   }
 
+  #doubtBelow(root: string): void {
+    const { trees } = this.#space;
+    for (const { path, base, local, marks } of trees.below(root))
+      if (local && !base) trees.update(path, { marks: { ...marks, unverified: true }, state: 'dirty' });
+  }
+
   /** Passes a bundle's mark `lost` to its directory and to each member without a base. The trackers are then asked about those. */
   markLost({ path, marks }: Row): void {
     const { trees, contents } = this.#space;
-    const { content: bundle, publisher } = marks.lost!;
+    const { content: bundle, publisher, above } = marks.lost!;
     for (const [inner, kind, content] of contents.members(bundle)) {
       const row = trees.get(join(path, inner));
       const parent = trees.get(parentOf(row.path)).local;
@@ -130,7 +137,7 @@ export class Bundles {
       const doubt = { unverified: true, lost: { kind, content, publisher } } as const;
       trees.update(row.path, { local, marks: { ...row.marks, ...doubt }, state: 'dirty' });
     }
-    trees.update(path, { marks: { ...marks, lost: { kind: 'directory', content: '', publisher } } });
+    trees.update(path, { marks: { ...marks, lost: { kind: 'directory', content: '', publisher, above } } });
     contents.abandon(bundle);
   }
 

@@ -33,9 +33,20 @@ function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
 /** Call it when a step for this row is queued for a commit. */
 export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep): void {
   for (const level of [...ancestorsOf(row.path, space.trees), row]) noteIfReplaced(space, level);
+  if (step.op !== 'move' && !row.remote) noteOtherDirectories(space, row);
   // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would follow it.
   const isDoubtful = step.op === 'move' && row.local!.kind === 'directory' && row.local!.ctime === NO_BIRTH;
   if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
+}
+
+/** An entry that left with this member returns to its path. The directories there may be others by now, whose links must not show it. */
+function noteOtherDirectories(space: Workspace, { path, marks: { lost } }: Row): void {
+  if (!lost?.above) return;
+  for (const { remote } of ancestorsOf(path, space.trees).reverse()) {
+    if (!remote?.id) continue;
+    if (lost.above.includes(remote.id)) return;
+    note(space, remote.id);
+  }
 }
 
 function note({ db }: Workspace, id: number): void {
