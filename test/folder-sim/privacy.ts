@@ -36,7 +36,9 @@ export class Privacy {
       computer.record = record;
       // The daemon follows a directory from the scan that has found it.
       const isKnown = engine.view.rows.get(directory!).base?.local.inode === String(node.inode);
-      if (!isKnown || computer.fs.find(directory!) !== node || computer.fs.find(path)) return;
+      // Rules are case-sensitive, also on a disk that finds the directory by its former spelling.
+      const isInPlace = computer.fs.entries().some(([at, entry]) => at === directory && entry === node);
+      if (!isKnown || !isInPlace || computer.fs.find(path)) return;
       this.#texts.add(hashOf(user.create(path)));
       this.#sim.onUserChange(computer);
       computer.fs.flushNames();
