@@ -3,7 +3,6 @@
 
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { type KeptRules, keepLostRules, mergeKeptRules } from './kept-rules.ts';
-import { patternMatcher } from './matcher.ts';
 
 /** A stored record of engine/workspace/exclusions.ts: why a path is ignored though no rule matches it. */
 export interface ExclusionRecord {
@@ -36,7 +35,7 @@ type GroupRules = Pick<GroupSettings, 'team' | 'rules'>;
 
 /**
  * All folders of a group have the same local rules, unless a release before 0.5.0 has set them. Then only one folder's `!` rules count,
- * and an ended folder elsewhere counts only if none is active: it may have a rule that the user has removed since.
+ * and an ended folder elsewhere counts only if none is active: it may have a rule that the user has removed since. Its `!` rules never count.
  */
 export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): Inheritance {
   const isHere = ({ path, inode }: Place): boolean => path === place.path || inode === place.inode;
@@ -45,7 +44,7 @@ export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): 
   const [first = [], ...others] = sources
     .filter((source) => source.localRules.length > 0 && (source.state !== 'ended' || isHere(source) || !hasActive))
     .map((source) =>
-      source.state === 'active' || isHere(source) ? source.localRules : withoutOverrides(source.localRules),
+      source.localRules.filter((rule) => source.state === 'active' || isHere(source) || !rule.startsWith('!')),
     );
   const records = sources.flatMap((source) => source.records.filter(({ isOfRule }) => isOfRule || isHere(source)));
   return {
@@ -55,19 +54,6 @@ export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): 
     negations: [...new Set(sources.flatMap(({ negations }) => negations))],
     localNegations: [...new Set(sources.flatMap(({ localNegations }) => localNegations))],
   };
-}
-
-/** Keeps only the `!` rules that narrow an earlier rule of the list, as in `*`, `!*.md`. Any other would publish what the group ignores. */
-function withoutOverrides(rules: readonly string[]): string[] {
-  return rules.filter((rule, index) => {
-    if (!rule.startsWith('!')) return true;
-    const path = rule
-      .slice(1)
-      .split('/')
-      .filter((name) => !/^\.{0,2}$/.test(name))
-      .join('/');
-    return path !== '' && rules.slice(0, index).some((earlier) => patternMatcher(earlier)(path, rule.endsWith('/')));
-  });
 }
 
 /** For a folder whose `known` settings are from another log, or of an earlier group of that name. */

@@ -20,7 +20,6 @@ test('the local rules that an earlier release left unequal', () => {
     { sources: [source('a', 'active', 'key'), source('here', 'ended', '!key')], expect: ['!key', 'key'] },
     { sources: [source('a', 'ended', 'key'), source('b', 'active')], expect: [] },
     { sources: [source('a', 'ended', 'key', '!*.env')], expect: ['key'] },
-    { sources: [source('a', 'ended', '*', '!*/', '!/*.md', '!/')], expect: ['*', '!*/', '!/*.md'] },
   ])
     assert.equal(inheritanceAt({ path: 'here', inode: '1' }, sources).localRules, expect);
 });
