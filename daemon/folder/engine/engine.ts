@@ -181,8 +181,7 @@ export class Engine {
         if (isNamed && record.movingFrom) await this.#move.markNewRoot();
         // The other directory may be an incomplete copy, whose missing files nobody deleted.
         if (record.path !== before.record.path || record.inode !== before.record.inode) this.#loop.unconfirmBases();
-        // The times of copied files do not show that they are older than a purge.
-        if (record.inode !== before.record.inode) this.#space.db.progress.firstScan ??= 'new';
+        if (record.inode !== before.record.inode) this.#space.confirmations.onCopied();
         if (isNamed) await this.#loop.accept();
         this.#keeper.configure();
         this.#importer.request();

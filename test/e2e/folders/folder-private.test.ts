@@ -102,6 +102,8 @@ runSideBySide('private files and files in use', [
     name: 'a purged content waits in a folder that was moved by copying it without its times',
     async run(scene) {
       const [a, b] = await scene.pair({ key: 'secret', page: 'page' });
+      a.remove('page');
+      await settle(a, b);
       await b.ok('unsync');
       b.write({ copy: 'secret' });
       await a.ok('remove_file', 'key');
@@ -111,8 +113,10 @@ runSideBySide('private files and files in use', [
       const moved = new Folder(b.member, b.group, `${b.root}-moved`);
       fs.cpSync(b.root, moved.root, { recursive: true });
       fs.rmSync(b.root, { recursive: true });
+      moved.write({ page: 'page' });
       await moved.sync();
       await moved.untilTrouble('copy', /--confirm/);
+      await a.untilHas('page', 'page');
       assert.equal(await a.listed(), ['page']);
     },
   },

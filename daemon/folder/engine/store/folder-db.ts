@@ -117,7 +117,7 @@ export interface Progress {
   archiveSinceMs?: number;
   /** The revision of the group's latest purge. */
   purged?: number | undefined;
-  /** Unix ms, by this computer's clock, at which the folder learned of it. */
+  /** Unix ms, by this computer's clock, at which the folder learned of it, or continued in a copy of its directory. */
   purgeSeenAtMs?: number;
   /** That purge may be later than the trackers' answers about the files that the group has lost. */
   isPurgedSinceLoss?: true;

@@ -106,6 +106,12 @@ export class Confirmations {
     return released;
   }
 
+  /** The folder continues in a copy, whose files' times do not show that they are older than a purge. */
+  onCopied(): void {
+    const { db, clock } = this.#space;
+    if (db.progress.purgeSeenAtMs !== undefined) db.progress.purgeSeenAtMs = Math.floor(clock.wallMs());
+  }
+
   #reasonOf(row: Row): { cause: Waiting['cause']; text: string } | null {
     const { unapplied, purge } = row.marks;
     const isNew = !row.remote && !isLostCopy(row);
