@@ -144,11 +144,12 @@ test('a content that a computer serves only under another name is unavailable, a
 
 test('a directory that has replaced an unavailable content keeps its files', async () => {
   const { run, alice } = setUp();
-  const { revision } = alice.commit([alice.put('item', 'old')]);
+  const { revision } = alice.commit([alice.put('item', 'old'), alice.put('x')]);
   alice.commit([alice.remove('item')], { release: ['old'] });
-  alice.commit([alice.put('item/sub/a'), alice.put('other')]);
-  const { unavailable, removed } = await run('alice', { to: { revision } });
-  assert.equal([unavailable, removed, alice.at('item/sub/a')?.kind], [['item'], 1, 'file']);
+  alice.commit([alice.put('item/sub/a'), alice.put('other'), alice.move('x', 'item/x')]);
+  const { unavailable } = await run('alice', { to: { revision } });
+  const left = ['item/sub/a', 'item/x', 'other', 'x'].filter((path) => alice.at(path)?.kind === 'file');
+  assert.equal([unavailable, left], [['item'], ['item/sub/a', 'x']]);
 });
 
 test('a restored file gets the holders of a folder, although a single share has the same content', async () => {

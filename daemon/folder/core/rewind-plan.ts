@@ -37,9 +37,11 @@ export function planRewind(differences: readonly Difference[]): RewindPlan {
   const keptIds = new Set(
     withVerdict('overridden', 'others').flatMap(({ now }) => (now?.kind === 'file' ? now.id : [])),
   );
-  // So does a directory in the place of a lost content, which may be all that is left of a bundle.
+  // So does a directory in the place of a lost content, which may be all that is left of a bundle. What was moved into it moves back.
+  const returningIds = new Set([...wanted].map(({ before }) => before?.id));
   const replacesLost = (one: Difference): boolean =>
-    lostIds.has(one.now!.id) || ancestorsOf(one).some(({ verdict }) => verdict === 'unavailable');
+    lostIds.has(one.now!.id) ||
+    (!returningIds.has(one.now!.id) && ancestorsOf(one).some(({ verdict }) => verdict === 'unavailable'));
   for (const one of wanted) {
     if (one.before === null && lostIds.size > 0 && replacesLost(one)) wanted.delete(one);
     else if (one.now === null && keptIds.has(one.before!.id)) skip(one);
