@@ -8,7 +8,7 @@ import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
 import type { Base, Local, Row } from '../../core/entries.ts';
 import { assumedRemote, BUNDLED, IMPORTED, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
 import type { Member } from '../store/contents.ts';
-import { extrasIn, extrasTest } from '../workspace/bundle-contents.ts';
+import { extrasIn, extrasTest, membersOf } from '../workspace/bundle-contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export class Bundles {
@@ -99,7 +99,7 @@ export class Bundles {
   unbundle({ path, base, local, marks: { outdated } }: Row, wasAsked = false): void {
     const { trees, contents, policy } = this.#space;
     const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
-    if (contents.lacksMembers(base!.local.content)) this.#doubtBelow(path);
+    if (contents.lacksMembers(base!.local.content)) this.#doubtMembers(path, base!.local.content);
     for (const member of contents.members(base!.local.content)) {
       const row = trees.get(join(path, member[0]));
       // The group may have lost a file that nobody deleted. It stays new, and is published.
@@ -118,10 +118,12 @@ export class Bundles {
     });
   }
 
-  #doubtBelow(root: string): void {
+  #doubtMembers(root: string, bundle: string): void {
     const { trees } = this.#space;
-    for (const { path, base, local, marks } of trees.below(root))
+    for (const [inner] of membersOf(this.#space, bundle)) {
+      const { path, base, local, marks } = trees.get(join(root, inner));
       if (local && !base) trees.update(path, { marks: { ...marks, unverified: true }, state: 'dirty' });
+    }
   }
 
   /** Passes a bundle's mark `lost` to its directory and to each member without a base. The trackers are then asked about those. */
