@@ -435,4 +435,20 @@ for (const isDeleted of [true, false]) {
   );
 }
 
+play('a fallback does not return to a path that was deleted after the restore', { p: 'one' }, async (script) => {
+  const { sim, ann, bob } = script;
+  ann.computer.kill();
+  await write(script, bob, { p: 'two' });
+  sim.trackers.takeBackup();
+  sim.trackers.world.at = sim.tick();
+  sim.lastCopies.removeMember(bob.computer);
+  await start(script, ann);
+  ann.computer.kill();
+  await restore(script);
+  bob.computer.fs.remove('p');
+  await sim.rest();
+  await start(script, ann);
+  assert.equal(ann.content(), {});
+});
+
 test.run();

@@ -68,12 +68,12 @@ function questionOf({ db }: Workspace, row: Row): Question {
   const { path, base, marks } = row;
   const local = !row.local || isUnpackedHere(row) ? base!.local : row.local;
   const wasListed = isSame(local, base?.local) || isLostCopy(row);
+  // What may be a fallback does not undo a deletion that came after the restore.
+  const began = marks.relisted && !row.remote ? 0 : (marks.lost?.began ?? 0);
   return {
     path,
     hash: hasContent(local) ? hashBytesOf(local!.content) : null,
-    ...(marks.listedAtMs &&
-      db.progress.cursor &&
-      wasListed && { listed_at: marks.listedAtMs, began: marks.lost?.began ?? 0 }),
+    ...(marks.listedAtMs && db.progress.cursor && wasListed && { listed_at: marks.listedAtMs, began }),
   };
 }
 
