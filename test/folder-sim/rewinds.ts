@@ -53,7 +53,7 @@ export async function checkRewind(sim: Sim): Promise<void> {
   if (trackers.trees.size === 0) return;
   const [revision, recorded] = prng.pick([...trackers.trees]);
   const present = trackers.tree();
-  // The names of one file cannot go back to different times.
+  // The names of one file cannot go back to different times or modes.
   const linked = new Set(
     sim.computers.flatMap((one) =>
       filesOn(one).flatMap(([, node]) => (one.fs.linkCount(node) > 1 ? hashOf(node.text) : [])),
@@ -101,7 +101,7 @@ export async function checkRewind(sim: Sim): Promise<void> {
     String(
       tree
         .filter(({ path }) => !isKept(path))
-        .map((entry) => lineOf(linked.has(hexOf(entry.hash)) ? { ...entry, mtime_ms: 0 } : entry))
+        .map((entry) => lineOf(linked.has(hexOf(entry.hash)) ? { ...entry, mtime_ms: 0, executable: false } : entry))
         .sort(),
     );
   if (picture(trackers.tree()) === picture(recorded) && skipped.every(isKept)) return;
