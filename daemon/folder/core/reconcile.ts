@@ -102,11 +102,19 @@ export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: numbe
   // The group went back to an entry that the base had replaced. A later one may be a newer text that somebody has published again.
   // `listedRevision` comes from a clock that may have gone back, so the base's own revision bounds it.
   const isOlder = remote.kind === base.remote.kind && remote.revision <= Math.min(listedRevision, base.remote.revision);
-  // In the same log, only a fallback to an earlier text follows a version without making it past.
-  const { id, version, began } = base.remote;
-  const isFallback =
-    began > 0 && isSame(local, base.local) && isLostCopy(row) && remote.id === id && remote.version === version + 1;
-  return isOlder || isFallback ? baseOfEdit(remote) : null;
+  return isOlder || hasFallenBack(row, base, remote) ? baseOfEdit(remote) : null;
+}
+
+/**
+ * In the same log, only a fallback follows a version without making it past. If the base was a fallback too, the second one may have brought
+ * the newer text back, so any sign of that leaves both.
+ */
+function hasFallenBack(row: Row, base: Base, remote: Remote): boolean {
+  const { id, version, began, mtimeMs } = base.remote;
+  if (row.marks.relisted || (remote.mtimeMs ?? 0) > (mtimeMs ?? 0)) return false;
+  return (
+    began > 0 && isSame(row.local, base.local) && isLostCopy(row) && remote.id === id && remote.version === version + 1
+  );
 }
 
 /** A crashed run has installed an entry that the group may have lost since. The row becomes what it would be had that run recorded it. */
