@@ -24,10 +24,6 @@ const DAY_MS = 86_400_000;
 export function destroy(sim: Sim, computer: Computer, files: readonly [string, Node][]): void {
   const { ledger, scenario } = sim;
   sim.deletions.onFirstSync(computer);
-  sim.lastCopies.onWiped(
-    computer,
-    files.map(([, { text }]) => hashOf(text)),
-  );
   for (const [, { text }] of files) {
     const isLive = ledger.live.has(text);
     ledger.onUserDestroys(text, null);

@@ -25,8 +25,6 @@ export class LastCopies {
   readonly #askedInSnapshot = new Set<string>();
   /** The files of a bundle that the computer which has unpacked it has not published yet. */
   #unpacked: { computer: Computer; path: string; text: string }[] = [];
-  /** The current versions of which somebody other than the worker has wiped a copy, with the contents that the group had received by then. */
-  readonly #wiped: { entry: Change; earlier: Set<string> }[] = [];
   readonly #sim: Sim;
 
   constructor(sim: Sim) {
@@ -86,23 +84,6 @@ export class LastCopies {
       for (const text of ledger.live) if (hashOf(text) === hexOf(hash) && !visible.has(text)) ledger.live.delete(text);
     }
     return named;
-  }
-
-  onWiped(computer: Computer, hashes: readonly string[]): void {
-    const { trackers, passive, scenario } = this.#sim;
-    if (!scenario.isAlone || !passive.has(computer)) return;
-    for (const entry of trackers.tree().filter(({ hash }) => hashes.includes(hexOf(hash))))
-      this.#wiped.push({ entry, earlier: new Set(trackers.received) });
-  }
-
-  /** The paths that have fallen back since the last call, because the wiped copy was the last one. */
-  takeWiped(): string[] {
-    return this.#wiped.splice(0).flatMap(({ entry, earlier }) => {
-      const next = this.#sim.trackers
-        .tree()
-        .find(({ id, version }) => id === entry.id && version === entry.version + 1);
-      return next && earlier.has(hexOf(next.hash)) && !hashesOnDisks(this.#sim).has(hexOf(entry.hash)) ? next.path : [];
-    });
   }
 
   /** @param before the group's tree before the commit. */

@@ -171,12 +171,11 @@ class Run {
     this.#revived.clear();
   }
 
-  /** A deletion ends if it is unpublished when its file loses the last copy. The file and its directories then return with the member, or as a fallback. */
+  /** A deletion ends if it is unpublished when its file leaves with the last copy. The file and its directories then return with the member. */
   #expectReturned(): void {
     const { trackers, lastCopies } = this.#sim;
     const group = groupPicture(this.#sim);
-    const returned = trackers.tree().filter(({ path }) => lastCopies.left.has(trackers.entryAt(path)!.hash));
-    for (const path of [...returned.map(({ path }) => path), ...lastCopies.takeWiped()]) {
+    for (const { path } of trackers.tree().filter(({ path }) => lastCopies.left.has(trackers.entryAt(path)!.hash))) {
       const lines = group.filter((line) => line.startsWith(`${path} `) || hasEntries(line, [path]));
       const isFree = (line: string) => !this.#expected.some((own) => own.split(' ')[0] === line.split(' ')[0]);
       this.#expected.push(...lines.filter(isFree));

@@ -129,6 +129,9 @@ const FOUND = {
   1144162: 'a directory that a new file has created in the group has a base',
   7220001: 'a text that another member has published again after a restore is no fallback',
   11300848: 'a deleted file does not return from an item that was never hashed',
+  8400556: 'a fallback that returns with its member does not replace the newer text',
+  2401285: 'a held deletion is published although the only other copy was destroyed meanwhile',
+  2440552: 'a held change of a directory into a file meets no fallback',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

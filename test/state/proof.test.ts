@@ -216,4 +216,20 @@ test('replace_file keeps the executable bit since rules 4', () => {
   }
 });
 
+for (const [rules, states, expected] of [
+  [5, ['held'], 'new'],
+  [5, ['held', 'syncing'], 'new'],
+  [5, ['held', 'up_to_date', 'syncing'], 'old'],
+  [4, ['held'], 'old'],
+]) {
+  test(`rules ${rules}: a destroyed last copy leaves the ${expected} version after another folder was ${states}`, () => {
+    const { world, alice, bob } = team(rules);
+    for (const text of ['old', 'new']) alice.commit([alice.put('f', text)]);
+    for (const state of states) ok(attempt(world, bob, {}, state));
+    world.state = restoreFrom(snapshotOf(world.state));
+    ok(attempt(world, alice, { release: [hashOf('new')] }));
+    assert.equal(alice.at('f')!.hash, hashOf(expected));
+  });
+}
+
 test.run();
