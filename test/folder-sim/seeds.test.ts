@@ -132,6 +132,7 @@ const FOUND = {
   8400556: 'a fallback that returns with its member does not replace the newer text',
   2401285: 'a held deletion is published although the only other copy was destroyed meanwhile',
   2440552: 'a held change of a directory into a file meets no fallback',
+  11440584: 'a restarted watch serves a last copy whose new name cannot be published',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -265,9 +265,10 @@ export class Committer {
   /** The folder has a content whose manifest was deleted, so it cannot be served. Without its stamp, the next scan hashes a file again. */
   #rehash(hash: string): void {
     const { trees } = this.#space;
-    const row = trees.holding(hash).find(({ local }) => local?.kind === 'file' && local.content === hash);
+    const rows = trees.holding(hash).flatMap((held) => [held, ...this.#holdings.renamedFrom(held)]);
+    const row = rows.find(({ local }) => local?.kind === 'file' && local.content === hash);
     if (!row) return;
-    const base = { ...row.base!, local: { ...row.base!.local, ctime: '' } };
+    const base = row.base && { ...row.base, local: { ...row.base.local, ctime: '' } };
     trees.update(row.path, { local: { ...row.local!, ctime: '' }, base });
     this.#scanner.request(row.path);
   }

@@ -243,6 +243,7 @@ class Batch {
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
     this.#parts.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
+    if (state === 'waiting') this.#parts.holdings.onWaiting(row);
     if (state === 'lingering') this.#parts.space.exclusions.reviewGitignores(row.path);
   }
 

@@ -43,6 +43,20 @@ export class Holdings {
     return rows.length > 0 && this.#space.contents.isClaimed(hash) ? rows : [];
   }
 
+  /** The files that have a missing file's content under its new name. */
+  renamedFrom(row: Row): Row[] {
+    if (row.local || row.base?.local.kind !== 'file') return [];
+    return successorsOf(row, this.#space.trees).filter(({ local }) => isSame(local, row.base!.local));
+  }
+
+  /** The row has begun to wait. If it waits for its new name, its content may have been released while the folder was ended. */
+  onWaiting(row: Row): void {
+    const { contents, trees } = this.#space;
+    if (row.local || !row.remote) return;
+    const hash = heldBy(trees.get(row.path));
+    if (hash !== null && !contents.isClaimed(hash) && this.renamedFrom(row).length > 0) contents.claim(hash);
+  }
+
   /** Deletes the manifest of a content that is not held. That of a lost or changed bundle stays: unlike a file's, it cannot be computed again. */
   deleteManifest(hash: string): void {
     const { contents, trees } = this.#space;
