@@ -64,6 +64,18 @@ export class Deletions {
     }
   }
 
+  /** A file may fall back to its own earlier text, although a copy of that text was deleted. @param before as in `onCommitted`. */
+  onReleased(steps: readonly LoggedStep[], before: readonly Change[]): void {
+    if (this.#applied.size === 0) return;
+    const { trackers } = this.#sim;
+    for (const { hash, entry } of filesIn(this.#sim).filter(({ hash }) => this.#applied.has(hash))) {
+      const isEarlier = ({ id, version }: Change) => id === entry.id && version < entry.version;
+      if (steps.some(({ path }) => path === entry.path) || !before.some(isEarlier)) continue;
+      const own = [...trackers.trees.values()].flat().filter(isEarlier);
+      if (filesIn(this.#sim, own).some((file) => file.hash === hash)) this.#applied.delete(hash);
+    }
+  }
+
   /** As `mt remove_file`. */
   onOwnerRemoved(entries: readonly Change[]): void {
     this.#forgetSynced();

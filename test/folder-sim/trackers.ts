@@ -337,6 +337,7 @@ export class Trackers {
       if (!result.kept.includes(index) && !this.#isNeeded(hexOf(hash)))
         this.#unneeded.add(`${computer.name} ${hexOf(hash)}`);
     }
+    if (commit.release.length > 0) this.#sim.deletions.onReleased(payload.steps, tree);
     if (payload.steps.length > 0) this.#judge(computer, payload.steps, tree);
     this.onChanged();
     return result;
