@@ -1,6 +1,6 @@
 // A tracker that speaks the real protocol over real TLS and fails as a test tells it to: what no real tracker does on demand.
 import { createPrivateKey } from 'node:crypto';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { makeClusterKeyPem, makeTrackerIdentity } from '../../codec/auth/identity.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -16,6 +16,8 @@ export class ScriptedTracker {
   readonly #server: Server;
   readonly #number: number;
   readonly #handlers: Handlers<TrackerApi>;
+  /** Includes those in a TLS handshake, which would outlive `stop` and keep it waiting. */
+  readonly #sockets = new Set<Socket>();
   readonly connections = new Set<Connection>();
   /** Request ids of commands in the order in which they came. */
   readonly requests: RequestId[] = [];
@@ -24,6 +26,10 @@ export class ScriptedTracker {
     this.#server = server;
     this.#number = number;
     this.#handlers = withDefaults(handlers, this.requests);
+    server.on('connection', (socket: Socket) => {
+      this.#sockets.add(socket);
+      socket.once('close', () => this.#sockets.delete(socket));
+    });
     server.on('secureConnection', (socket: TLSSocket) => this.#serve(socket));
     server.on('tlsClientError', () => {});
   }
@@ -58,6 +64,7 @@ export class ScriptedTracker {
   async stop(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.dropAll();
+    for (const socket of this.#sockets) socket.destroy();
     await closed;
   }
 

@@ -1,5 +1,6 @@
 // A peer that is a real member with a real key, speaks the real protocol, and lies: it announces what it likes, alters the bytes
 // of the blocks it serves, or serves nothing at all. Built on codec/ alone, so that no daemon code can get in its way.
+import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { Manifest } from '../../codec/content/manifest.ts';
 import type { Address } from '../../codec/ids.ts';
@@ -45,13 +46,17 @@ export class HostilePeer {
   readonly ticketsSeen: Uint8Array[] = [];
   readonly member: Member;
   readonly #server: Server;
-  readonly #sockets = new Set<TLSSocket>();
+  readonly #sockets = new Set<Socket>();
   #lie: Lie | null = null;
 
   private constructor(member: Member) {
     this.member = member;
     const { keyPem: key, certPem: cert } = member.identity;
     this.#server = createServer({ key, cert, minVersion: 'TLSv1.3', requestCert: true, rejectUnauthorized: false });
+    this.#server.on('connection', (socket: Socket) => {
+      this.#sockets.add(socket);
+      socket.on('close', () => this.#sockets.delete(socket));
+    });
     this.#server.on('secureConnection', (socket) => this.#onDialler(socket));
     this.#server.on('tlsClientError', (_error, socket) => socket.destroy());
   }
@@ -95,8 +100,6 @@ export class HostilePeer {
 
   /** Takes anyone, ticket or not, offers every piece once and sends what is accepted, altered. */
   #onDialler(socket: TLSSocket): void {
-    this.#sockets.add(socket);
-    socket.on('close', () => this.#sockets.delete(socket));
     socket.on('error', () => socket.destroy());
     const lie = this.#lie;
     if (!lie) return void socket.destroy();
