@@ -187,4 +187,16 @@ test('a revert does not move a directory', () => {
   assert.equal(alice.picture(), ['b/', 'b/f v1']);
 });
 
+for (const taken of ['d', 'd/x']) {
+  test(`a moved file keeps its new name if somebody else has taken ${taken}`, async () => {
+    const { run, alice, bob } = setUp();
+    const { revision } = alice.commit([alice.put('d/x')]);
+    alice.commit([alice.move('d/x', 'e/x')]);
+    if (alice.at('d')?.kind === 'directory') alice.commit([alice.remove('d')]);
+    bob.commit([bob.put(taken, 'of bob')]);
+    const { skipped } = await run('alice', { to: { revision }, by: 'alice' });
+    assert.equal([skipped.includes('d/x'), alice.at('e/x')?.kind], [true, 'file']);
+  });
+}
+
 test.run();

@@ -46,18 +46,25 @@ export function planRewind(differences: readonly Difference[]): RewindPlan {
     if (one.before === null && lostIds.size > 0 && replacesLost(one)) wanted.delete(one);
     else if (one.now === null && keptIds.has(one.before!.id)) skip(one);
   }
-  // An entry that stays keeps its directories, and a file that stays has no descendants.
-  for (const one of differences) {
-    if (wanted.has(one) || one.now === null) continue;
-    for (const ancestor of ancestorsOf(one)) {
-      if (ancestor.before === null) wanted.delete(ancestor);
-      else if (ancestor.before.kind !== 'directory') skip(ancestor);
-    }
-  }
   const isFileNow = ({ now }: Difference): boolean => now !== null && now.kind !== 'directory';
-  for (const one of wanted) {
-    if (one.before === null) continue;
-    for (const ancestor of ancestorsOf(one)) if (!wanted.has(ancestor) && isFileNow(ancestor)) skip(one);
+  for (let size = -1; size !== wanted.size; ) {
+    size = wanted.size;
+    // An entry that stays keeps its directories, and a file that stays has no descendants.
+    for (const one of differences) {
+      if (wanted.has(one) || one.now === null) continue;
+      for (const ancestor of ancestorsOf(one)) {
+        if (ancestor.before === null) wanted.delete(ancestor);
+        else if (ancestor.before.kind !== 'directory') skip(ancestor);
+      }
+    }
+    for (const one of wanted) {
+      if (one.before === null) continue;
+      for (const ancestor of ancestorsOf(one)) if (!wanted.has(ancestor) && isFileNow(ancestor)) skip(one);
+    }
+    // A moved file that cannot return keeps its present name.
+    const blockedIds = new Set([...skipped].map(({ before }) => before?.id));
+    for (const one of wanted)
+      if (one.before === null && isFileNow(one) && blockedIds.has(one.now!.id)) wanted.delete(one);
   }
 
   const removals = new Map([...wanted].filter(({ before }) => before === null).map((one) => [one.now!.id, one]));
