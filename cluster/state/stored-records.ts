@@ -261,31 +261,15 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.folder,
-    [
-      'text',
-      'text',
-      'text',
-      'text',
-      'text',
-      'text',
-      'count',
-      'count',
-      'count',
-      'count',
-      'text',
-      'count',
-      'count',
-      'count',
-    ],
+    ['text', 'text', 'text', 'text', 'text', 'text', 'count', 'count', 'count', 'count', 'text', 'count', 'count'],
     (found, [, group, user, fingerprint, id, mode, name, token, revision, applied, seenAt, ...report]) => {
-      const [reported = '', versions = 0, evictedAt = 0, hasHeld = 0] = report;
+      const [reported = '', versions = 0, evictedAt = 0] = report;
       const state = reported === '' ? null : reported;
       if (!v.is(folderModeSchema, mode) || !v.is(v.nullable(folderStateSchema), state)) {
         throw damaged('a folder has an unknown mode or state');
       }
       const folder = new Folder(found.group(group), found.daemon(user, fingerprint), id);
       Object.assign(folder, { mode, name, token, revision, applied, seenAt, state, versions, evictedAt });
-      folder.hasHeld = hasHeld > 0;
       return added(folder, (one) => addFolder(found.state, one));
     },
     10,

@@ -35,7 +35,7 @@ const into = { parent: since(4, v.optional(countSchema)) };
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
 const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
 
-/** The log rules and the protocol that know a step's `publisher` and `former`. */
+/** The log rules and the protocol that know a step's `publisher`, `former` and `fallback`. */
 export const PUBLISHER_SINCE = 5;
 export const PUBLISHER_PROTOCOL = 6;
 
@@ -56,6 +56,8 @@ export const stepSchema = v.variant('op', [
     publisher: since(PUBLISHER_SINCE, v.optional(idSchema)),
     /** The content that this one is an edit of, if the group had lost it. It joins the path's past (`check_past`). */
     former: since(PUBLISHER_SINCE, v.optional(sha256Schema)),
+    /** The content is no edit of the current version. It takes that version's place because no computer is known to have it. */
+    fallback: since(PUBLISHER_SINCE, v.optional(v.literal(true))),
   }),
   /** Changes the attributes of a file without making a version. */
   v.strictObject({ op: v.literal('touch'), ...at, ...attributes }),
@@ -76,10 +78,11 @@ export const stepSchema = v.variant('op', [
 ]);
 export type CommitStep = v.InferOutput<typeof stepSchema>;
 
-/** The steps for trackers that know neither `publisher` nor `former`. */
+/** The steps for trackers that do not know `publisher`, `former` and `fallback`. */
 export function stepsBeforeRules5(steps: readonly CommitStep[]): CommitStep[] {
   return steps.map((step) => {
-    const { publisher: _publisher, former: _former, ...rest } = { publisher: null, former: null, ...step };
+    const filled = { publisher: null, former: null, fallback: null, ...step };
+    const { publisher: _publisher, former: _former, fallback: _fallback, ...rest } = filled;
     return rest;
   });
 }
@@ -89,7 +92,8 @@ export function stepBytes(step: CommitStep): number {
   const second = step.op === 'move' ? step.to : step.op === 'link' ? step.target : '';
   const bytes = 112 + 3 * (step.path.length + second.length);
   if (step.op === 'mkdir') return (step.former ?? []).reduce((sum, member) => sum + formerBytes(member), bytes);
-  return step.op === 'put' ? bytes + step.manifest.length + (step.publisher ? 80 : 0) + (step.former ? 48 : 0) : bytes;
+  if (step.op !== 'put') return bytes;
+  return bytes + step.manifest.length + (step.publisher ? 80 : 0) + (step.former ? 48 : 0) + (step.fallback ? 16 : 0);
 }
 
 /** An upper bound of what a member adds to a step's encoded size. */
@@ -231,6 +235,8 @@ export const changeSchema = v.strictObject({
   executable: v.boolean(),
   target: targetSchema,
   publisher: v.pipe(v.string(), v.maxLength(64)),
+  /** Of a version that stands in for a lost one: `began` of the version that it repeats, or its own for a new content. Since rules 5. */
+  fallback_to: v.optional(countSchema),
   /** Who holds the file's lock. */
   locked_by: v.optional(idSchema),
 });

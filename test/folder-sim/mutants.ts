@@ -34,7 +34,7 @@ const MUTANTS: readonly Mutant[] = [
     name: 'a deletion wins over an edit',
     start: 43,
     file: `${FOLDER}/core/reconcile.ts`,
-    find: 'row.base !== null && !isRemoteChanged && isBaseOf(row.base, remote);',
+    find: 'row.base !== null && !isRemoteChanged && (isBaseOf(row.base, remote) || isFallbackOf(row.base, remote));',
     replace: 'row.base !== null || (isRemoteChanged && false);',
   },
   {

@@ -93,7 +93,7 @@ export class Privacy {
   onPublished({ name, record }: Computer, path: string, hash: string): void {
     if (this.#texts.has(hash) && lastName(path) === PRIVATE_NAME)
       this.#sim.fail(`invariant 10: ${name} published ${path}, which a local rule had named`);
-    if (record.mode === 'receive' && !this.#losable.has(hash))
+    if (record.mode === 'receive' && !this.#losable.has(hash) && !this.#sim.trackers.hasFallenBackFrom(hash))
       this.#sim.fail(`invariant 2: the keeper ${name} published ${path}, which the group has not lost`);
   }
 }

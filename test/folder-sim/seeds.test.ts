@@ -133,6 +133,7 @@ const FOUND = {
   2401285: 'a held deletion is published although the only other copy was destroyed meanwhile',
   2440552: 'a held change of a directory into a file meets no fallback',
   11440584: 'a restarted watch serves a last copy whose new name cannot be published',
+  7480824: 'a file that replaces a version without a known holder leaves a conflict copy of it',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

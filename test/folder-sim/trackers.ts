@@ -338,13 +338,13 @@ export class Trackers {
         this.#unneeded.add(`${computer.name} ${hexOf(hash)}`);
     }
     if (commit.release.length > 0) this.#sim.deletions.onReleased(payload.steps, tree);
-    if (payload.steps.length > 0) this.#judge(computer, payload.steps, tree);
+    if (payload.steps.length > 0) this.#judge(computer, payload.steps, tree, commit.cursor?.revision ?? 0);
     this.onChanged();
     return result;
   }
 
   /** The oracles of one applied commit. @param before the group's tree. */
-  #judge(computer: Computer, steps: readonly LoggedStep[], before: readonly Change[]): void {
+  #judge(computer: Computer, steps: readonly LoggedStep[], before: readonly Change[], seenRevision: number): void {
     const sim = this.#sim;
     const { name } = computer;
     const shown = steps.map(describe);
@@ -380,12 +380,25 @@ export class Trackers {
       ({ path, hash }) => !confirmed.has(hash) && files.some((file) => file.path === path && hexOf(file.hash) !== hash),
     );
     const { guardWeight } = sim.scenario;
-    const bundled = before.flatMap(({ kind, hash }) =>
-      kind === 'bundle' ? sim.bundles.get(hexOf(hash))!.entries : [],
-    );
-    const count = files.length + bundled.filter(([, text]) => text !== null).length;
+    // The folder judges by the tree that it has read, and another computer may have deleted files since.
+    const count = Math.max(this.#fileCount(before), this.#fileCount(this.trees.get(seenRevision) ?? []));
     if (computer.record.mode === 'two-way' && isMass(overwrites.length * guardWeight, count * guardWeight))
       sim.fail(`the guard let ${name} overwrite ${overwrites.length} of ${count} files in one commit`);
+  }
+
+  /** Whether a fallback has taken the place of a version with this content. */
+  hasFallenBackFrom(hash: string): boolean {
+    const all = [...this.trees.values()].flat();
+    const isNext = (one: Change, next: Change) => next.id === one.id && next.version === one.version + 1;
+    return all.some((next) => next.fallback_to && all.some((one) => isNext(one, next) && hexOf(one.hash) === hash));
+  }
+
+  /** A bundle counts by its files. */
+  #fileCount(tree: readonly Change[]): number {
+    const bundled = tree.flatMap(({ kind, hash }) =>
+      kind === 'bundle' ? this.#sim.bundles.get(hexOf(hash))!.entries : [],
+    );
+    return tree.filter(({ kind }) => kind === 'file').length + bundled.filter(([, text]) => text !== null).length;
   }
 
   get revision(): number {

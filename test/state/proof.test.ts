@@ -216,19 +216,18 @@ test('replace_file keeps the executable bit since rules 4', () => {
   }
 });
 
-for (const [rules, states, expected] of [
-  [5, ['held'], 'new'],
-  [5, ['held', 'syncing'], 'new'],
-  [5, ['held', 'up_to_date', 'syncing'], 'old'],
-  [4, ['held'], 'old'],
-]) {
-  test(`rules ${rules}: a destroyed last copy leaves the ${expected} version after another folder was ${states}`, () => {
-    const { world, alice, bob } = team(rules);
-    for (const text of ['old', 'new']) alice.commit([alice.put('f', text)]);
-    for (const state of states) ok(attempt(world, bob, {}, state));
+for (const rules of [4, 5]) {
+  test(`rules ${rules}: a fallback is ${rules < 5 ? 'an ordinary version' : 'marked, and the lost version is not past'}`, () => {
+    const { world, alice } = team(rules);
+    const { revision } = alice.commit([alice.put('f', 'old')]);
+    alice.commit([alice.put('f', 'new')]);
+    alice.commit([], { release: ['new'] });
     world.state = restoreFrom(snapshotOf(world.state));
-    ok(attempt(world, alice, { release: [hashOf('new')] }));
-    assert.equal(alice.at('f')!.hash, hashOf(expected));
+    alice.commit([alice.move('f', 'g')]);
+    assert.equal([alice.at('g').fallback_to, alice.had('g', 'new')], rules < 5 ? [undefined, true] : [revision, false]);
+    alice.commit([alice.remove('g')]);
+    ok(world.run('alice', 'restore_file', { group_id: 'g', file_name: 'g', version: null }));
+    assert.is(alice.at('g').fallback_to, undefined);
   });
 }
 

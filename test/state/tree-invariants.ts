@@ -146,7 +146,8 @@ function checkDirectory(
   assert.equal(directory.row.depth, Math.max(...below.map(levelsDown)));
   const lengthOf = ({ prefix }: Directory) => Buffer.byteLength(storedName(prefix));
   assert.equal(directory.row.bytes, Math.max(...below.map(lengthOf)) - lengthOf(directory));
-  assert.equal(directory.row.climb, Math.max(0, ...inside.map(({ row, dir }) => row!.climb - levelsDown(dir))));
+  const links = inside.filter(({ kind }) => kind === 'link');
+  assert.equal(directory.row.climb, Math.max(0, ...links.map(({ row, dir }) => row!.climb - levelsDown(dir))));
 }
 
 function checkVersion(state: State, file: Entry): void {

@@ -298,7 +298,7 @@ export class Entries {
     const kind = row.stage === 2 ? 'version' : (ENTRY_KINDS[row.kind] as TallyKind);
     const metadata = row.hash === '' ? entrySizeOf(row) : metadataSizeOf({ pieceCount: row.piece_count });
     tallies.count(directory, { sharers, kind, owner }, size, metadata, by);
-    if (row.climb > 0) directories.reshape(directory);
+    if (row.target !== '' && row.climb > 0) directories.reshape(directory);
   }
 
   #count(entry: Entry, by: 1 | -1): void {

@@ -55,7 +55,7 @@ export const ENTRIES = {
     hash: 'hex',
     sha1: 'hex',
     target: 'text',
-    /** How many `..` lead a symlink's target. */
+    /** Symlink: how many `..` lead its target. File: `fallbackTo`, which shares the column so that released state files keep their format. */
     climb: 'count',
     past: 'text',
   },
@@ -118,6 +118,8 @@ export class Entry implements Attributes {
   removed = false;
   /** Log index at which it became current; 0 if it was retired before rules 3. */
   began = 0;
+  /** Since rules 5, of a version that stands in for a lost one: `began` of the version that it repeats, or its own for a new content. Otherwise 0. */
+  fallbackTo = 0;
   mtime: number | null = null;
   executable = false;
   /** `hidden`, as of the time at which it was published or moved by itself. */
@@ -212,7 +214,7 @@ export function rowOf(entry: Entry): RowOf<typeof ENTRIES> {
     hash: content.manifestHash,
     sha1: content.sha1,
     target,
-    climb: target === '' ? 0 : target.split('/').filter((name) => name === '..').length,
+    climb: target === '' ? entry.fallbackTo : target.split('/').filter((name) => name === '..').length,
     past: entry.past,
     manifest: entry.manifest,
     tree_size: entry.treeSize ?? 0,
@@ -239,6 +241,7 @@ export function entryOfRow(state: State, row: EntryRow): Entry {
   entry.retiredAt = row.retired_at;
   entry.removed = row.removed;
   entry.began = row.began;
+  entry.fallbackTo = row.climb;
   entry.mtime = unpackTime(row.mtime);
   entry.executable = row.executable;
   entry.wasHidden = row.hidden;

@@ -147,8 +147,6 @@ export class Folder extends StateRecord implements FolderKey {
   versions = 0;
   /** The log index of its latest eviction on proof. */
   evictedAt = 0;
-  /** Since rules 5: its guard has held changes, and it has not come to rest since. */
-  hasHeld = false;
 
   constructor(group: Group, daemon: Daemon, id: string) {
     super();
@@ -160,7 +158,7 @@ export class Folder extends StateRecord implements FolderKey {
   row(): Row {
     const { group, daemon, id, mode, name, token, revision, applied, seenAt } = this;
     const fields = [group.id, daemon.user.id, daemon.fingerprint, id, mode, name, token, revision, applied, seenAt];
-    return [TABLE.folder, ...fields, this.state ?? '', this.versions, this.evictedAt, ...(this.hasHeld ? [1] : [])];
+    return [TABLE.folder, ...fields, this.state ?? '', this.versions, this.evictedAt];
   }
 }
 

@@ -259,6 +259,7 @@ function changeOf(entry: Entry): Change {
     executable: entry.executable,
     target: entry.target,
     publisher: kind === 'directory' ? '' : (entry.publisher?.id ?? ''),
+    ...(entry.fallbackTo > 0 && { fallback_to: entry.fallbackTo }),
     ...(lock && { locked_by: lock.user.id }),
   };
 }

@@ -91,10 +91,13 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
   return { past };
 }
 
-/** Whether the version ended because its last copy left with a member. Nobody replaced or deleted it, so that copy is no old one. */
-function wasLost(state: State, { group, dir, leaf, began, retired }: File): boolean {
+/** Whether the version ended because it lost its last holder. Nobody replaced or deleted it, so a copy of it is no old one. */
+function wasLost(state: State, { group, dir, leaf, began, retired, version }: File): boolean {
+  const current = state.entries.current({ dir, leaf });
+  const next = state.entries.versions({ dir, leaf }).find((later) => later.retired > retired) ?? current;
+  if (next?.version === version + 1 && next.fallbackTo > 0) return true;
   // The history has the name that the file had then. Versions move with their entry, and only that has an id.
-  const span = state.spans.ofEntry(group, state.entries.current({ dir, leaf })?.id ?? 0, retired - 1);
+  const span = state.spans.ofEntry(group, current?.id ?? 0, retired - 1);
   const names = new Set([flatPrefixAt(state, dir, retired) + leaf]);
   if (span) names.add(flatPrefixAt(state, state.directories.get(span.dir), retired) + span.name);
   for (const name of names) {

@@ -4,6 +4,7 @@
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
 import { CROWD_SINCE, JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
+import { withoutPast } from '../base/past-contents.ts';
 import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
@@ -14,6 +15,9 @@ import { countsForEviction, countsWithoutProof } from './confirmers.ts';
 import { hasFolder } from './folders.ts';
 import { isReleasing, twinsOrJob } from './holding-jobs.ts';
 import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
+
+/** The log rules that brought `Entry.fallbackTo`. */
+const FALLBACK_MARK_SINCE = 5;
 
 /** How many current versions the user's daemons may share in all. */
 export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {
@@ -184,9 +188,17 @@ export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): 
     .at(-1);
   if (held === undefined) return false;
   const next = succeed(tx, file, held.content, { id: held.by }, file.publisher, held);
+  // A version that was retired before rules 3 has no `began`.
+  markFallback(tx.state, next, file, held.fallbackTo || held.began || 1);
   const { size, manifestHash } = next.content;
   const content = { version: next.version, size, manifest_hash: fromHex(manifestHash) };
   tx.emit({ type: 'file_restored', ...placeOf(next), user_id: cause.id, ...content });
   makeRoom(tx.state, next);
   return true;
+}
+
+/** No user has seen the lost version and replaced it, so a folder that still has it keeps it. @param fallbackTo as in `Entry`. */
+export function markFallback(state: State, file: File, lost: File, fallbackTo: number): void {
+  if (state.version < FALLBACK_MARK_SINCE) return;
+  state.entries.update(file, { fallbackTo, past: withoutPast(file.past, lost.content.manifestHash) });
 }

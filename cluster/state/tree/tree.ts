@@ -115,7 +115,13 @@ export function makeFileEntry(state: State, file: File): EntryChange {
     for (const empty of [before, ...descendantsOf(state, before)].reverse()) removeEntry(state, empty);
   }
   makeParents(state, file, { maker: file.publisher, origin: file.mtime === null ? 0 : state.index });
-  return { began: state.index, origin: file.version, past: clearPlace(state, file), ...newIdentity(state, file.group) };
+  return {
+    began: state.index,
+    fallbackTo: 0,
+    origin: file.version,
+    past: clearPlace(state, file),
+    ...newIdentity(state, file.group),
+  };
 }
 
 /** Ends the span of a listed version. @returns the fields with which the next version continues its entry. */

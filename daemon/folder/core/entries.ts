@@ -35,6 +35,8 @@ export interface Remote {
   readonly id: number;
   /** In a base it may be UNCONFIRMED. */
   readonly began: number;
+  /** Of a version that stands in for a lost one: the revision that published its content. */
+  readonly fallbackTo?: number | undefined;
   readonly version: number;
   readonly size: number;
   readonly mtimeMs: number | null;
@@ -106,8 +108,8 @@ export interface Marks {
   readonly lost?: LostEntry | undefined;
   /** The file went back to the group's text in commits that a restore has lost. A new revision keeps the texts in between from replacing it. */
   readonly reverted?: true | undefined;
-  /** The group came back to this text from one that this folder never had, by a revert or because that one was lost. */
-  readonly relisted?: true | undefined;
+  /** The group's content that the local file is to replace only because no computer is known to have it. */
+  readonly fallbackFor?: string | undefined;
   /** The trackers confirmed that it is an old copy, or the user has undone the change. */
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */
@@ -212,6 +214,12 @@ export function isDelayedEviction({ code }: Problem): boolean {
 /** Whether the local entry is unchanged since the group had it, before a restore or a member's leaving. */
 export function isLostCopy({ local, marks }: Row): boolean {
   return marks.lost !== undefined && isSame(local, marks.lost);
+}
+
+/** Whether the group has put the base's content or an earlier one in place of a lost version. No user has made that change. */
+export function isFallbackOf(base: Base | null, remote: Remote | null): boolean {
+  if (!remote?.fallbackTo || !base || base.remote.began <= 0 || base.remote.id !== remote.id) return false;
+  return remote.fallbackTo <= (base.remote.fallbackTo ?? base.remote.began);
 }
 
 /** Whether the group has the text of a lost file, but perhaps as an earlier version. */

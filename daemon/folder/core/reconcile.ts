@@ -12,6 +12,7 @@ import {
   hasTimeOf,
   IMPORTED,
   isAsBundled,
+  isFallbackOf,
   isIdentical,
   isLitter,
   isLostCopy,
@@ -21,7 +22,6 @@ import {
   isUnpacking,
   isWithdrawn,
   type Local,
-  lastingMarks,
   mayBeReverted,
   mtimeMsOf,
   NO_LOCAL,
@@ -76,7 +76,9 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   if (local && marks.unverified) return recordFormer(row, local) ?? { op: 'ask' };
 
   const isLocalChanged = !isSame(local, base?.local) || followsUnpacking(situation);
-  const isRemoteChanged = !isSame(remote, base?.remote);
+  // A fallback does not undo the deletion of a file, or its change into a directory.
+  const isOverruled = base?.local.kind === 'file' && local?.kind !== 'file' && isFallbackOf(base, remote);
+  const isRemoteChanged = !isSame(remote, base?.remote) && !isOverruled;
   if (policy.mode === 'send') return sendOnly(situation, isLocalChanged, isRemoteChanged);
   if (!local) return missingHere(situation, remote!, isRemoteChanged);
   if (marks.corrupt && remote) return pull(situation, 'unshared');
@@ -101,20 +103,10 @@ export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: numbe
   if (isSame(base.remote, remote)) return base;
   // The group went back to an entry that the base had replaced. A later one may be a newer text that somebody has published again.
   // `listedRevision` comes from a clock that may have gone back, so the base's own revision bounds it.
-  const isOlder = remote.kind === base.remote.kind && remote.revision <= Math.min(listedRevision, base.remote.revision);
-  return isOlder || hasFallenBack(row, base, remote) ? baseOfEdit(remote) : null;
-}
-
-/**
- * In the same log, only a fallback follows a version without making it past. If the base was a fallback too, the second one may have brought
- * the newer text back, so any sign of that leaves both.
- */
-function hasFallenBack(row: Row, base: Base, remote: Remote): boolean {
-  const { id, version, began, mtimeMs } = base.remote;
-  if (row.marks.relisted || (remote.mtimeMs ?? 0) > (mtimeMs ?? 0)) return false;
-  return (
-    began > 0 && isSame(row.local, base.local) && isLostCopy(row) && remote.id === id && remote.version === version + 1
-  );
+  // A fallback is as old as the version that it repeats.
+  const known = Math.min(listedRevision, base.remote.fallbackTo ?? base.remote.revision);
+  const written = (remote.id === base.remote.id && remote.fallbackTo) || remote.revision;
+  return remote.kind === base.remote.kind && written <= known ? baseOfEdit(remote) : null;
 }
 
 /** A crashed run has installed an entry that the group may have lost since. The row becomes what it would be had that run recorded it. */
@@ -214,18 +206,11 @@ function agree(situation: Situation, local: Local, remote: Remote): Step {
     return { op: 'touch', executable: executableOf(row, local) };
   const attributes = local.kind === 'file' ? mergeAttributes(situation, local, remote) : null;
   if (attributes) return attributes;
-  if (!row.base || !isIdentical(row.base.local, local) || !isIdentical(row.base.remote, remote)) {
-    const marks = isRelisted(row, remote) && ({ ...lastingMarks(row.marks), relisted: true } as const);
-    return { op: 'record', base: { local, remote }, ...(marks && { marks }) };
-  }
+  if (!row.base || !isIdentical(row.base.local, local) || !isIdentical(row.base.remote, remote))
+    return { op: 'record', base: { local, remote } };
   if (policy.mode === 'send' || policy.want(row) !== 'evict') return rest('synced');
   if (hasContent(local)) return rest('leaving');
   return local.kind === 'directory' ? deleteDirectory(situation) : { op: 'delete' };
-}
-
-function isRelisted({ base, marks }: Row, remote: Remote): boolean {
-  if (!base || base.remote.began <= 0 || base.remote.id !== remote.id || !isSame(base.remote, remote)) return false;
-  return marks.relisted === true || (remote.began > base.remote.began && remote.version > base.remote.version + 1);
 }
 
 function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remote): Step | null {
@@ -262,7 +247,8 @@ function executableOf({ base, remote }: Row, local: Local): boolean {
 function missingHere(situation: Situation, remote: Remote, isRemoteChanged: boolean): Step {
   const { row, view, policy } = situation;
   // An edit survives a deletion, and so does a version that was restored since the base.
-  const isGone = row.base !== null && !isRemoteChanged && isBaseOf(row.base, remote);
+  const isGone =
+    row.base !== null && !isRemoteChanged && (isBaseOf(row.base, remote) || isFallbackOf(row.base, remote));
   const isByUser = isGone && (!row.marks.interrupted || isRenamed(row, view));
   const isDeleted = isByUser && policy.mode === 'two-way' && !policy.isReader;
   if (policy.want(row) === 'evict' && !(isDeleted && isRenamed(row, view)))

@@ -323,16 +323,4 @@ for (const [[base, local, remote], isPast, expected, isGroupOlder] of ASKED) {
   });
 }
 
-for (const [remote, relisted, expected] of [
-  ['v3@1', undefined, 'put'],
-  ['v3@3', undefined, 'pull f (conflict)'],
-  ['v3@1', true, 'pull f (conflict)'],
-]) {
-  test(`a ${relisted ? 'relisted' : 'lost'} version meets its fallback ${remote} → ${expected}`, () => {
-    const marks = { lost: { kind: 'file', content: 'v2', publisher: 'ann' }, relisted };
-    const base = baseAfterAsking(rowOf('f', ['v2@2', 'v2@2', remote, { marks }]), false, 0);
-    assert.is(decide({ f: ['v2@2', 'v2@2', remote, { base }] }), expected);
-  });
-}
-
 test.run();

@@ -15,12 +15,13 @@ import type { Daemon, Group, User } from '../../model/records.ts';
 import { Folder, PROOF_SINCE } from '../../model/tree-records.ts';
 import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
 import { isForked } from '../../tree/cursors.ts';
-import { addFolder, foldersOf, folderToDrop, receives, removeFolder } from '../../tree/folders.ts';
+import { addFolder, folderToDrop, receives, removeFolder } from '../../tree/folders.ts';
 import {
   fallBack,
   hold,
   inheritHolders,
   isProven,
+  markFallback,
   mayEvict,
   release,
   shareLimitOf,
@@ -38,9 +39,6 @@ import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
 
 type Commit = Payloads['commit'];
-
-/** Since these rules, a release causes no fallback while the guard holds another folder. */
-const HELD_FALLBACK_SINCE = 5;
 
 export const commitRules = {
   commit(tx, commit) {
@@ -81,7 +79,6 @@ export const commitRules = {
     Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state: own });
     folder.versions = own === null ? 0 : (report.versions ?? 0);
     folder.evictedAt = own === null ? 0 : hasEvicted ? tx.index : folder.evictedAt;
-    folder.hasHeld = state.version >= HELD_FALLBACK_SINCE && hasHeldAfter(folder, own);
     const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
     tx.emit({ type: 'committed', group_id: group.id, ...author, steps: commit.steps.length, reported });
     return { outcome: 'applied', revision, is_new: known === undefined, kept };
@@ -171,7 +168,9 @@ export function putVersion(
   } else if (file.content.manifestHash === content.manifestHash) {
     touch(tx, file, step);
   } else {
+    const before = file;
     file = succeed(tx, file, content, daemon.user, file.publisher, { ...attributes, hidden: file.hidden });
+    if (step.fallback) markFallback(tx.state, file, before, file.began);
     tellVersion(tx, 'file_replaced', file, daemon);
     makeRoom(tx.state, file);
   }
@@ -205,8 +204,7 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   }
   // After all releases, so that no version is chosen that the same commit releases.
   const released = [...new Set(commit.release.map(toHex))];
-  if (released.length === 0) return kept;
-  const fallsBack = commit.folder.mode === 'two-way' && !commit.ignored && !hasHeldFolder(tx, group, daemon);
+  const fallsBack = commit.folder.mode === 'two-way' && !commit.ignored;
   const last = released.flatMap((hash) => release(tx, group, daemon, hash, fallsBack));
   if (!fallsBack) return kept;
   // A job decides about its own files, and one that is still adding a holder leaves none of them lost.
@@ -218,18 +216,6 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   for (const file of lost)
     if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
   return kept;
-}
-
-/** Confirmed changes are still unpublished until the folder comes to rest. */
-function hasHeldAfter({ hasHeld }: Folder, reported: Folder['state']): boolean {
-  return (
-    reported === 'held' || (hasHeld && (reported === 'syncing' || reported === 'paused' || reported === 'missing'))
-  );
-}
-
-/** Whether another computer has changes that its guard has held. One of them may delete the file, and a fallback would then undo that deletion. */
-function hasHeldFolder({ state }: Transaction, group: Group, daemon: Daemon): boolean {
-  return foldersOf(state, group).some((one) => one.hasHeld && one.mode === 'two-way' && one.daemon !== daemon);
 }
 
 function wentBack(): MtError {

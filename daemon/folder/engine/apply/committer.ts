@@ -242,7 +242,8 @@ export class Committer {
       }
       if (isFeedOlder) delete db.progress.isRemoteExact;
       const { path, base, isNewVersion } = effect;
-      const applied = base && isNewVersion ? { ...base, remote: { ...base.remote, began: revision } } : base;
+      const applied =
+        base && isNewVersion ? { ...base, remote: { ...base.remote, began: revision, fallbackTo: undefined } } : base;
       trees.update(path, {
         base: applied,
         ...(isFeedOlder && { remote: applied?.remote ?? null }),

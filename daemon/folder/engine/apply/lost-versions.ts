@@ -36,7 +36,8 @@ export async function findLosses(space: Workspace, rows: readonly Row[]): Promis
 }
 
 /**
- * Names each loss. A local edit takes the place of a version that is gone, since there are no bytes for a conflict copy.
+ * Names each loss. A local edit takes the place of a version that is gone, since there are no bytes for a conflict copy. A computer that
+ * has them after all makes one.
  * @returns whether that happened. @throws MtError
  */
 export async function resolveLost(space: Workspace, rows: readonly Row[]): Promise<boolean> {
@@ -55,7 +56,7 @@ export async function resolveLost(space: Workspace, rows: readonly Row[]): Promi
     ) {
       trees.update(path, {
         base: baseOfEdit(remote!),
-        marks: { ...marks, replacedWhileOpen: undefined },
+        marks: { ...marks, replacedWhileOpen: undefined, fallbackFor: remote!.content },
         problem: null,
         state: 'dirty',
       });

@@ -132,10 +132,12 @@ export class Publisher {
         const publisher = !remote && isLostCopy(row) && row.marks.lost!.publisher;
         const credit = publisher && publisher !== this.#space.userId && { publisher };
         const former = isEditOfLost(row) && { former: hashBytesOf(row.marks.lost!.content) };
+        const fallback = remote && row.marks.fallbackFor === remote.content && ({ fallback: true } as const);
+        const origin = { ...credit, ...former, ...fallback };
         return {
           paths,
           effect,
-          step: { op: 'put', ...attributes, ...into, ...credit, ...former, manifest: this.#manifestOf(row) },
+          step: { op: 'put', ...attributes, ...into, ...origin, manifest: this.#manifestOf(row) },
         };
       }
       case 'mkdir': {

@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../system/hex.ts';
-import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Mode } from '../../core/steps.ts';
@@ -12,7 +11,7 @@ import { GroupReplaced } from '../../rules/failures.ts';
 import { keepLostRules } from '../../rules/kept-rules.ts';
 import { anchorOverRestore, anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
 import { moveRemoteBelow } from '../apply/rebase.ts';
-import { isUnapplied, setRemote } from '../workspace/remote-tree.ts';
+import { isUnapplied, lostOf, setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { noteIfOnlyArchived } from './lost-in-archive.ts';
 
@@ -135,7 +134,8 @@ function remoteOf(change: Change): Remote | null {
   const { kind, revision, id, began, version, size, executable, publisher } = change;
   if (kind === 'removed') return null;
   const content = change.hash ? hexOf(change.hash) : change.target;
-  return { kind, content, revision, id, began, version, size, mtimeMs: change.mtime_ms, executable, publisher };
+  const remote = { kind, content, revision, id, began, version, size, mtimeMs: change.mtime_ms, executable, publisher };
+  return change.fallback_to ? { ...remote, fallbackTo: change.fallback_to } : remote;
 }
 
 /** Before the feed tells everything below this directory again. The base stays trusted. */
@@ -207,18 +207,6 @@ function formerIncomingOf(row: Row, listedAtMs: number | undefined, mode: Mode):
     ...(isUnapplied(row) ? [{ remote: row.remote!, listedAtMs }] : []),
   ].filter(({ remote }) => remote.kind !== 'directory' || mode === 'receive');
   return entries.length > 0 ? entries : undefined;
-}
-
-/** A keeper's outdated copy counts too: the trackers may have lost what they knew of it, and it would then pass for an edit. */
-function lostOf(
-  { trees, record: { mode } }: Workspace,
-  { path, base, marks }: Row,
-  isOtherLog: boolean,
-): Marks['lost'] {
-  if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
-  const { kind, content, publisher, began } = base.remote;
-  const above = !isOtherLog && ancestorsOf(path, trees).flatMap((directory) => directory.base?.remote.id ?? []);
-  return { kind, content, publisher, ...(began > 0 && { began }), ...(above && { above }) };
 }
 
 /** Has every content declared again for which the trackers count this daemon. @throws MtError */

@@ -34,11 +34,10 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
   const past = [...(await trackers.checkPast(questions))];
   if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(space, questions, past);
   const revisions = await revisionsWhenListed(space, asked);
-  const fallbacks = await possibleFallbacks(space, asked);
   const unpacked = await unpackedInGroup(space, asked.filter(isUnpackedOnBoth));
   for (const [index, { path }] of asked.entries()) {
     const row = trees.get(path);
-    const listedRevision = fallbacks.has(path) ? 0 : (revisions.get(row.marks.listedAtMs) ?? 0);
+    const listedRevision = revisions.get(row.marks.listedAtMs) ?? 0;
     if (mayBeReverted(row)) {
       const reverted = row.remote!.revision <= listedRevision || undefined;
       trees.update(path, { marks: { ...row.marks, unverified: undefined, reverted }, state: 'dirty' });
@@ -68,12 +67,12 @@ function questionOf({ db }: Workspace, row: Row): Question {
   const { path, base, marks } = row;
   const local = !row.local || isUnpackedHere(row) ? base!.local : row.local;
   const wasListed = isSame(local, base?.local) || isLostCopy(row);
-  // What may be a fallback does not undo a deletion that came after the restore.
-  const began = marks.relisted && !row.remote ? 0 : (marks.lost?.began ?? 0);
   return {
     path,
     hash: hasContent(local) ? hashBytesOf(local!.content) : null,
-    ...(marks.listedAtMs && db.progress.cursor && wasListed && { listed_at: marks.listedAtMs, began }),
+    ...(marks.listedAtMs &&
+      db.progress.cursor &&
+      wasListed && { listed_at: marks.listedAtMs, began: marks.lost?.began ?? 0 }),
   };
 }
 
@@ -88,21 +87,6 @@ async function revisionsWhenListed(
       revisions.set(marks.listedAtMs, await trackers.revisionAt(marks.listedAtMs - 1));
   }
   return revisions;
-}
-
-/**
- * The paths at which the group had gone back to a text that its present log knows too. If that was a fallback and no revert, the later
- * text is the newer one, so neither replaces the other.
- */
-async function possibleFallbacks({ trackers }: Workspace, asked: readonly Row[]): Promise<Set<string>> {
-  const rows = asked.filter(
-    (row) => row.marks.relisted && hasContent(row.base?.local ?? null) && row.remote && !mayBeReverted(row),
-  );
-  if (rows.length === 0) return new Set();
-  const past = await trackers.checkPast(
-    rows.map(({ path, base }) => ({ path, hash: hashBytesOf(base!.local.content) })),
-  );
-  return new Set(rows.flatMap(({ path }, index) => (past[index] ? path : [])));
 }
 
 /** The paths at which the group's directory may have come from unpacking the base's bundle. One that began after the bundle's end has not. */

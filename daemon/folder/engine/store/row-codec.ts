@@ -32,7 +32,19 @@ const AS_IN_BASE = '=';
 const INACTIVE: ReadonlySet<RowState> = new Set(['synced', 'ignored', 'unselected', 'lingering']);
 
 type LocalTuple = [Local['kind'], string, string, number, string, string, number, string, string?];
-type RemoteTuple = [Remote['kind'], string, number, number, number, number, number, number | null, number, string];
+type RemoteTuple = [
+  Remote['kind'],
+  string,
+  number,
+  number,
+  number,
+  number,
+  number,
+  number | null,
+  number,
+  string,
+  number?,
+];
 
 /** The JSON path of the remote entry's revision in the column `base`. */
 export const BASE_REVISION = '$[1][2]';
@@ -56,7 +68,7 @@ export function unpackLocal([
 }
 
 function packRemote(r: Remote): RemoteTuple {
-  return [
+  const tuple: RemoteTuple = [
     r.kind,
     r.content,
     r.revision,
@@ -68,11 +80,25 @@ function packRemote(r: Remote): RemoteTuple {
     Number(r.executable),
     r.publisher,
   ];
+  if (r.fallbackTo) tuple.push(r.fallbackTo);
+  return tuple;
 }
 
 function unpackRemote(tuple: RemoteTuple): Remote {
-  const [kind, content, revision, id, began, version, size, mtimeMs, executable, publisher] = tuple;
-  return { kind, content, revision, id, began, version, size, mtimeMs, executable: executable === 1, publisher };
+  const [kind, content, revision, id, began, version, size, mtimeMs, executable, publisher, fallbackTo] = tuple;
+  const remote = {
+    kind,
+    content,
+    revision,
+    id,
+    began,
+    version,
+    size,
+    mtimeMs,
+    executable: executable === 1,
+    publisher,
+  };
+  return fallbackTo ? { ...remote, fallbackTo } : remote;
 }
 
 export function keyOf(path: string): [parent: string, name: string] {
