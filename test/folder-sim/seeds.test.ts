@@ -134,6 +134,7 @@ const FOUND = {
   2440552: 'a held change of a directory into a file meets no fallback',
   11440584: 'a restarted watch serves a last copy whose new name cannot be published',
   7480824: 'a file that replaces a version without a known holder leaves a conflict copy of it',
+  11500854: 'an unchanged file of an item makes no conflict copy when its folder is synced again',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

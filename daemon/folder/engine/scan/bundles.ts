@@ -6,7 +6,7 @@ import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { hashBytes, hashedFrom } from '../../../disk/hash-bytes.ts';
 import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
 import type { Base, Local, Row } from '../../core/entries.ts';
-import { assumedRemote, BUNDLED, IMPORTED, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
+import { assumedRemote, BUNDLED, IMPORTED, isSame, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
 import type { Member } from '../store/contents.ts';
 import { extrasIn, extrasTest, membersOf } from '../workspace/bundle-contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -96,7 +96,7 @@ export class Bundles {
    * Without the hashes, only the trackers can tell which files the group has deleted or edited. The others count as new.
    * @param wasAsked after a restore or a departure, the trackers have confirmed that their directory succeeds the bundle.
    */
-  unbundle({ path, base, local, marks: { outdated } }: Row, wasAsked = false): void {
+  unbundle({ path, base, local, marks: { outdated, lost } }: Row, wasAsked = false): void {
     const { trees, contents, policy } = this.#space;
     const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
     if (contents.lacksMembers(base!.local.content)) this.#doubtMembers(path, base!.local.content);
@@ -108,8 +108,9 @@ export class Bundles {
       if (row.marks.unpacked) trees.update(row.path, { marks: { ...row.marks, unpacked: undefined }, state: 'dirty' });
       if (row.base) continue;
       const isIgnored = policy.ignoredBy(row.path, member[1] === 'directory') !== null;
-      // The trackers know only the bundle, so their answer about it stands for its files.
-      const isVerified = began === BUNDLED || outdated;
+      // The trackers know only the bundle, so their answer about it stands for its files. A file that equals a trusted base needs none.
+      const isVerified =
+        began === BUNDLED || outdated || (!lost && isSame(row.local, { kind: member[1], content: member[2] }));
       const marks = isVerified ? { ...row.marks, unverified: undefined } : row.marks;
       trees.update(row.path, { base: baseOfMember(member, isIgnored ? UNCONFIRMED : began), marks, state: 'dirty' });
     }
