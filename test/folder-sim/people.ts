@@ -114,7 +114,8 @@ export class Purges {
       before.some((version) => version.hash === hash) && !others.some((version) => version.hash === hash);
     for (const [, node] of sim.computers.flatMap(filesOn))
       if (isPurged(hashOf(node.text))) {
-        this.barred.set(node, node.text);
+        // An empty file discloses nothing, and a power cut can empty any file.
+        if (node.text !== '') this.barred.set(node, node.text);
         // A restore may list it again.
         sim.ledger.onPurged(node.text);
       }
