@@ -1,6 +1,7 @@
 // Scripted cases about last copies: who confirms one, snapshots, members who leave, and the safeguards of an eviction.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { TestFolder } from '../state/folder.ts';
 import { ok } from '../state/world.ts';
 import { takeSnapshot } from './rewinds.ts';
 import { type Desk, type Script, scripted } from './script.ts';
@@ -190,5 +191,31 @@ play('an unpublished deletion ends when its file leaves with the last copy', { f
   await ann.configure({ isPaused: false });
   assert.equal([ann.content(), bob.content()], [{ f: 'text' }, { f: 'text' }]);
 });
+
+for (const renames of [['d/f g'], ['d/f d/g', 'd/g h'], ['d e'], ['d e', 'e/f g'], ['d/f d/g', 'd e']]) {
+  for (const isPurged of [false, true]) {
+    play(
+      `a last copy that left after mv ${renames} ${isPurged ? 'stays purged' : 'returns'}`,
+      { 'd/k': 'kept' },
+      async ({ sim, ann, bob }) => {
+        ann.computer.kill();
+        bob.write({ 'd/f': 'only' });
+        await sim.rest();
+        bob.computer.kill();
+        const owner = new TestFolder(sim.trackers.world, 'owner');
+        sim.trackers.world.at = sim.tick();
+        for (const rename of renames) owner.commit([owner.move(...rename.split(' '))]);
+        sim.trackers.onChanged();
+        const { path } = sim.trackers.tree().find(({ publisher }) => publisher === 'bob');
+        sim.lastCopies.removeMember(bob.computer);
+        if (isPurged) assert.ok(sim.purges.purge(path));
+        sim.trackers.admit('bob');
+        for (const { computer } of [ann, bob]) computer.start();
+        await sim.rest();
+        assert.equal(Object.values(ann.content()).filter(Boolean).sort(), isPurged ? ['kept'] : ['kept', 'only']);
+      },
+    );
+  }
+}
 
 test.run();

@@ -74,6 +74,13 @@ export class Spans {
     return this.table.first('id', condition, number, id, revision);
   }
 
+  /** The latest places at which the entry had this content. */
+  placesOf({ number }: Group, id: number, hash: string): Place[] {
+    const condition = 'id > 0 AND tree = ? AND id = ? AND hash = unhex(?) ORDER BY revision DESC LIMIT 256';
+    const spans = this.table.select('id', condition, number, id, hash);
+    return spans.map(({ dir, name }) => ({ dir: this.#state.directories.get(dir), leaf: name }));
+  }
+
   /** Whether a snapshot needs this content at a place that has changed since. */
   isPinned(group: Group, hash: string): boolean {
     if (group.counts.pinnedSpans === 0) return false;

@@ -259,13 +259,18 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
 export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, hasLeft: boolean): void {
   if (isProtectedFrom(file, user)) return;
   const { state } = tx;
-  const { dir, leaf, content, version } = file;
+  const { group, id, dir, leaf, content, version } = file;
   const isLost = hasLeft && state.version >= CONFIRMERS_SINCE;
   if (isLost) tx.emit({ type: 'file_lost', ...placeOf(file), user_id: user.id, version });
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
-  if (!(hasLeft && fallBack(tx, file, user))) dropAndPrune(tx, file, 'last_share', hasLeft);
-  const next = isLost ? state.entries.current({ dir, leaf }) : undefined;
-  if (next) state.entries.update(next, { past: withoutPast(next.past, content.manifestHash) });
+  if (hasLeft && fallBack(tx, file, user)) return;
+  // That folder may have missed a rename, and no version is left from which `check_past` could tell.
+  const places = isLost ? [{ dir, leaf }, ...state.spans.placesOf(group, id, content.manifestHash)] : [];
+  dropAndPrune(tx, file, 'last_share', hasLeft);
+  for (const place of places) {
+    const entry = state.entries.current(place);
+    if (entry) state.entries.update(entry, { past: withoutPast(entry.past, content.manifestHash) });
+  }
 }
 
 /** The change feed names the publisher of a current version. */
