@@ -199,4 +199,20 @@ for (const taken of ['d', 'd/x']) {
   });
 }
 
+test('a moved file that cannot return is not overwritten either', async () => {
+  const { run, alice, bob } = setUp();
+  const { revision } = alice.commit([alice.put('x'), alice.put('y')]);
+  alice.commit([alice.move('y', 'z')]);
+  alice.commit([alice.move('x', 'y')]);
+  bob.commit([bob.put('x', 'of bob')]);
+  const { skipped } = await run('alice', { to: { revision }, by: 'alice' });
+  assert.equal(
+    [skipped, alice.picture()],
+    [
+      ['x', 'y'],
+      ['x v1', 'y v1', 'z v1'],
+    ],
+  );
+});
+
 test.run();

@@ -63,8 +63,11 @@ export function planRewind(differences: readonly Difference[]): RewindPlan {
     }
     // A moved file that cannot return keeps its present name.
     const blockedIds = new Set([...skipped].map(({ before }) => before?.id));
-    for (const one of wanted)
-      if (one.before === null && isFileNow(one) && blockedIds.has(one.now!.id)) wanted.delete(one);
+    for (const one of wanted) {
+      if (!isFileNow(one) || !blockedIds.has(one.now!.id)) continue;
+      if (one.before === null) wanted.delete(one);
+      else skip(one);
+    }
   }
 
   const removals = new Map([...wanted].filter(({ before }) => before === null).map((one) => [one.now!.id, one]));
