@@ -74,7 +74,12 @@ export const stepSchema = v.variant('op', [
   /** Moves an entry with its versions, and a directory with its descendants. Nothing may exist at `to`. */
   v.strictObject({ op: v.literal('move'), ...at, ...into, to: groupPathSchema }),
   /** A directory must be empty. */
-  v.strictObject({ op: v.literal('remove'), ...at }),
+  v.strictObject({
+    op: v.literal('remove'),
+    ...at,
+    /** The content that the user has deleted, if the group had lost it. */
+    former: since(PUBLISHER_SINCE, v.optional(sha256Schema)),
+  }),
 ]);
 export type CommitStep = v.InferOutput<typeof stepSchema>;
 
@@ -92,7 +97,7 @@ export function stepBytes(step: CommitStep): number {
   const second = step.op === 'move' ? step.to : step.op === 'link' ? step.target : '';
   const bytes = 112 + 3 * (step.path.length + second.length);
   if (step.op === 'mkdir') return (step.former ?? []).reduce((sum, member) => sum + formerBytes(member), bytes);
-  if (step.op !== 'put') return bytes;
+  if (step.op !== 'put') return step.op === 'remove' && step.former ? bytes + 48 : bytes;
   return bytes + step.manifest.length + (step.publisher ? 80 : 0) + (step.former ? 48 : 0) + (step.fallback ? 16 : 0);
 }
 
@@ -237,6 +242,8 @@ export const changeSchema = v.strictObject({
   publisher: v.pipe(v.string(), v.maxLength(64)),
   /** Of a version that stands in for a lost one: `began` of the version that it repeats, or its own for a new content. Since rules 5. */
   fallback_to: v.optional(countSchema),
+  /** The file's earlier contents that were lost and not replaced, each as the first 12 hex digits of its hash. Since rules 5. */
+  lost: v.optional(v.array(v.pipe(v.string(), v.length(12)))),
   /** Who holds the file's lock. */
   locked_by: v.optional(idSchema),
 });

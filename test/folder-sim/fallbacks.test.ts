@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { TestFolder } from '../state/folder.ts';
+import { removePath } from './people.ts';
 import { Desk, scripted } from './script.ts';
 import { sh } from './shell.ts';
 
@@ -46,6 +47,30 @@ const many = (directory) =>
   Object.fromEntries(Array.from({ length: 15 }, (_, index) => [`${directory}/${index}`, `${directory} ${index}`]));
 const texts = (desk) => Object.values(desk.content()).filter(Boolean).sort();
 
+/** The trackers stop counting this computer's copy of the only file, and make no fallback. */
+function uncount({ trackers }, name) {
+  const empty = new TestFolder(trackers.world, name).params([]);
+  assert.ok(
+    trackers.world.run(name, 'commit', { ...empty, ignored: true, release: [trackers.tree()[0].hash] }).reply.ok,
+  );
+  trackers.onChanged();
+}
+
+/** `p` falls back from `two` to `one`. @returns a stopped computer that has `two`, and has not declared it. */
+async function fallBackBesideCopy({ sim, ann, bob }, mode) {
+  const cat = new Desk(sim, sim.computers[2]);
+  await start(sim, cat);
+  await cat.configure({ mode });
+  ann.computer.kill();
+  await write(sim, bob, { p: 'two' });
+  cat.computer.kill();
+  uncount(sim, 'cat');
+  await wipe(sim, bob, 'p');
+  await start(sim, ann);
+  assert.equal(texts(bob), ['one']);
+  return cat;
+}
+
 for (const mode of ['two-way', 'receive']) {
   play(
     `${mode}: a copy that the restore has forgotten survives a concurrent edit`,
@@ -69,27 +94,20 @@ for (const mode of ['two-way', 'receive']) {
     },
   );
 
-  play(
-    `${mode}: a copy that the trackers did not count replaces the fallback`,
-    { p: 'one' },
-    async ({ sim, ann, bob }) => {
-      const cat = new Desk(sim, sim.computers[2]);
+  for (const [change, expected] of [
+    ['mkdir other', ['two']],
+    ['put p', ['ann p', 'two']],
+    ['mv p q', ['one', 'two']],
+  ]) {
+    play(`${mode}: a copy that the trackers did not count returns after ${change}`, { p: 'one' }, async (script) => {
+      const { sim, ann } = script;
+      const cat = await fallBackBesideCopy(script, mode);
+      sh(ann, change);
+      await sim.rest();
       await start(sim, cat);
-      await cat.configure({ mode });
-      ann.computer.kill();
-      await write(sim, bob, { p: 'two' });
-      cat.computer.kill();
-      // As if it had stopped before it declared its copy.
-      const { world } = sim.trackers;
-      const empty = new TestFolder(world, 'cat').params([]);
-      assert.ok(world.run('cat', 'commit', { ...empty, release: [sim.trackers.tree()[0].hash] }).reply.ok);
-      await wipe(sim, bob, 'p');
-      await start(sim, ann);
-      assert.equal(texts(bob), ['one']);
-      await start(sim, cat);
-      assert.equal(ann.content(), { p: 'two' });
-    },
-  );
+      assert.equal(texts(ann), expected);
+    });
+  }
 }
 
 play('a returning text replaces the fallback, whatever its mtime', { p: 'one' }, async ({ sim, ann, bob }) => {
@@ -158,6 +176,85 @@ play(
     await sim.rest();
     await start(sim, bob);
     assert.ok(texts(cat).includes('good'));
+  },
+);
+
+play('a purge reaches a lost content whose version is forgotten', { p: 'one' }, async (script) => {
+  const { sim, ann } = script;
+  const { world } = sim.trackers;
+  const cat = await fallBackBesideCopy(script, 'two-way');
+  await write(sim, ann, { log: 'before' });
+  world.passHours(45 * 24);
+  sim.nowMs = world.at;
+  await write(sim, ann, { log: 'after' });
+  assert.ok(removePath(sim, 'p') && sim.purges.purge('p'));
+  await start(sim, cat);
+  assert.equal([texts(cat), cat.archived()], [['after'], []]);
+});
+
+play('a keeper that may not give a version back still gets later ones', { p: 'one' }, async (script) => {
+  const { sim, ann } = script;
+  const cat = await fallBackBesideCopy(script, 'receive');
+  sim.trackers.setRole('cat', 'reader');
+  await start(sim, cat);
+  await write(sim, ann, { p: 'three' });
+  assert.equal([texts(cat), cat.status().status], [['three', 'two'], 'attention']);
+});
+
+for (const [change, expected] of [
+  ['rm p', []],
+  ['put p', ['cat p']],
+]) {
+  play(
+    `an offline ${change} wins over the fallback, and makes the lost text an old copy`,
+    { p: 'one' },
+    async (script) => {
+      const { sim, ann } = script;
+      const cat = await fallBackBesideCopy(script, 'two-way');
+      sh(cat, change);
+      await start(sim, cat);
+      ann.computer.reinstall();
+      ann.write({ p: 'two' });
+      await start(sim, ann);
+      ann.computer.configure({}, true);
+      await sim.rest();
+      assert.equal([texts(ann), texts(cat)], [expected, expected]);
+    },
+  );
+}
+
+play(
+  'a deletion does not win over a fallback to an edit that it has not seen',
+  { p: 'one' },
+  async ({ sim, ann, bob }) => {
+    const cat = new Desk(sim, sim.computers[2]);
+    await start(sim, cat);
+    cat.computer.kill();
+    sh(cat, 'rm p');
+    await write(sim, bob, { p: 'two' });
+    ann.computer.kill();
+    await write(sim, bob, { p: 'three' });
+    await wipe(sim, bob, 'p');
+    await start(sim, ann);
+    await start(sim, cat);
+    assert.equal(cat.content(), { p: 'two' });
+  },
+);
+
+play(
+  'a file that took the place of a lost version is no edit of it after a restore',
+  { p: 'one' },
+  async ({ sim, ann, bob }) => {
+    ann.computer.kill();
+    await write(sim, bob, { p: 'two' });
+    bob.computer.kill();
+    sim.trackers.takeBackup();
+    uncount(sim, 'bob');
+    ann.write({ p: 'three' });
+    await start(sim, ann);
+    await restore(sim);
+    await start(sim, bob);
+    assert.equal(texts(ann), ['three', 'two']);
   },
 );
 

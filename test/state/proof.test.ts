@@ -5,6 +5,7 @@ import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
 import { locateHolders } from '../../cluster/state/queries/proof-queries.ts';
 import { changes, checkContents, listDevices } from '../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult, Cursor, FolderState } from '../../codec/tracker/tree-rpc.ts';
+import { stepsBeforeRules5 } from '../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
 
@@ -230,5 +231,23 @@ for (const rules of [4, 5]) {
     assert.is(alice.at('g').fallback_to, undefined);
   });
 }
+
+test('a lost content stays lost after many edits of its fallback', () => {
+  const { alice } = team(5);
+  for (const text of ['old', 'new']) alice.commit([alice.put('f', text)]);
+  alice.commit([], { release: ['new'] });
+  for (let edit = 0; edit < 40; edit++) alice.commit([alice.put('f', `edit ${edit}`)]);
+  assert.equal([alice.had('f', 'new'), alice.had('f', 'edit 38'), alice.at('f').lost.length], [false, true, 1]);
+});
+
+test('earlier rules get no field of a step that rules 5 brought', () => {
+  const { alice } = team(4);
+  const [put, remove, former] = [alice.put('f'), alice.remove('f'), hashOf('lost')];
+  const steps = [
+    { ...put, former, publisher: 'bob', fallback: true },
+    { ...remove, former },
+  ];
+  assert.equal(stepsBeforeRules5(steps), [put, remove]);
+});
 
 test.run();

@@ -1,9 +1,12 @@
 // The contents that a path held before, as one string of fixed-width hash prefixes, oldest first. It outlives the versions themselves, so
 // a folder restored from an old backup can tell an outdated file from an edit.
+// Since rules 5 it also has the contents that were lost. Nobody replaced those, so a copy of one is not outdated, but a purge must reach it.
 import { PAST_CONTENTS_MAX } from './limits.ts';
 
 /** 48 bits in hex. */
 const WIDTH = 12;
+/** The mark of a lost content has 16 added to its first digit, in base 32. */
+const LOST = /[g-v]/;
 /** Stands for a directory or a link. */
 export const NO_CONTENT = '-'.repeat(WIDTH);
 
@@ -12,29 +15,56 @@ export function pastMarkOf(hash: string): string {
   return hash.slice(0, WIDTH);
 }
 
-/** @param hash a manifest hash in hex, or NO_CONTENT. */
+/** Whether the content was replaced, moved or deleted. @param hash a manifest hash in hex, or NO_CONTENT. */
 export function hasPast(past: string, hash: string): boolean {
-  return marksOf(past).includes(pastMarkOf(hash));
+  return split(past).includes(pastMarkOf(hash));
+}
+
+export function hasLost(past: string, hash: string): boolean {
+  return lostMarksOf(past).includes(pastMarkOf(hash));
 }
 
 export function withPast(past: string, hash: string): string {
   return mergePast(past, pastMarkOf(hash));
 }
 
-export function withoutPast(past: string, hash: string): string {
-  return marksOf(past)
-    .filter((mark) => mark !== pastMarkOf(hash))
-    .join('');
+export function withLost(past: string, hash: string): string {
+  return mergePast(past, toggled(pastMarkOf(hash)));
 }
 
-/** The newest PAST_CONTENTS_MAX of both, each once. */
+/** At most PAST_CONTENTS_MAX of both, each once. The oldest go first, but lost ones may keep almost half of the places. */
 export function mergePast(older: string, newer: string): string {
   if (older === '' || newer === '') return older + newer;
   const added = marksOf(newer);
-  const kept = marksOf(older).filter((prefix) => !added.includes(prefix));
-  return [...kept, ...added].slice(-PAST_CONTENTS_MAX).join('');
+  const all = [...split(older).filter((mark) => !added.includes(plain(mark))), ...split(newer)];
+  while (all.length > PAST_CONTENTS_MAX) {
+    const oldest = all.slice(0, PAST_CONTENTS_MAX / 2).findIndex((mark) => !LOST.test(mark));
+    all.splice(Math.max(0, oldest), 1);
+  }
+  return all.join('');
 }
 
+/** The prefixes of all its contents, lost or not. */
 export function marksOf(past: string): string[] {
+  return split(past).map(plain);
+}
+
+export function lostMarksOf(past: string): string[] {
+  return LOST.test(past)
+    ? split(past)
+        .filter((mark) => LOST.test(mark))
+        .map(toggled)
+    : [];
+}
+
+function split(past: string): string[] {
   return Array.from({ length: past.length / WIDTH }, (_, i) => past.slice(i * WIDTH, (i + 1) * WIDTH));
+}
+
+function plain(mark: string): string {
+  return LOST.test(mark) ? toggled(mark) : mark;
+}
+
+function toggled(mark: string): string {
+  return (Number.parseInt(mark[0]!, 32) ^ 16).toString(32) + mark.slice(1);
 }

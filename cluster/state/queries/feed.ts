@@ -14,6 +14,7 @@ import type { Change, DirectoryMove } from '../../../codec/tracker/tree-rpc.ts';
 import { lockOf } from '../access/access.ts';
 import { fromHex } from '../base/bytes.ts';
 import { compareText } from '../base/ordered.ts';
+import { lostMarksOf } from '../base/past-contents.ts';
 import type { Directory, Move } from '../model/directories.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
@@ -77,7 +78,7 @@ function pageFrom(state: State, group: Group, start: Position, rowsMax: number):
   let [bytes, next]: [number, string | null] = [0, null];
   let last = start;
   for (const [position, change] of itemsFrom(state, group, start)) {
-    bytes += change ? CHANGE_BYTES_MAX + 3 * (change.path.length + change.target.length) : SKIPPED_BYTES;
+    bytes += change ? bytesOf(change) : SKIPPED_BYTES;
     if (bytes > PAGE_BYTES_MAX || changes.length === rowsMax) {
       const { revision, ...rest } = last;
       next = revision + CURSOR_MARK + JSON.stringify(rest);
@@ -242,10 +243,16 @@ const REMOVAL: Change = {
   ...{ hash: null, mtime_ms: null, executable: false, target: '', publisher: '' },
 };
 
+/** An upper bound of its encoded size. */
+function bytesOf({ path, target, fallback_to, lost = [] }: Change): number {
+  return CHANGE_BYTES_MAX + 3 * (path.length + target.length) + 24 * (lost.length + (fallback_to ? 1 : 0));
+}
+
 function changeOf(entry: Entry): Change {
   const { path, kind, pathRevision: revision, content } = entry;
   if (kind === 'removed') return { ...REMOVAL, path, revision };
   const lock = lockOf(entry);
+  const lost = kind === 'file' ? lostMarksOf(entry.past) : [];
   return {
     path,
     kind: entry.treeSize === null ? kind : 'bundle',
@@ -260,6 +267,7 @@ function changeOf(entry: Entry): Change {
     target: entry.target,
     publisher: kind === 'directory' ? '' : (entry.publisher?.id ?? ''),
     ...(entry.fallbackTo > 0 && { fallback_to: entry.fallbackTo }),
+    ...(lost.length > 0 && { lost }),
     ...(lock && { locked_by: lock.user.id }),
   };
 }

@@ -6,7 +6,7 @@ import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.t
 import { requireOwner, requirePeopleRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import { HISTORY_ROW_BYTES, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
-import { hasPast, marksOf, NO_CONTENT, pastMarkOf } from '../base/past-contents.ts';
+import { marksOf, NO_CONTENT, pastMarkOf } from '../base/past-contents.ts';
 import { quotedName } from '../base/quoting.ts';
 import type { Actor, Payloads } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
@@ -205,7 +205,7 @@ function originsOf(state: State, parents: readonly FormerDirectory[], leaf: stri
     const entry = state.entries.current({ dir, leaf });
     return entry ? { entry, leftAtMs } : [];
   });
-  const certain = all.filter(({ entry }) => hasPast(entry.past, hash));
+  const certain = all.filter(({ entry }) => marksOf(entry.past).includes(pastMarkOf(hash)));
   return certain.length > 0 ? certain : all;
 }
 

@@ -6,7 +6,7 @@ import type { Cursor, GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { requireMember, requireSession, requireTreeRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import { hasOldRules } from '../base/limits.ts';
-import { hasPast, NO_CONTENT } from '../base/past-contents.ts';
+import { hasLost, hasPast, NO_CONTENT } from '../base/past-contents.ts';
 import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import { type Group, keyOfDaemon } from '../model/records.ts';
@@ -17,7 +17,6 @@ import { isForked, revisionTimeOf } from '../tree/cursors.ts';
 import { historyStartOf } from '../tree/expiry.ts';
 import { isFolderMissing, receives } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
-import { flatPrefixAt } from '../tree/path-history.ts';
 import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
 import { leftOf, membersGroup, noShortfall, type OfGroup } from './queries.ts';
@@ -73,12 +72,11 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
       const entry = state.entries.current(place);
       // The content returned to the path after this entry was made, in commits that the trackers have lost.
       if (superseded > 0 && entry?.path === path && entry.revision <= superseded) return false;
+      if (hasLost(entry?.past ?? '', hex)) return false;
       const version = state.entries
         .versions(place)
         .filter(({ content }) => content.manifestHash === hex)
         .at(-1);
-      // A lost content leaves the past, and returns to it with an edit that was made of it.
-      if (version && wasLost(state, version)) return hasPast(entry?.past ?? '', hex);
       // A file may have gone back to an earlier text, in commits that the trackers have lost.
       if (version) return version.began > superseded || began <= superseded;
       if (hasPast(entry?.past ?? '', hex)) return !isLostElsewhere(state, group, hex);
@@ -91,24 +89,6 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
   return { past };
 }
 
-/** Whether the version ended because it lost its last holder. Nobody replaced or deleted it, so a copy of it is no old one. */
-function wasLost(state: State, { group, dir, leaf, began, retired, version }: File): boolean {
-  const current = state.entries.current({ dir, leaf });
-  const next = state.entries.versions({ dir, leaf }).find((later) => later.retired > retired) ?? current;
-  if (next?.version === version + 1 && next.fallbackTo > 0) return true;
-  // The history has the name that the file had then. Versions move with their entry, and only that has an id.
-  const span = state.spans.ofEntry(group, current?.id ?? 0, retired - 1);
-  const names = new Set([flatPrefixAt(state, dir, retired) + leaf]);
-  if (span) names.add(flatPrefixAt(state, state.directories.get(span.dir), retired) + span.name);
-  for (const name of names) {
-    for (const event of state.events.after(group, { log_index: began + 1, position: -1 }, name)) {
-      if (event.log_index > retired) break;
-      if (event.type === 'lost') return true;
-    }
-  }
-  return false;
-}
-
 /** For a content that has left its path: whether its last version was lost under another name. */
 function isLostElsewhere(state: State, group: Group, hash: string): boolean {
   let last: File | undefined;
@@ -116,7 +96,7 @@ function isLostElsewhere(state: State, group: Group, hash: string): boolean {
     if (file.retired === 0) return false;
     if (file.retired > (last?.retired ?? 0)) last = file;
   }
-  return last !== undefined && wasLost(state, last);
+  return last !== undefined && hasLost(state.entries.current(last)?.past ?? '', hash);
 }
 
 export function checkContents(

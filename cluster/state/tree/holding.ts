@@ -4,7 +4,7 @@
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
 import { CROWD_SINCE, JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
-import { withoutPast } from '../base/past-contents.ts';
+import { withLost } from '../base/past-contents.ts';
 import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
@@ -200,5 +200,5 @@ export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): 
 /** No user has seen the lost version and replaced it, so a folder that still has it keeps it. @param fallbackTo as in `Entry`. */
 export function markFallback(state: State, file: File, lost: File, fallbackTo: number): void {
   if (state.version < FALLBACK_MARK_SINCE) return;
-  state.entries.update(file, { fallbackTo, past: withoutPast(file.past, lost.content.manifestHash) });
+  state.entries.update(file, { fallbackTo, past: withLost(file.past, lost.content.manifestHash) });
 }

@@ -76,8 +76,8 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   if (local && marks.unverified) return recordFormer(row, local) ?? { op: 'ask' };
 
   const isLocalChanged = !isSame(local, base?.local) || followsUnpacking(situation);
-  // A fallback does not undo the deletion of a file, or its change into a directory.
-  const isOverruled = base?.local.kind === 'file' && local?.kind !== 'file' && isFallbackOf(base, remote);
+  // A fallback does not conflict with a user's change of the lost version.
+  const isOverruled = base?.local.kind === 'file' && isLocalChanged && isFallbackOf(base, remote);
   const isRemoteChanged = !isSame(remote, base?.remote) && !isOverruled;
   if (policy.mode === 'send') return sendOnly(situation, isLocalChanged, isRemoteChanged);
   if (!local) return missingHere(situation, remote!, isRemoteChanged);
@@ -101,6 +101,8 @@ export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: numbe
   if (isPast) return { local, remote: assumedRemote(local) };
   if (!remote || !base) return null;
   if (isSame(base.remote, remote)) return base;
+  // No user has chosen a fallback over the group's text.
+  if (base.remote.fallbackTo && !remote.fallbackTo) return null;
   // The group went back to an entry that the base had replaced. A later one may be a newer text that somebody has published again.
   // `listedRevision` comes from a clock that may have gone back, so the base's own revision bounds it.
   // A fallback is as old as the version that it repeats.
@@ -363,9 +365,8 @@ function hasAttributesOf(known: Local, local: Local): boolean {
 function giveBack(situation: Situation, local: Local, isRemoteChanged: boolean): Step {
   const { row, policy } = situation;
   const { remote } = row;
-  if (policy.isReader) return problem('FORBIDDEN', MESSAGES.lostAtKeeper);
   if (remote && (isRemoteChanged || remote.kind !== local.kind)) return pull(situation, 'conflict');
-  if (remote && !policy.mayEdit(remote)) return problem('FORBIDDEN', MESSAGES.lostAtKeeper);
+  if (policy.isReader || (remote && !policy.mayEdit(remote))) return problem('FORBIDDEN', MESSAGES.lostAtKeeper);
   return changedHere(situation, local);
 }
 

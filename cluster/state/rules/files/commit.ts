@@ -128,6 +128,7 @@ export function applyStep(
     const past = step.target === entry.target ? entry.past : withPast(entry.past, NO_CONTENT);
     return touchEntry(state, entry, { target: step.target, origin: tx.index, past });
   }
+  if (step.op === 'remove' && step.former && entry) addToPast(state, entry, toHex(step.former));
   if (entry?.kind === 'file') dropFile(tx, entry as File, 'removed');
   else if (entry !== undefined) removeEntry(state, entry);
   if (step.op === 'link') createLink(state, state.entries.ensurePlace(group, step.path), step.target, daemon.user);

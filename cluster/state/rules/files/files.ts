@@ -10,7 +10,7 @@ import { requireFile, requireGroup, requireMember, requireMemberNamed } from '..
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { CONFIRMERS_SINCE } from '../../base/limits.ts';
-import { withoutPast } from '../../base/past-contents.ts';
+import { withLost } from '../../base/past-contents.ts';
 import { quotedName } from '../../base/quoting.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
@@ -269,7 +269,7 @@ export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, ha
   dropAndPrune(tx, file, 'last_share', hasLeft);
   for (const place of places) {
     const entry = state.entries.current(place);
-    if (entry) state.entries.update(entry, { past: withoutPast(entry.past, content.manifestHash) });
+    if (entry) state.entries.update(entry, { past: withLost(entry.past, content.manifestHash) });
   }
 }
 

@@ -12,6 +12,7 @@ import { ancestorsOf } from '../../core/ancestors.ts';
 import {
   assumedRemote,
   isEditOfLost,
+  isFallbackOf,
   isLostCopy,
   isUnpacking,
   mtimeMsOf,
@@ -131,9 +132,8 @@ export class Publisher {
         if (step.op === 'touch') return { paths, effect, step: { op: 'touch', ...attributes } };
         const publisher = !remote && isLostCopy(row) && row.marks.lost!.publisher;
         const credit = publisher && publisher !== this.#space.userId && { publisher };
-        const former = isEditOfLost(row) && { former: hashBytesOf(row.marks.lost!.content) };
         const fallback = remote && row.marks.fallbackFor === remote.content && ({ fallback: true } as const);
-        const origin = { ...credit, ...former, ...fallback };
+        const origin = { ...credit, ...formerOf(row), ...fallback };
         return {
           paths,
           effect,
@@ -151,7 +151,11 @@ export class Publisher {
       case 'link':
         return { paths, effect: becomes({}, true), step: { op: 'link', ...at, ...into, target: local!.content } };
       case 'remove':
-        return { paths, effect: { path, base: null, isNewVersion: false }, step: { op: 'remove', ...at } };
+        return {
+          paths,
+          effect: { path, base: null, isNewVersion: false },
+          step: { op: 'remove', ...at, ...formerOf(row) },
+        };
       case 'move-aside': {
         const to = freeConflictName(this.#space, path, remote!.publisher || undefined);
         return { paths, effect: null, step: { op: 'move', ...at, to } };
@@ -221,4 +225,10 @@ export class Publisher {
 
 function withoutStamp({ base }: Row): Row['base'] {
   return base && { ...base, local: { ...base.local, ctime: '' } };
+}
+
+/** The content that the user has edited or deleted, if the group has lost it. */
+function formerOf(row: Row): { former: Uint8Array<ArrayBuffer> } | null {
+  const former = isEditOfLost(row) ? row.marks.lost : isFallbackOf(row.base, row.remote) && row.base!.local;
+  return former ? { former: hashBytesOf(former.content) } : null;
 }

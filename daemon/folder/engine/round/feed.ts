@@ -11,8 +11,9 @@ import { GroupReplaced } from '../../rules/failures.ts';
 import { keepLostRules } from '../../rules/kept-rules.ts';
 import { anchorOverRestore, anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
 import { moveRemoteBelow } from '../apply/rebase.ts';
-import { isUnapplied, lostOf, setRemote } from '../workspace/remote-tree.ts';
+import { isUnapplied, setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
+import { lostOf, markLostCopies } from './lost-copies.ts';
 import { noteIfOnlyArchived } from './lost-in-archive.ts';
 
 const PAGES_PER_CHECKPOINT = 20;
@@ -69,6 +70,7 @@ export async function readFeed(space: Workspace): Promise<void> {
     if (page.settings) adoptSettings(space, page.settings);
     delete db.progress.isRemoteExact;
     for (const change of page.changes) setRemote(space, change.path, remoteOf(change));
+    for (const change of page.changes) markLostCopies(space, change);
     recordLocks(space, page.changes, move);
     moveAnchors(space, page.changes, move);
     after = page.next;

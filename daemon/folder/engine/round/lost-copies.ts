@@ -1,0 +1,33 @@
+// Marks the local entries that the group may have lost, so that nothing replaces them before the trackers have been asked.
+
+import type { Change } from '../../../../codec/tracker/tree-rpc.ts';
+import { hexOf } from '../../../system/hex.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
+import { hasContent, isSame, type Marks, type Row } from '../../core/entries.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** For a copy of which the trackers did not know when they gave its version up. The file may have been edited or moved since. */
+export function markLostCopies(space: Workspace, change: Change): void {
+  const { trees, db } = space;
+  for (const row of change.lost ? trees.withBaseId(change.id) : []) {
+    const { path, base, local, marks } = row;
+    if (!hasContent(local) || !isSame(local, base!.local) || local!.content === hexOf(change.hash!)) continue;
+    const lost = change.lost!.some((prefix) => local!.content.startsWith(prefix)) && lostOf(space, row, false);
+    if (!lost || marks.lost) continue;
+    const doubt = { unverified: true, lost, listedAtMs: db.progress.revisionAtMs } as const;
+    trees.update(path, { marks: { ...marks, ...doubt }, state: 'dirty' });
+  }
+}
+
+/** A keeper's outdated copy counts too: the trackers may have lost what they knew of it, and it would then pass for an edit. */
+export function lostOf(
+  { trees, record: { mode } }: Workspace,
+  { path, base, marks }: Row,
+  isOtherLog: boolean,
+): Marks['lost'] {
+  if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
+  const { kind, content, publisher, fallbackTo } = base.remote;
+  const began = fallbackTo ?? base.remote.began;
+  const above = !isOtherLog && ancestorsOf(path, trees).flatMap((directory) => directory.base?.remote.id ?? []);
+  return { kind, content, publisher, ...(began > 0 && { began }), ...(above && { above }) };
+}
