@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import { MESSAGES } from '../../daemon/folder/core/messages.ts';
 import { withFreedFile } from '../../daemon/folder/core/selection.ts';
+import { makeLink, standing } from './links.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
 
@@ -450,5 +451,27 @@ play('a fallback does not return to a path that was deleted after the restore', 
   await start(script, ann);
   assert.equal(ann.content(), {});
 });
+
+for (const isReplaced of [true, false]) {
+  play(
+    `a lost file ${isReplaced ? 'ends the link of another' : 'keeps the link of its own'} directory`,
+    { 'd/f': 'one' },
+    async (script) => {
+      const { sim, ann, bob } = script;
+      sim.trackers.takeBackup();
+      ann.computer.kill();
+      await write(script, bob, { 'd/secret': 'secret' });
+      bob.computer.kill();
+      await restore(script);
+      await start(script, ann);
+      if (isReplaced) sh(ann, 'mv d private');
+      await sim.rest();
+      await write(script, ann, { 'd/public': 'public' });
+      const link = makeLink(sim, 'd', 'newest', true);
+      await start(script, bob);
+      assert.equal([ann.content()['d/secret'], standing(sim, link) === 'd'], ['secret', !isReplaced]);
+    },
+  );
+}
 
 test.run();

@@ -89,7 +89,7 @@ export interface FormerEntry {
 
 interface LostEntry extends Pick<Remote, 'kind' | 'content' | 'publisher'> {
   readonly began?: number;
-  /** The ids of the directories that it was in. Absent after a restore, which gives ids another meaning. */
+  /** The ids of the directories that it was in. After a restore, one that is newer than the backup has another id, and counts as replaced. */
   readonly above?: readonly number[] | undefined;
 }
 

@@ -172,7 +172,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
     const doubt = {
       unverified: true as const,
-      lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(space, row, isOtherLog),
+      lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(space, row),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
     // A missing bundle may have been renamed and edited.

@@ -12,7 +12,7 @@ export function markLostCopies(space: Workspace, change: Change): void {
   for (const row of change.lost ? trees.withBaseId(change.id) : []) {
     const { path, base, local, marks } = row;
     if (!hasContent(local) || !isSame(local, base!.local) || local!.content === hexOf(change.hash!)) continue;
-    const lost = change.lost!.some((prefix) => local!.content.startsWith(prefix)) && lostOf(space, row, false);
+    const lost = change.lost!.some((prefix) => local!.content.startsWith(prefix)) && lostOf(space, row);
     if (!lost || marks.lost) continue;
     const doubt = { unverified: true, lost, listedAtMs: db.progress.revisionAtMs } as const;
     trees.update(path, { marks: { ...marks, ...doubt }, state: 'dirty' });
@@ -20,14 +20,10 @@ export function markLostCopies(space: Workspace, change: Change): void {
 }
 
 /** A keeper's outdated copy counts too: the trackers may have lost what they knew of it, and it would then pass for an edit. */
-export function lostOf(
-  { trees, record: { mode } }: Workspace,
-  { path, base, marks }: Row,
-  isOtherLog: boolean,
-): Marks['lost'] {
+export function lostOf({ trees, record: { mode } }: Workspace, { path, base, marks }: Row): Marks['lost'] {
   if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
   const { kind, content, publisher, fallbackTo } = base.remote;
   const began = fallbackTo ?? base.remote.began;
-  const above = !isOtherLog && ancestorsOf(path, trees).flatMap((directory) => directory.base?.remote.id ?? []);
-  return { kind, content, publisher, ...(began > 0 && { began }), ...(above && { above }) };
+  const above = ancestorsOf(path, trees).flatMap((directory) => directory.base?.remote.id ?? []);
+  return { kind, content, publisher, ...(began > 0 && { began }), above };
 }

@@ -39,7 +39,7 @@ export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep)
   if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
 }
 
-/** An entry that left with this member returns to its path. The directories there may be others by now, whose links must not show it. */
+/** An entry that the group had lost returns to its path. The directories there may be others by now, whose links must not show it. */
 function noteOtherDirectories(space: Workspace, { path, marks: { lost } }: Row): void {
   if (!lost?.above) return;
   for (const { remote } of ancestorsOf(path, space.trees).reverse()) {
