@@ -474,4 +474,19 @@ for (const isReplaced of [true, false]) {
   );
 }
 
+play('a new directory does not pass for a lost one of its name', { f: 'one' }, async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.takeBackup();
+  ann.computer.kill();
+  await write(script, bob, { 'd/secret': 'secret' });
+  bob.computer.kill();
+  await restore(script);
+  assert.ok(sim.trackers.world.runCluster('suspend_links', {}).reply.ok);
+  await start(script, ann);
+  await write(script, ann, { 'd/public': 'public' });
+  const link = makeLink(sim, 'd', 'newest', true);
+  await start(script, bob);
+  assert.equal([ann.content()['d/secret'], standing(sim, link) === 'd'], ['secret', false]);
+});
+
 test.run();

@@ -33,11 +33,15 @@ import { requireLinkIn } from '../../queries/link-queries.ts';
 import { findEntry } from '../../queries/path-queries.ts';
 import { linksShowing } from '../../tree/link-losses.ts';
 import { narrow, wholeTree } from '../../tree/path-history.ts';
+import { changeTree } from '../../tree/tree.ts';
 import { storedPassword } from '../accounts/accounts.ts';
 import { endAppPasswords } from '../accounts/end-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { memberOf } from '../files/files.ts';
 import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
+
+/** The entry ids that a restore skips. Lost commits have used some, and a folder would take a new directory for one of those. */
+const LOST_IDS = 2 ** 24;
 
 export const linkRules = {
   create_link(tx, { group_id, path, mode, life_ms, password, live, ...link }) {
@@ -113,6 +117,8 @@ export const linkRules = {
       tx.state.records.update(folder);
       folder.applied = 0;
     }
+    for (const { tree } of tx.state.groups.values())
+      if (tree) changeTree(tx.state, tree, { lastId: tree.lastId + LOST_IDS });
     endAppPasswords(tx, tx.state.appPasswords.all());
     for (const link of tx.state.gateway.linksByEnd.values())
       if (link.terms.mode !== 'fixed') suspendLink(tx, link, { doubt: 'recovered' });
