@@ -258,4 +258,41 @@ play(
   },
 );
 
+play('a lost content waits for confirmation after a late purge of its later name', { p: 'one' }, async (script) => {
+  const { sim, ann } = script;
+  const { world } = sim.trackers;
+  const cat = await fallBackBesideCopy(script, 'two-way');
+  sh(ann, 'mv p q');
+  await sim.rest();
+  await write(sim, ann, { log: 'before' });
+  world.passHours(45 * 24);
+  sim.nowMs = world.at;
+  await write(sim, ann, { log: 'after' });
+  sim.nowMs += 1_000;
+  assert.ok(removePath(sim, 'q') && sim.purges.purge('q'));
+  await sim.rest();
+  sim.trackers.takeBackup();
+  await restore(sim);
+  await start(sim, cat);
+  assert.equal([texts(ann), cat.status().status], [['after'], 'attention']);
+});
+
+play('two files that each took the place of a lost version are both kept', { p: 'one' }, async ({ sim, ann, bob }) => {
+  const cat = new Desk(sim, sim.computers[2]);
+  await start(sim, cat);
+  for (const { computer } of [ann, cat]) computer.kill();
+  await write(sim, bob, { p: 'bob' });
+  for (const [holder, next] of [
+    [bob, cat],
+    [cat, ann],
+  ]) {
+    holder.computer.kill();
+    uncount(sim, holder.computer.name);
+    next.write({ p: next.computer.name });
+    await start(sim, next);
+  }
+  for (const desk of [cat, bob]) await start(sim, desk);
+  assert.equal(texts(ann), ['ann', 'bob', 'cat']);
+});
+
 test.run();

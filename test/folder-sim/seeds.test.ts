@@ -135,6 +135,7 @@ const FOUND = {
   11440584: 'a restarted watch serves a last copy whose new name cannot be published',
   7480824: 'a file that replaces a version without a known holder leaves a conflict copy of it',
   11500854: 'an unchanged file of an item makes no conflict copy when its folder is synced again',
+  8520973: 'a lost file that returned and was deleted does not return under its earlier name',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -74,10 +74,14 @@ export class Spans {
     return this.table.first('id', condition, number, id, revision);
   }
 
-  /** The latest places at which the entry had this content. */
-  placesOf({ number }: Group, id: number, hash: string): Place[] {
-    const condition = 'id > 0 AND tree = ? AND id = ? AND hash = unhex(?) ORDER BY revision DESC LIMIT 256';
-    const spans = this.table.select('id', condition, number, id, hash);
+  /** The places of the entry's latest spans. */
+  placesOf({ number }: Group, id: number): Place[] {
+    const spans = this.table.select(
+      'id',
+      'id > 0 AND tree = ? AND id = ? ORDER BY revision DESC LIMIT 256',
+      number,
+      id,
+    );
     return spans.map(({ dir, name }) => ({ dir: this.#state.directories.get(dir), leaf: name }));
   }
 

@@ -6,7 +6,7 @@ import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.t
 import { requireOwner, requirePeopleRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import { HISTORY_ROW_BYTES, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
-import { marksOf, NO_CONTENT, pastMarkOf } from '../base/past-contents.ts';
+import { hasLost, marksOf, NO_CONTENT, pastMarkOf } from '../base/past-contents.ts';
 import { quotedName } from '../base/quoting.ts';
 import type { Actor, Payloads } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
@@ -185,12 +185,17 @@ export function checkPurged(state: State, actor: Actor, params: OfGroup & { read
     const origins = originsOf(state, directories.at(parentOf(path)), lastName(path), hash);
     const times = origins.map((origin) => purgeTimeOf(state, origin, path));
     return {
-      purged: purged || origins.some(({ entry }) => state.purges.timeAt(group, hash, entry.path) > 0),
+      purged: purged || origins.some(({ entry }) => isPurgedFrom(state, entry, hash)),
       at_path,
       path_purged_at: origins.length > 0 ? Math.min(...times) : state.purges.timeOf(group, path),
     };
   });
   return { verdicts };
+}
+
+/** A lost content may have been purged under its file's later name, when only its mark was left. */
+function isPurgedFrom({ purges }: State, { group, path, past }: Entry, hash: string): boolean {
+  return purges.timeAt(group, hash, path) > 0 || (hasLost(past, hash) && purges.hasContent(group, pastMarkOf(hash)));
 }
 
 /** An entry or tombstone that has or had the path in question. */

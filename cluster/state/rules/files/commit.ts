@@ -9,7 +9,7 @@ import { toHex } from '../../base/bytes.ts';
 import { NO_CONTENT, withPast } from '../../base/past-contents.ts';
 import { type LoggedStep, needsProofRules } from '../../log/commit-payload.ts';
 import type { Payloads } from '../../log/types.ts';
-import type { File } from '../../model/entry.ts';
+import type { Entry, File } from '../../model/entry.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import { Folder, PROOF_SINCE } from '../../model/tree-records.ts';
@@ -29,6 +29,7 @@ import {
   unheldWith,
 } from '../../tree/holding.ts';
 import { hasHoldJob, isReleasing } from '../../tree/holding-jobs.ts';
+import { markFound } from '../../tree/lost-contents.ts';
 import { move } from '../../tree/moves.ts';
 import { addToPast, createDirectory, createLink, removeEntry, touchEntry, treeOf } from '../../tree/tree.ts';
 import { makeRoom, succeed } from '../../tree/versions.ts';
@@ -128,7 +129,7 @@ export function applyStep(
     const past = step.target === entry.target ? entry.past : withPast(entry.past, NO_CONTENT);
     return touchEntry(state, entry, { target: step.target, origin: tx.index, past });
   }
-  if (step.op === 'remove' && step.former && entry) addToPast(state, entry, toHex(step.former));
+  if (step.op === 'remove' && step.former && entry) addFormer(tx, entry, toHex(step.former));
   if (entry?.kind === 'file') dropFile(tx, entry as File, 'removed');
   else if (entry !== undefined) removeEntry(state, entry);
   if (step.op === 'link') createLink(state, state.entries.ensurePlace(group, step.path), step.target, daemon.user);
@@ -140,9 +141,15 @@ export function applyStep(
   }
 }
 
+function addFormer({ state }: Transaction, entry: Entry, hash: string): void {
+  markFound(state, entry, hash);
+  addToPast(state, entry, hash);
+}
+
 function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<LoggedStep, { op: 'put' }>): File {
   const file = putVersion(tx, group, daemon, step);
-  if (step.former) addToPast(tx.state, file, toHex(step.former));
+  markFound(tx.state, file, file.content.manifestHash);
+  if (step.former) addFormer(tx, file, toHex(step.former));
   shareWhole(tx, file, daemon);
   const twin = inheritHolders(tx, file);
   // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.

@@ -10,7 +10,6 @@ import { requireFile, requireGroup, requireMember, requireMemberNamed } from '..
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { CONFIRMERS_SINCE } from '../../base/limits.ts';
-import { withLost } from '../../base/past-contents.ts';
 import { quotedName } from '../../base/quoting.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
@@ -19,6 +18,7 @@ import type { State } from '../../model/state.ts';
 import { PROOF_SINCE, TREE_SINCE } from '../../model/tree-records.ts';
 import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
 import { fallBack, inheritHolders, shareLimitOf, shareWhole } from '../../tree/holding.ts';
+import { markLost } from '../../tree/lost-contents.ts';
 import { hasMetadataRoom, requireMetadataRoom } from '../../tree/metadata-room.ts';
 import { requireNoFileAbove, requirePlace } from '../../tree/places.ts';
 import { makeFileEntry, pruneParents, touchEntry, vacate } from '../../tree/tree.ts';
@@ -259,18 +259,13 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
 export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, hasLeft: boolean): void {
   if (isProtectedFrom(file, user)) return;
   const { state } = tx;
-  const { group, id, dir, leaf, content, version } = file;
+  const { dir, leaf, content, version } = file;
   const isLost = hasLeft && state.version >= CONFIRMERS_SINCE;
   if (isLost) tx.emit({ type: 'file_lost', ...placeOf(file), user_id: user.id, version });
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
   if (hasLeft && fallBack(tx, file, user)) return;
-  // That folder may have missed a rename, and no version is left from which `check_past` could tell.
-  const places = isLost ? [{ dir, leaf }, ...state.spans.placesOf(group, id, content.manifestHash)] : [];
   dropAndPrune(tx, file, 'last_share', hasLeft);
-  for (const place of places) {
-    const entry = state.entries.current(place);
-    if (entry) state.entries.update(entry, { past: withLost(entry.past, content.manifestHash) });
-  }
+  if (isLost) markLost(state, { dir, leaf }, content.manifestHash);
 }
 
 /** The change feed names the publisher of a current version. */

@@ -229,6 +229,8 @@ function withoutStamp({ base }: Row): Row['base'] {
 
 /** The content that the user has edited or deleted, if the group has lost it. */
 function formerOf(row: Row): { former: Uint8Array<ArrayBuffer> } | null {
-  const former = isEditOfLost(row) ? row.marks.lost : isFallbackOf(row.base, row.remote) && row.base!.local;
+  const { base, remote, marks } = row;
+  const isBaseLost = isFallbackOf(base, remote) && base!.local.content !== remote!.content;
+  const former = isEditOfLost(row) ? marks.lost : isBaseLost && base!.local;
   return former ? { former: hashBytesOf(former.content) } : null;
 }
