@@ -213,7 +213,7 @@ const MUTANTS: readonly Mutant[] = [
     name: 'a file that is published again replaces any version',
     start: 7_000_021,
     file: `${FOLDER}/core/reconcile.ts`,
-    find: 'remote.revision <= Math.min(listedRevision, base.remote.revision)',
+    find: 'written <= known',
     replace: 'true',
   },
   {
