@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import * as assert from 'uvu/assert';
 import type { ComputerRow } from '../../../codec/control/computer-api.ts';
-import { expectEverywhere, type Folder, runSideBySide, type Scene, settle, startFrom } from '../../harness/folders.ts';
+import { type Folder, runSideBySide, type Scene, settle, startFrom, undated } from '../../harness/folders.ts';
 import { unpackRelease } from '../../harness/release.ts';
 import { until } from '../../harness/until.ts';
 import type { Daemon } from '../../harness/world.ts';
@@ -31,7 +31,7 @@ async function lostLaptop(scene: Scene, laptop: Daemon): Promise<[Folder, Folder
 
 runSideBySide('computers', [
   {
-    name: 'nobody waits for a forgotten laptop, an edit replaces its version, and a new login brings its file',
+    name: 'nobody waits for a forgotten laptop, an edit replaces its version, and a new login brings its files',
     async run(scene) {
       const laptop = await scene.member('cat');
       const [a, b] = await lostLaptop(scene, laptop);
@@ -70,8 +70,9 @@ runSideBySide('computers', [
       await until('it is logged out', async () => (await laptop.ok('whoami')).user_id === null);
       await logIn(laptop);
       await a.untilHas('own', 'only here');
-      await expectEverywhere([b, a], { own: 'only here', plan: 'third' });
-      assert.equal(b.archived(), ['second']);
+      await settle(b, a);
+      const expected = { own: 'only here', plan: 'third', [`plan (${laptop.name} DATE)`]: 'second' };
+      for (const folder of [a, b]) assert.equal(undated(folder.content()), expected);
     },
   },
   {
