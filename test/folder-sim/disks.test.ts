@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import { ok } from '../state/world.ts';
+import { takeSnapshot } from './rewinds.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
 import { BAD_NAME } from './users.ts';
@@ -201,25 +202,67 @@ play(
   },
 );
 
-play('so it does if collections are slow', { other: 'one' }, async ({ sim, ann, bob }) => {
+/** Restarts the daemon. Each of its collections is then counted, and takes `delay.ms`. */
+function slowCollections(sim: Script['sim'], { computer }: Desk) {
   const portFor = sim.trackers.portFor.bind(sim.trackers);
-  let delayMs = 0;
+  const delay = { ms: 0, count: 0 };
   sim.trackers.portFor = (...args) => {
     const port = portFor(...args);
     const checkContents: typeof port.checkContents = (hashes) => {
-      sim.nowMs += delayMs;
+      sim.nowMs += delay.ms;
+      delay.count++;
       return port.checkContents(hashes);
     };
     return { ...port, checkContents };
   };
-  bob.computer.kill();
-  bob.computer.start();
+  computer.kill();
+  computer.start();
+  return delay;
+}
+
+async function pass(sim: Script['sim'], seconds: number): Promise<void> {
+  for (const endMs = sim.nowMs + seconds * 1_000; sim.nowMs < endMs; sim.nowMs += 1_000) await sim.drain();
+}
+
+play('a full disk is reported soon after a slow collection', { other: 'one' }, async ({ sim, ann, bob }) => {
+  const delay = slowCollections(sim, bob);
+  await sim.rest();
+  delay.ms = 5_000;
+  ann.write({ other: 'two' });
+  await pass(sim, 30);
+  limit(bob, -5);
+  ann.write({ new: 'new' });
+  await pass(sim, 40);
+  assert.equal([bob.status().status, troubled(bob)], ['attention', ['new']]);
+});
+
+play(
+  'downloads that are retried at every tick do not postpone a collection',
+  { other: 'one' },
+  async ({ sim, ann, bob }) => {
+    const delay = slowCollections(sim, bob);
+    await sim.rest();
+    takeSnapshot(sim);
+    ann.write({ other: 'two' });
+    await sim.rest();
+    limit(bob, -5);
+    ann.write({ new: 'new' });
+    await pass(sim, 30);
+    delay.count = 0;
+    sim.nowMs += 3_600_000;
+    await pass(sim, 30);
+    assert.ok(delay.count > 0);
+  },
+);
+
+play('a skipped file makes room although collections are slow', { other: 'one' }, async ({ sim, ann, bob }) => {
+  const delay = slowCollections(sim, bob);
   for (const desk of [ann, bob]) desk.write({ old: 'x'.repeat(SMALL_FILE_BYTES_MAX + 1) });
   await sim.rest();
   ann.write({ other: 'two' });
   await sim.rest();
   limit(bob, -1);
-  delayMs = 60_000;
+  delay.ms = 60_000;
   ann.write({ new: 'new' });
   await sim.run(200);
   assert.equal(troubled(bob), ['new']);

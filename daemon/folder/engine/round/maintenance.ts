@@ -19,6 +19,8 @@ const SOURCE_RETRY_MS = 200;
 const ROOT_CHECK_MS = 10 * SECOND_MS;
 /** Safety scans take at most this share of the time. */
 const SCAN_SHARE = 1 / 50;
+/** Collections take the same share, or this one while a refused download waits for the next. */
+const AWAITED_SHARE = 1 / 4;
 /** Files that were archived this recently are polled, since a program may still have them open. */
 const POLL_AGE_MS = 10 * MINUTE_MS;
 /** The pause between two polls, as a share of the age of the newest of these files. */
@@ -127,12 +129,13 @@ export class Maintenance {
       if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
     }
     if (loop.parts.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
-      this.#collectSoon(0);
+      this.#collectSoon(0, AWAITED_SHARE);
     if (loop.parts.budget.isShort && loop.parts.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
     const { archiveLimitBytes } = this.#space.db.progress;
     if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
     this.#archiveLimitBytes = archiveLimitBytes;
-    if (hasMore || !isOnline || nowMs < this.#collectAtMs) return hasMore;
+    // A collection stays due until the folder is settled. Postponed, it would meet the retried downloads of every later tick.
+    if (hasMore || !isOnline || !loop.isSettled || nowMs < this.#collectAtMs) return hasMore;
     const isCollected = await loop.collectArchive();
     this.#collectCostMs = this.#space.clock.monotonicMs() - nowMs;
     this.#collectedAtMs = nowMs;
@@ -151,8 +154,8 @@ export class Maintenance {
   }
 
   /** Collections take a small share of the time, however often they are asked for. */
-  #collectSoon(delayMs: number): void {
-    const earliestMs = this.#collectedAtMs + this.#collectCostMs / SCAN_SHARE;
+  #collectSoon(delayMs: number, share = SCAN_SHARE): void {
+    const earliestMs = this.#collectedAtMs + this.#collectCostMs / share;
     this.#collectAtMs = Math.min(this.#collectAtMs, Math.max(earliestMs, this.#space.clock.monotonicMs() + delayMs));
   }
 
