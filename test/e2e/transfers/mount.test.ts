@@ -90,10 +90,9 @@ runSideBySide('mt mount', [
         await carl.start();
         assert.is(await listing(), 207, 'the first request after a restart of the daemon');
         const [rclone] = childrenOf(mount.mt.child.pid!);
-        const visible = [`/proc/${rclone}/cmdline`, '/proc/self/mountinfo']
-          .map((path) => readFileSync(path, 'utf8'))
-          .join();
-        assert.not.match(visible, /http:|[0-9a-f]{32}\//);
+        const [secret] = /[0-9a-f]{32}/.exec(mount.url)!;
+        for (const path of [`/proc/${rclone}/cmdline`, '/proc/self/mountinfo'])
+          assert.not.match(readFileSync(path, 'utf8'), secret, `${path} shows the secret`);
         const busy = await open(join(drive, 'link'));
         assert.equal([await mount.stop(), mount.mt.stderr, isMounted(drive), existsSync(drive)], [0, '', false, false]);
         await busy.close().catch(() => {});
