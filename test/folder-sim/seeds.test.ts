@@ -136,6 +136,8 @@ const FOUND = {
   7480824: 'a file that replaces a version without a known holder leaves a conflict copy of it',
   11500854: 'an unchanged file of an item makes no conflict copy when its folder is synced again',
   8520973: 'a lost file that returned and was deleted does not return under its earlier name',
+  8540060: 'an item moves to an ignored name, and its user rejoins before the removal is answered',
+  9560116: 'a directory takes the name of a stopped file whose move is unanswered',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

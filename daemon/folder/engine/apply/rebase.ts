@@ -27,7 +27,9 @@ export function adoptMove(space: Workspace, from: string, to: string): void {
 function rebase({ trees, record }: Workspace, from: string, to: string, clearsRemote = false): void {
   for (const row of subtree(trees, from)) {
     if (!row.base) continue;
-    const left = { base: null, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
+    // Another entry may have taken the old name while the move was unanswered.
+    const { stopped: _stopped, unpacked: _unpacked, outdated: _outdated, ...staying } = row.marks;
+    const left = { base: null, marks: staying, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
     const { path, marks: own } = trees.get(to + row.path.slice(from.length));
     const marks = { ...own, ...entryMarks(row.marks) };
     // The scanner has judged an arrival in a deselected place. Elsewhere the selection may still follow the move.
