@@ -489,4 +489,29 @@ play('a new directory does not pass for a lost one of its name', { f: 'one' }, a
   assert.equal([ann.content()['d/secret'], standing(sim, link) === 'd'], ['secret', false]);
 });
 
+for (const isDuring of [false, true]) {
+  play(
+    `a lost text that is put back into the folder stays (gone ${isDuring ? 'in a pause' : 'before'})`,
+    { f: 'first' },
+    async (script) => {
+      const { sim, ann, bob } = script;
+      const { fs } = bob.computer;
+      sim.trackers.takeBackup();
+      ann.computer.kill();
+      await write(script, bob, { f: 'second' });
+      await bob.configure({ isPaused: true });
+      const node = fs.find('f')!;
+      if (isDuring) await restore(script);
+      sh(bob, 'rm f');
+      await sim.rest();
+      if (!isDuring) await restore(script);
+      await bob.configure({ isPaused: false });
+      fs.add('f', node);
+      await sim.rest();
+      await start(script, ann);
+      assert.equal([ann.content(), bob.content()], [{ f: 'second' }, { f: 'second' }]);
+    },
+  );
+}
+
 test.run();

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../system/hex.ts';
-import { isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../core/entries.ts';
+import { hasContent, isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Mode } from '../../core/steps.ts';
 import { GroupReplaced } from '../../rules/failures.ts';
@@ -176,8 +176,8 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
       lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(space, row),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
-    // A missing bundle may have been renamed and edited.
-    const isAsked = (row.local !== null && !isRemainder(row)) || row.base?.local.kind === 'bundle';
+    // A missing file may be put back, and a missing bundle may have been renamed and edited.
+    const isAsked = (row.local !== null && !isRemainder(row)) || hasContent(row.base?.local);
     const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs, space.record.mode);
     const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(isAsked && doubt) };
     trees.update(row.path, {

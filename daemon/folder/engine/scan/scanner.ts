@@ -6,6 +6,7 @@ import { originalOf } from '../../../system/conflict-name.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import {
   entryMarks,
+  hasContent,
   isIdentical,
   isSame,
   type Local,
@@ -403,7 +404,7 @@ export class Scanner {
 
 function marksOfMissing({ base, marks }: Row): Marks {
   const { incoming, formerIncoming, rule, interrupted, unverified, listedAtMs } = marks;
-  const doubt = base?.local.kind === 'bundle' && { unverified, listedAtMs };
+  const doubt = hasContent(base?.local) && { unverified, listedAtMs };
   const deletion = marks.deselected === 'vanishing' && ({ deselected: 'stays' } as const);
   return { incoming, formerIncoming, ...(base && { rule, interrupted, ...entryMarks(marks), ...deletion, ...doubt }) };
 }
