@@ -139,6 +139,7 @@ const FOUND = {
   8540060: 'an item moves to an ignored name, and its user rejoins before the removal is answered',
   9560116: 'a directory takes the name of a stopped file whose move is unanswered',
   7560387: 'a lost text is missing during a restore, and is moved back',
+  8562380: 'the unpacking of an item with an ignored file is undone, and the item is removed',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -85,6 +85,13 @@ export function onUnpackingQueued(space: Workspace, { path, remote }: Row): stri
   return members.sort();
 }
 
+/** The user has undone the row's change. Unless a commit may have ended the bundle, none of its ignored files is to follow any more. */
+export function abandonUnpacking({ trees }: Workspace, { path: root, remote, state }: Row): void {
+  if (remote?.kind !== 'bundle' || state === 'publishing') return;
+  for (const { path, marks } of trees.below(root))
+    if (marks.unpacked) trees.update(path, { marks: { ...marks, unpacked: undefined }, state: 'dirty' });
+}
+
 /** Call it after a change of the rules, before the scan. A part that has the bundle's bytes still follows, as one that was ignored before. */
 export function keepOwedParts({ trees, contents, policy }: Workspace): void {
   for (const { path, local, marks } of trees.owed()) {

@@ -23,7 +23,7 @@ import type { RowState } from '../../core/states.ts';
 import { UNPUBLISHED } from '../../core/states.ts';
 import type { Step } from '../../core/steps.ts';
 import { adoptMove } from '../apply/rebase.ts';
-import { destroyedIn } from '../apply/unpacking.ts';
+import { abandonUnpacking, destroyedIn } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
 import { RecentAdditions } from '../store/recent-additions.ts';
 import { RecentChanges } from '../store/recent-changes.ts';
@@ -186,6 +186,7 @@ export class Guard {
       if (change?.marks.outdated && hasContent(row.local)) archived.push(row);
       if (change && row.local) space.relyOn(space.diskPath(row.path), row.local.kind === 'file');
       if (change) trees.update(row.path, { ...change, state: 'dirty' });
+      if (change) abandonUnpacking(space, row);
     });
     if (!isChanging) this.#release();
     const writtenAt = ({ local }: Row): number => (local!.kind === 'file' ? mtimeMsOf(local!) : 0);
