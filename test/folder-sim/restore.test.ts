@@ -474,20 +474,26 @@ for (const isReplaced of [true, false]) {
   );
 }
 
-play('a new directory does not pass for a lost one of its name', { f: 'one' }, async (script) => {
-  const { sim, ann, bob } = script;
-  sim.trackers.takeBackup();
-  ann.computer.kill();
-  await write(script, bob, { 'd/secret': 'secret' });
-  bob.computer.kill();
-  await restore(script);
-  assert.ok(sim.trackers.world.runCluster('suspend_links', {}).reply.ok);
-  await start(script, ann);
-  await write(script, ann, { 'd/public': 'public' });
-  const link = makeLink(sim, 'd', 'newest', true);
-  await start(script, bob);
-  assert.equal([ann.content()['d/secret'], standing(sim, link) === 'd'], ['secret', false]);
-});
+for (const restores of [1, 2])
+  play(`a new directory does not pass for one that restore ${restores} has lost`, { f: 'one' }, async (script) => {
+    const { sim, ann, bob } = script;
+    const recover = async () => {
+      await restore(script);
+      sim.trackers.world.at = sim.tick();
+      assert.ok(sim.trackers.world.runCluster('suspend_links', {}).reply.ok);
+    };
+    sim.trackers.takeBackup();
+    ann.computer.kill();
+    if (restores === 2) await recover();
+    await write(script, bob, { 'd/secret': 'secret' });
+    bob.computer.kill();
+    await recover();
+    await start(script, ann);
+    await write(script, ann, { 'd/public': 'public' });
+    const link = makeLink(sim, 'd', 'newest', true);
+    await start(script, bob);
+    assert.equal([ann.content()['d/secret'], standing(sim, link) === 'd'], ['secret', false]);
+  });
 
 for (const isDuring of [false, true]) {
   play(

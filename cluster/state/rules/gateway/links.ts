@@ -117,8 +117,10 @@ export const linkRules = {
       tx.state.records.update(folder);
       folder.applied = 0;
     }
+    // The time makes two restores of one backup give out different ids.
+    const skipped = LOST_IDS + (tx.now % LOST_IDS);
     for (const { tree } of tx.state.groups.values())
-      if (tree) changeTree(tx.state, tree, { lastId: tree.lastId + LOST_IDS });
+      if (tree) changeTree(tx.state, tree, { lastId: tree.lastId + skipped });
     endAppPasswords(tx, tx.state.appPasswords.all());
     for (const link of tx.state.gateway.linksByEnd.values())
       if (link.terms.mode !== 'fixed') suspendLink(tx, link, { doubt: 'recovered' });
