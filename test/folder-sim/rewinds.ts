@@ -97,6 +97,18 @@ export async function checkRewind(sim: Sim): Promise<void> {
   ];
   const isKept = (path: string) =>
     kept.some((other) => `${other}/`.startsWith(`${path}/`) || path.startsWith(`${other}/`));
+  // A moved file whose earlier name is taken by such an entry must still have its present name. That may block the next one.
+  const blocked = new Set(recorded.filter(({ path, kind }) => kind !== 'directory' && skipped.includes(path)));
+  for (;;) {
+    const one = [...blocked].find(({ path }) => isKept(path));
+    if (!one) break;
+    blocked.delete(one);
+    const { id, path } = one;
+    if (!present.some((entry) => entry.id === id)) continue;
+    const now = trackers.tree().find((entry) => entry.id === id);
+    if (!now) throw new Violation(`rewind: the skipped ${path} has no name`);
+    kept.push(now.path);
+  }
   const picture = (tree: readonly Change[]) =>
     String(
       tree

@@ -140,6 +140,7 @@ const FOUND = {
   9560116: 'a directory takes the name of a stopped file whose move is unanswered',
   7560387: 'a lost text is missing during a restore, and is moved back',
   8562380: 'the unpacking of an item with an ignored file is undone, and the item is removed',
+  1562584: 'a rewind leaves a moved file whose earlier name is a directory that stays',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));
