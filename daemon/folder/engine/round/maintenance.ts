@@ -65,7 +65,8 @@ export class Maintenance {
     return (
       isRetryDue ||
       (this.#isPolling && nowMs >= this.#pollAtMs) ||
-      nowMs >= Math.min(this.#roundAtMs + ROOT_CHECK_MS, this.#scanAtMs, this.#collectAtMs)
+      (nowMs >= this.#collectAtMs && this.#loop.isSettled) ||
+      nowMs >= Math.min(this.#roundAtMs + ROOT_CHECK_MS, this.#scanAtMs)
     );
   }
 
