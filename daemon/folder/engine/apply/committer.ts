@@ -8,6 +8,7 @@ import { assumedRemote, lastingMarks } from '../../core/entries.ts';
 import { UNJUDGED } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { FolderCloned } from '../../rules/failures.ts';
+import { stopSharing } from '../commands/marks.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Effect } from '../store/folder-db.ts';
 import type { Holdings } from '../workspace/holdings.ts';
@@ -152,7 +153,10 @@ export class Committer {
     const fence = intent.next + 1;
     const result = await this.#commit(fence, this.#report(), { steps: [], evict: [], hold: [], release: [] });
     if (result.outcome === 'other_token') {
-      if (result.token === intent.next) this.#apply(intent.effects, result.revision);
+      if (result.token === intent.next) {
+        this.#apply(intent.effects, result.revision);
+        for (const path of intent.stopped ?? []) stopSharing(this.#space, path);
+      }
       if (result.token === intent.next || result.token === fence) db.progress.token = result.token;
       else this.#takeOver(result.token);
     }

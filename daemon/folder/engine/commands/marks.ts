@@ -8,7 +8,9 @@ import { markOfLeftOut } from '../../core/selection.ts';
 import type { Parts } from '../round/parts.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-export function stopSharing({ trees, contents }: Workspace, path: string): void {
+export function stopSharing({ db, trees, contents }: Workspace, path: string): void {
+  const { intent } = db.progress;
+  if (intent) db.progress.intent = { ...intent, stopped: [...(intent.stopped ?? []), path] };
   const { base, marks } = trees.get(path);
   // A directory may have taken the file's name before this turn. No edit would ever end its mark.
   if (!base || !hasContent(base.local)) return;

@@ -15,6 +15,7 @@ import { isUnapplied, setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { lostOf, markLostCopies } from './lost-copies.ts';
 import { noteIfOnlyArchived } from './lost-in-archive.ts';
+import { inferOutcome } from './unanswered.ts';
 
 const PAGES_PER_CHECKPOINT = 20;
 
@@ -76,6 +77,7 @@ export async function readFeed(space: Workspace): Promise<void> {
     after = page.next;
     if (after === null) {
       Object.assign(db.progress, { revision: page.revision, revisionAtMs: page.revision_at, isRemoteExact: true });
+      inferOutcome(space);
       if (db.progress.anchors) followAnchors(space);
       return;
     }
@@ -156,7 +158,8 @@ async function forgetRemote(space: Workspace, directory: string): Promise<void> 
  */
 async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<void> {
   const { db, trees, archived, clock } = space;
-  const inDoubt = bundlesPerhapsRemoved(space);
+  if (isOtherLog) delete db.progress.inDoubt;
+  else if (db.progress.intent) db.progress.inDoubt = db.progress.intent.effects;
   Object.assign(db.progress, { revision: 0, intent: null, applied: 0, reported: '', token: 0 });
   delete db.progress.isForgotten;
   delete db.progress.cleanAfter;
@@ -181,7 +184,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs, space.record.mode);
     const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(isAsked && doubt) };
     trees.update(row.path, {
-      base: row.base && (isOtherLog || inDoubt.has(row.path)) ? unconfirmed(row.base) : row.base,
+      base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
       remote: null,
       marks,
       state: 'dirty',
@@ -192,16 +195,6 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     for (const file of page) archived.put({ ...file, fate: 'unreceived' });
   }
   space.contents.claimAll();
-}
-
-/**
- * The missing bundles that an unanswered commit removes. The trackers drop a departing member's token, so the outcome stays unknown. Taken
- * for another member's, such a removal would archive the files under the name to which the user has moved them.
- */
-function bundlesPerhapsRemoved({ db, trees }: Workspace): Set<string> {
-  const effects = db.progress.intent?.effects ?? [];
-  const removed = effects.flatMap((effect) => ('base' in effect && !effect.base ? trees.get(effect.path) : []));
-  return new Set(removed.filter(({ base, local }) => base?.local.kind === 'bundle' && !local).map(({ path }) => path));
 }
 
 /** A directory that is known to be left over, as from a removed bundle. The trackers never had it, and would call it new. */

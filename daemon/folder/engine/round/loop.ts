@@ -306,6 +306,7 @@ export class Loop {
       trees.update(path, { ...(kept || { base: null, local: null, marks: {} }), problem: null, state: 'dirty' });
     }
     for (const page of archived.pages(1_000)) for (const file of page) archived.put({ ...file, isVerified: false });
+    delete db.progress.inDoubt;
     const intent = db.progress.intent && { ...db.progress.intent, effects: [] };
     Object.assign(db.progress, { generation: 0, firstScan, intent, applied: 0, hasStaleClaims: true });
     this.#needsRestart = true;

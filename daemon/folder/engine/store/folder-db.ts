@@ -25,6 +25,8 @@ export type Effect = (
 export interface Intent {
   readonly next: number;
   readonly effects: readonly Effect[];
+  /** The paths whose sharing the user has ended since it was sent. */
+  readonly stopped?: readonly string[];
 }
 
 /** Where the background scrub is. Times are Unix ms. */
@@ -90,6 +92,8 @@ export interface Progress {
   /** As in `folderReportSchema`. */
   token: number;
   intent: Intent | null;
+  /** The effects of a commit that was unanswered at a rejoin, until the remote tree is loaded. */
+  inDoubt?: readonly Effect[];
   applied: number;
   /** The mode, the applied revision and the state that the trackers know. */
   reported: string;

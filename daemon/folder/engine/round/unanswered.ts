@@ -1,0 +1,34 @@
+// Settles a commit that was unanswered when the user left the group. The trackers drop a departing member's token, so after a rejoin only
+// the group's tree tells what the commit has done. Files need nothing here: the trackers are asked about each.
+
+import { assumedRemote, type Local } from '../../core/entries.ts';
+import { hasLeftGroup } from '../../core/moves.ts';
+import { unconfirmed } from '../../core/reconcile.ts';
+import { recordMove } from '../apply/rebase.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** Call it once the remote tree is complete. */
+export function inferOutcome(space: Workspace): void {
+  const { db, trees } = space;
+  for (const effect of db.progress.inDoubt ?? []) {
+    const row = trees.get(effect.path);
+    if ('from' in effect) {
+      const isMoved = row.remote !== null && row.remote.id === trees.get(effect.from).base?.remote.id;
+      if (isMoved) recordMove(space, { from: effect.from, to: row.path, revision: db.progress.revision }, false);
+    } else if (effect.base) {
+      noteDirectory(space, row.path, effect.base.local);
+    } else if (row.base?.local.kind === 'bundle' && !row.local && hasLeftGroup(row)) {
+      // Taken for another member's, the removal would archive the files under the name to which the user has moved them.
+      trees.update(row.path, { base: unconfirmed(row.base), state: 'dirty' });
+    }
+    for (const { path, local } of effect.parents ?? []) noteDirectory(space, path, local);
+  }
+  delete db.progress.inDoubt;
+}
+
+/** Only a base shows that another directory has taken the name since, which must end its links. */
+function noteDirectory({ trees }: Workspace, path: string, local: Local): void {
+  const { base, remote } = trees.get(path);
+  if (!base && local.kind === 'directory' && remote?.kind === 'directory')
+    trees.update(path, { base: { local, remote: assumedRemote(local) }, state: 'dirty' });
+}
