@@ -5,6 +5,7 @@ import { isBelow } from '../../../codec/group-path.ts';
 import { ancestorsOf, hidesDescendants } from './ancestors.ts';
 import {
   type Base,
+  type FormerEntry,
   isSame,
   isSameFile,
   isWithdrawn,
@@ -53,6 +54,16 @@ export function awaitsBase(row: Row, view: TreeView): boolean {
   if (!local || state !== 'moving') return false;
   const source = sourceOf(row, local, view);
   return source !== undefined && isMovedInGroup(row, source.base!);
+}
+
+/** The earlier version with which a file has followed the group's move to this path, in a run that crashed before a restore. */
+export function formerlyMoved({ base, local, marks }: Row, view: TreeView): FormerEntry | undefined {
+  if (base || local?.kind !== 'file') return undefined;
+  const sources = marks.formerIncoming?.flatMap(({ remote }) => view.withBaseId(remote.id));
+  const source = sources?.find(
+    (one) => !one.marks.stopped && isSame(one.base!.local, local) && isSameFile(one.base!.local, local),
+  );
+  return source && { remote: source.base!.remote };
 }
 
 function sourceOf({ path }: Row, local: Local, view: TreeView): Row | undefined {

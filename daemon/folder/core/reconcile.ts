@@ -36,6 +36,7 @@ import {
   awaitsBase,
   awaitsDestination,
   awaitsMove,
+  formerlyMoved,
   isEditedElsewhere,
   isRemovalInDoubt,
   isRenamed,
@@ -73,7 +74,7 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   if (local && remote && isSame(local, remote)) return agree(situation, local, remote);
   const installed = marks.incoming?.find((version) => isSame(version, local) && !isSame(local, base?.local));
   if (local && installed) return { op: 'record', base: { local, remote: installed } };
-  if (local && marks.unverified) return recordFormer(row, local) ?? { op: 'ask' };
+  if (local && marks.unverified) return recordFormer(row, local, view) ?? { op: 'ask' };
 
   const isLocalChanged = !isSame(local, base?.local) || followsUnpacking(situation);
   // A fallback does not conflict with a user's change of the lost version.
@@ -111,9 +112,10 @@ export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: numbe
   return remote.kind === base.remote.kind && written <= known ? baseOfEdit(remote) : null;
 }
 
-/** A crashed run has installed an entry that the group may have lost since. The row becomes what it would be had that run recorded it. */
-function recordFormer({ base, marks }: Row, local: Local): Step | null {
-  const former = marks.formerIncoming?.findLast(({ remote }) => isSame(remote, local));
+/** A crashed run has installed or renamed an entry that the group may have lost since. The row becomes what that run would have recorded. */
+function recordFormer(row: Row, local: Local, view: TreeView): Step | null {
+  const { base, marks } = row;
+  const former = marks.formerIncoming?.findLast(({ remote }) => isSame(remote, local)) ?? formerlyMoved(row, view);
   if (!former || isSame(local, base?.local)) return null;
   const { remote, listedAtMs } = former;
   const lost = { kind: remote.kind, content: remote.content, publisher: remote.publisher };
