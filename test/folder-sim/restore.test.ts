@@ -520,4 +520,20 @@ for (const isDuring of [false, true]) {
   );
 }
 
+for (let diesIn = 1; diesIn <= 10; diesIn++) {
+  play(`a keeper gives back a directory that replaced a file (dies in ${diesIn})`, { c: 'file' }, async (script) => {
+    const { sim, ann, bob } = script;
+    await bob.configure({ mode: 'receive' });
+    sim.trackers.takeBackup();
+    sh(ann, 'rm c');
+    await write(script, ann, { 'c/a': 'inner' });
+    ann.computer.kill();
+    bob.computer.diesIn = diesIn;
+    await restore(script);
+    bob.computer.diesIn = 0;
+    await start(script, bob);
+    assert.match(published(script).join(), /^c,c \(bob .*\)\/a$/);
+  });
+}
+
 test.run();

@@ -303,7 +303,7 @@ export class Scanner {
           placed: isPlaced || undefined,
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
-          ...this.#marksOfKeepersCopy(row),
+          ...this.#marksOfKeepersCopy(row, local),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
           ...this.#space.confirmations.markOfNew({ ...row, local }),
         }
@@ -322,12 +322,17 @@ export class Scanner {
     return (local === null || isNewDirectory) && !isReplaced(this.#space.trees.get(parentOf(path)));
   }
 
-  /** A keeper that crashed may have made a lost file a conflict copy. Without the mark, it would not give that back. */
-  #marksOfKeepersCopy({ path, base, local }: Row): Marks | undefined {
-    const { policy, trees } = this.#space;
-    const original = policy.mode === 'receive' && !base && !local ? originalOf(path) : null;
-    const lost = original === null ? undefined : trees.get(original).marks.lost;
-    return lost && { lost };
+  /** A keeper that crashed may have made a lost entry, or its directory, a conflict copy. Without the mark, it would not give that back. */
+  #marksOfKeepersCopy({ path, base, local }: Row, found: Local): Marks | undefined {
+    const { policy, trees, exclusions } = this.#space;
+    if (policy.mode !== 'receive' || base || local) return undefined;
+    for (let copy = path; copy !== ''; copy = parentOf(copy)) {
+      const original = originalOf(copy);
+      if (original === null) continue;
+      const lost = trees.get(original + path.slice(copy.length)).marks.lost ?? exclusions.departures.lostOf(found);
+      if (lost) return { lost };
+    }
+    return undefined;
   }
 
   /** An ignored directory is read only for the entries that have a base, or that the group has lost. */

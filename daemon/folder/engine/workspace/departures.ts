@@ -1,7 +1,7 @@
 // Entries that have left their paths while no base remembers them. The scanner may see the old name of a renamed entry gone before it finds
-// the new one, and what kept a file private must still follow the rename.
+// the new one, and what kept a file private, or has a keeper give it back, must still follow the rename.
 
-import { isSameFile, type Local, type Row, type Unapplied } from '../../core/entries.ts';
+import { isSameFile, type Local, type Marks, type Row, type Unapplied } from '../../core/entries.ts';
 import { PathRecords } from '../store/path-records.ts';
 import type { FolderContext } from './folder-context.ts';
 
@@ -9,6 +9,7 @@ interface Departure {
   readonly path: string;
   readonly local: Local;
   readonly unapplied?: Unapplied;
+  readonly lost?: Marks['lost'];
 }
 
 export class Departures {
@@ -22,16 +23,22 @@ export class Departures {
   }
 
   /** Call it before the row's local entry is replaced by `next`. */
-  note({ path, base, local, marks: { unapplied, unverified } }: Row, next: Local | null): void {
+  note({ path, base, local, marks: { unapplied, unverified, lost } }: Row, next: Local | null): void {
     if (!local?.inode || local.inode === next?.inode) return;
     const isInBase = base !== null && !unverified && isSameFile(base.local, local);
     if (typeof unapplied === 'object') this.records.set(local.inode, { path, local, unapplied });
+    else if (lost && this.#space.record.mode === 'receive') this.records.set(local.inode, { path, local, lost });
     else if (local.kind === 'directory' && !isInBase) this.records.set(local.inode, { path, local });
   }
 
   of(found: Local): Departure | undefined {
     const departure = this.records.all.get(found.inode);
     return departure && isSameFile(departure.local, found) ? departure : undefined;
+  }
+
+  /** Also for an entry that is still unsettled. The mark names its content, so it is void on a reused inode. */
+  lostOf({ inode }: Local): Marks['lost'] {
+    return this.records.all.get(inode)?.lost;
   }
 
   /** A full scan has found every entry, unless one may be below a name that it could not read. */
