@@ -142,6 +142,7 @@ const FOUND = {
   8562380: 'the unpacking of an item with an ignored file is undone, and the item is removed',
   1562584: 'a rewind leaves a moved file whose earlier name is a directory that stays',
   7560607: 'a keeper follows a move with an earlier version and fails, and a restore loses the move',
+  11560917: 'a file of an item changes while the item is unpacked, and the folder ends',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -46,6 +46,8 @@ class Batch {
   /** The ignored files of the bundles that this batch unpacks. They go into the same commit, or the group would lack them meanwhile. */
   readonly #followers: string[] = [];
   readonly #strays: Strays;
+  /** A file of a bundle that is being unpacked has changed since its scan. The commit waits for the next scan, or it would lack that file. */
+  #hasStalePart = false;
 
   constructor(parts: Parts, removals: boolean) {
     this.#parts = parts;
@@ -60,7 +62,7 @@ class Batch {
     const stepper = { reconcile: (path: string) => this.#reconcile(path), pause: () => this.#pause() };
     const isMoveQueued = !this.#removals && !space.fullScan.isRunning && (await directoryMoves.run(stepper));
     if (!isMoveQueued && !directoryMoves.expandStuck()) await this.#reconcileRows();
-    if (guard.admitsCommit()) await publisher.flush();
+    if (guard.admitsCommit() && !this.#hasStalePart) await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
     if (this.#asked.length > 0) await askAboutCopies(this.#parts, this.#asked);
     if (this.#suspects.length > 0) await this.#checkSuspects();
@@ -114,6 +116,7 @@ class Batch {
   #reconcile(path: string): void {
     const { space, fetcher } = this.#parts;
     if (space.fullScan.isRunning && this.#awaitsScan(space.trees.get(path))) return;
+    const staleCount = space.stale.size;
     attempt(this.#parts, path, () => {
       for (let count = 0; count < STEPS_PER_ROW_MAX; count++) {
         const row = space.trees.get(path);
@@ -124,6 +127,7 @@ class Batch {
       }
       throw new Error(`the reconciler does not come to rest at ${path}`);
     });
+    this.#hasStalePart ||= space.stale.size > staleCount && space.trees.get(path).marks.owed !== undefined;
   }
 
   /** @returns whether the row is to be reconciled again at once. */
