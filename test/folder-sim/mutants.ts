@@ -88,7 +88,7 @@ const MUTANTS: readonly Mutant[] = [
     name: 'an unanswered commit counts as not applied',
     start: 67,
     file: `${FOLDER}/engine/apply/committer.ts`,
-    find: 'if (result.token === intent.next) this.#apply(intent.effects, result.revision);',
+    find: 'this.#apply(intent.effects, result.revision);',
     replace: '',
   },
   {
