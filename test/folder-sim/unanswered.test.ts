@@ -89,4 +89,52 @@ play('stop_share of the only copy keeps the file', {}, async (script) => {
   assert.equal([bob.content(), sim.trackers.tree()], [{ f: 'two' }, []]);
 });
 
+for (const mode of ['two-way', 'send'] as const) {
+  play(`an earlier text replaces a file that was missing at a rejoin (${mode})`, {}, async (script) => {
+    const { sim, ann, bob } = script;
+    for (const f of ['one', 'two']) {
+      bob.write({ f });
+      await sim.rest();
+    }
+    await bob.configure({ mode, isPaused: mode === 'two-way' });
+    await run(script, 'rm f');
+    await rejoin(script);
+    await script.daysPass(3);
+    bob.write({ f: 'one' });
+    await sim.rest();
+    await bob.configure({ isPaused: false });
+    assert.equal([ann.content(), bob.content()], [{ f: 'one' }, { f: 'one' }]);
+  });
+
+  play(`a lost file returns in a directory that is renamed again (${mode})`, {}, async (script) => {
+    const { sim, ann, bob } = script;
+    ann.computer.kill();
+    await bob.configure({ mode });
+    await run(script, 'put d/x');
+    await lose(script, 'answer');
+    await run(script, 'mv d n');
+    await bob.configure({ isPaused: true });
+    await rejoin(script);
+    await run(script, 'mv n m');
+    await bob.configure({ isPaused: false });
+    ann.computer.start();
+    await sim.rest();
+    assert.equal([listing(ann), listing(bob)], ['m/x', 'm/x']);
+  });
+}
+
+play('an upload ends an earlier stop_share of an item', {}, async (script) => {
+  const { sim, bob } = script;
+  uploadBundle(sim, 's');
+  await lose(script, 'answer');
+  await run(script, 'put other');
+  bob.computer.command(async (engine) => {
+    await engine.stopSharing('s');
+    await engine.share('s');
+  });
+  await sim.rest();
+  await reconnect(script);
+  assert.is(bob.computer.engine!.view.rows.get('s').state, 'synced');
+});
+
 test.run();

@@ -98,6 +98,8 @@ export interface Marks {
   readonly spelling?: string | undefined;
   /** Found by a safe first sync: it may be an old copy, so the trackers are asked before it is published. */
   readonly unverified?: true | undefined;
+  /** With `unverified`: the file has been missing, so any content but the base's is the user's change. */
+  readonly wasMissing?: true | undefined;
   /** An ignored entry that no safe first sync has found. The user has put it here, so it is no old copy when its rule ends. */
   readonly placed?: true | undefined;
   /** Found by a first scan, so it is no new file to the guard. */

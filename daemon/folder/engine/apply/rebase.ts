@@ -32,6 +32,8 @@ function rebase({ trees, record }: Workspace, from: string, to: string, clearsRe
     const left = { base: null, marks: staying, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
     const { path, marks: own } = trees.get(to + row.path.slice(from.length));
     const marks = { ...own, ...entryMarks(row.marks) };
+    // The group may have lost the file. Without the doubt, that would pass for a member's deletion.
+    if (row.marks.unverified && row.base.local.kind === 'file' && !row.remote) marks.unverified = true;
     // The scanner has judged an arrival in a deselected place. Elsewhere the selection may still follow the move.
     if (!isSelected(path, record.selection)) marks.deselected = own.deselected;
     trees.move(row.path, left, path, { base: row.base, marks, state: 'dirty' });

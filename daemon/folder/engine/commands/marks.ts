@@ -10,7 +10,8 @@ import type { Workspace } from '../workspace/workspace.ts';
 
 export function stopSharing({ db, trees, contents }: Workspace, path: string): void {
   const { intent } = db.progress;
-  if (intent) db.progress.intent = { ...intent, stopped: [...(intent.stopped ?? []), path] };
+  if (intent?.effects.some((effect) => effect.path === path))
+    db.progress.intent = { ...intent, stopped: [...(intent.stopped ?? []), path] };
   const { base, marks } = trees.get(path);
   // A directory may have taken the file's name before this turn. No edit would ever end its mark.
   if (!base || !hasContent(base.local)) return;

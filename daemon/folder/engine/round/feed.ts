@@ -176,6 +176,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
     const doubt = {
       unverified: true as const,
+      wasMissing: row.local === null || undefined,
       lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(space, row),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };

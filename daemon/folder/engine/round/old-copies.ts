@@ -43,14 +43,15 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
       trees.update(path, { marks: { ...row.marks, unverified: undefined, reverted }, state: 'dirty' });
       continue;
     }
-    const isPast = (past[index]! && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
+    const isChosen = row.marks.wasMissing && isEditedFile(row);
+    const isPast = (past[index]! && !isChosen && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
     if (isPast) space.relyOn(space.diskPath(path), row.local?.kind === 'file');
     // The directory that succeeds a bundle may still have lost some of its files.
     const lost = isPast && !unpacked.has(path) ? undefined : row.marks.lost;
     const answered = { unverified: undefined, listedAtMs: lost && row.marks.listedAtMs, formerIncoming: undefined };
     // A change has ended stop_share, and the new base would hide that change.
     const stopped = row.base && !isSame(row.local, row.base.local) ? undefined : row.marks.stopped;
-    const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped };
+    const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped, wasMissing: undefined };
     const base = baseAfterAsking(row, isPast, listedRevision);
     trees.update(path, { base, marks, state: 'dirty' });
   }
@@ -61,6 +62,10 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
   }
   if (asked.some(({ local }) => !local)) trees.wake(['moving']);
   guard.invalidate();
+}
+
+function isEditedFile({ base, local, remote }: Row): boolean {
+  return local?.kind === 'file' && base !== null && isSame(remote, base.remote) && !isSame(local, base.local);
 }
 
 function questionOf({ db }: Workspace, row: Row): Question {

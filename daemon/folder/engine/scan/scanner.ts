@@ -409,7 +409,7 @@ export class Scanner {
 
 function marksOfMissing({ base, marks }: Row): Marks {
   const { incoming, formerIncoming, rule, interrupted, unverified, listedAtMs } = marks;
-  const doubt = hasContent(base?.local) && { unverified, listedAtMs };
+  const doubt = hasContent(base?.local) && { unverified, listedAtMs, wasMissing: unverified };
   const deletion = marks.deselected === 'vanishing' && ({ deselected: 'stays' } as const);
   return { incoming, formerIncoming, ...(base && { rule, interrupted, ...entryMarks(marks), ...deletion, ...doubt }) };
 }

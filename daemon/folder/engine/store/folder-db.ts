@@ -25,7 +25,7 @@ export type Effect = (
 export interface Intent {
   readonly next: number;
   readonly effects: readonly Effect[];
-  /** The paths whose sharing the user has ended since it was sent. */
+  /** Those of its paths whose sharing the user has ended since it was sent. */
   readonly stopped?: readonly string[];
 }
 
