@@ -1,6 +1,6 @@
 // Updates a folder's rows after a rename: moves a subtree's base, local or remote entries to the new path.
 import type { DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
-import { entryMarks, isSame, type Row } from '../../core/entries.ts';
+import { entryMarks, isSame, type Marks, type Row } from '../../core/entries.ts';
 import { hasLeftGroup } from '../../core/moves.ts';
 import { isSelected, isSelectedWhole } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
@@ -31,13 +31,17 @@ function rebase({ trees, record }: Workspace, from: string, to: string, clearsRe
     const { stopped: _stopped, unpacked: _unpacked, outdated: _outdated, ...staying } = row.marks;
     const left = { base: null, marks: staying, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
     const { path, marks: own } = trees.get(to + row.path.slice(from.length));
-    const marks = { ...own, ...entryMarks(row.marks) };
-    // The group may have lost the file. Without the doubt, that would pass for a member's deletion.
-    if (row.marks.unverified && row.base.local.kind === 'file' && !row.remote) marks.unverified = true;
+    const marks = { ...own, ...entryMarks(row.marks), ...doubtOf(row) };
     // The scanner has judged an arrival in a deselected place. Elsewhere the selection may still follow the move.
     if (!isSelected(path, record.selection)) marks.deselected = own.deselected;
     trees.move(row.path, left, path, { base: row.base, marks, state: 'dirty' });
   }
+}
+
+/** The group may have lost the base's file. Without these marks, that would pass for a member's deletion or edit at the new path. */
+function doubtOf({ base, remote, marks: { unverified, listedAtMs, wasMissing } }: Row): Marks | undefined {
+  const mayBeLost = unverified && base!.local.kind === 'file' && !isSame(remote, base!.local);
+  return mayBeLost ? { unverified, listedAtMs, wasMissing } : undefined;
 }
 
 /** The trackers have applied this folder's move. @param isFeedOlder the remote tree does not show it yet. */
