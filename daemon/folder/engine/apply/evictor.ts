@@ -277,11 +277,11 @@ export class Evictor {
     });
   }
 
-  /** @returns false if the file has changed or is in use. The row then says so. */
+  /** @returns false if the file has changed, is in use or cannot be archived. The row then says so. */
   #mayLeave(row: Row): boolean {
     const { inUse, trees } = this.#space;
     attempt(this.#parts, row.path, () => {
-      this.#parts.preconditions.require(row);
+      this.#parts.archive.requireRoom(this.#parts.preconditions.require(row));
       const diskPath = this.#space.diskPath(row.path);
       const extra = row.local!.kind === 'bundle' ? extrasIn(this.#space, diskPath, row.local!)?.[0] : undefined;
       const obstacle = extra ? MESSAGES.extraInBundle(lastName(extra.diskPath)) : inUse.obstacle(diskPath, 'evict');

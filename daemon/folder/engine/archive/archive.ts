@@ -3,6 +3,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
+import { MtError } from '../../../../codec/errors.ts';
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
 import { assumedRemote, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
@@ -47,6 +48,16 @@ export class Archive {
 
   diskPathOf({ name }: Pick<Archived, 'name'>): string {
     return join(this.#space.archiveDirectory, name);
+  }
+
+  /** `take` copies a file that has other names. An eviction asks first, since each failed attempt is two log entries. @throws MtError */
+  requireRoom(stat: Stat | null): void {
+    if (hasOtherNames(stat) && this.#space.disk.space().freeBytes < stat!.size)
+      throw new MtError(
+        'DISK_FULL',
+        'It has other hard links, and the disk has no room to archive a copy',
+        'Free some space.',
+      );
   }
 
   /** Moves the row's file or bundle into the archive. @param stat of it, taken just now. */
