@@ -126,8 +126,9 @@ export class Guard {
     const recent = this.#recent.totals();
     const count = recent.files + [...queued.keys()].filter((path) => !this.#recent.has(path)).length;
     const weight = this.#weight;
-    const files =
-      count * weight < GUARD_FILES_MIN ? 0 : trees.fileCount(count * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage;
+    // A deleted file that the group has again would count twice.
+    const shrinkage = recent.shrinkage - [...queued.keys()].filter((path) => this.#recent.shrinks(path)).length;
+    const files = count * weight < GUARD_FILES_MIN ? 0 : trees.fileCount(count * GUARD_SHARE_DIVISOR + 1) + shrinkage;
     if (isMass(count * weight, (files + Math.max(0, this.#bundledCount - 1)) * weight)) {
       db.progress.heldAtMs = Math.floor(clock.wallMs());
       return false;

@@ -26,7 +26,7 @@ export class RecentChanges {
       `INSERT INTO recent_changes VALUES (?, ?, ?, ?)
        ON CONFLICT (path) DO UPDATE SET at = excluded.at, shrinks = excluded.shrinks`,
     );
-    this.#has = sql.prepare('SELECT 1 FROM recent_changes WHERE path = ?');
+    this.#has = sql.prepare('SELECT shrinks FROM recent_changes WHERE path = ?').pluck();
     this.#totals = sql.prepare(
       'SELECT count(*) AS files, coalesce(sum(shrinks), 0) AS shrinkage, min(revision) AS revision FROM recent_changes',
     );
@@ -45,6 +45,11 @@ export class RecentChanges {
 
   has(path: string): boolean {
     return this.#has.get(path) !== undefined;
+  }
+
+  /** Whether the path counts in `shrinkage`. */
+  shrinks(path: string): boolean {
+    return this.#has.get(path) === 1;
   }
 
   totals(): RecentTotals {
