@@ -158,7 +158,10 @@ export class Sim {
       // Undoing gives up what the folder shows.
       const note = () => {
         if (isUndone) this.deletions.cancel((deletion) => deletion.computer === computer);
-        for (const [, { text }] of visibleEntries(computer)) {
+        // The answer also covers the changes on a disk that was unplugged after its scan.
+        const { fs, unplugged } = computer;
+        const absent = unplugged ? fs.entries(unplugged).filter(([path]) => !path.startsWith('.mt-kept')) : [];
+        for (const [, { text }] of [...visibleEntries(computer), ...absent]) {
           if (isUndone) this.ledger.live.delete(text);
           else this.ledger.confirmed.add(text);
         }
