@@ -411,7 +411,7 @@ export class Loop {
       trees.wake(WAITING);
     }
     if (trees.has('dirty')) await runBatch(this.parts, false);
-    else if (trees.has('removing')) await runBatch(this.parts, true);
+    else if (trees.has('removing') && !this.parts.scanner.isFullScanOwed) await runBatch(this.parts, true);
     fetcher.start();
     if (this.#committer.isFeedCurrent) await this.parts.evictor.step();
     if (!this.#committer.isFeedCurrent) return;

@@ -62,6 +62,11 @@ export class Scanner {
     return this.#requests.size > 0 || this.#space.fullScan.isRunning;
   }
 
+  /** Whether a scan of the whole folder is requested and has not begun. A missing entry may turn up in it. */
+  get isFullScanOwed(): boolean {
+    return this.#requests.has('');
+  }
+
   /** Whether a scan is to follow at once. The watcher's events wait for `bursts.dueMs`. */
   get isDue(): boolean {
     return this.#isUrgent || this.#space.fullScan.isRunning;
@@ -285,7 +290,7 @@ export class Scanner {
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
     // A removal may wait for this refused name (strays.ts), and no event may have told where it is now.
     const isStrayGone = row.local?.kind === 'problem' && !local && !this.#space.fullScan.isRunning;
-    if (isStrayGone && trees.hasBlockedChange()) this.request('', true);
+    if (isStrayGone && !this.isFullScanOwed && this.#mayRemoveSoon()) this.request('', true);
     // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
     const wasFile = row.remote?.kind === 'file' || row.marks.incoming !== undefined;
     const mayBeMoved = wasFile && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
@@ -309,6 +314,13 @@ export class Scanner {
         }
       : marksOfMissing(row);
     trees.update(row.path, { local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
+  }
+
+  /** Whether a removal is blocked, due, or being debounced. */
+  #mayRemoveSoon(): boolean {
+    const { trees } = this.#space;
+    if (trees.hasBlockedChange() || trees.has('removing')) return true;
+    return [...this.debounce.paths].some((path) => trees.get(path).local?.inode === '');
   }
 
   /**
