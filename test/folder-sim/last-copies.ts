@@ -106,6 +106,15 @@ export class LastCopies {
     this.#unpacked = this.#unpacked.filter((file) => !isPublished(file));
   }
 
+  /** Whether the step brings a file, or its directory, that the unpacking computer has unchanged and could not publish yet. */
+  completesUnpacking(step: LoggedStep): boolean {
+    return this.#unpacked.some(({ computer, path, text }) => {
+      if (computer.fs.find(path)?.text !== text) return false;
+      if (step.op === 'mkdir') return path.startsWith(`${step.path}/`);
+      return step.op === 'put' && step.path === path && hexOf(step.manifest_hash) === hashOf(text);
+    });
+  }
+
   /** No unchanged file of a bundle leaves the group because the bundle is unpacked. */
   requireUnpacked(): void {
     const { trackers } = this.#sim;

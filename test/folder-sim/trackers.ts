@@ -353,7 +353,8 @@ export class Trackers {
       step.op === 'put' ? { path: step.path, hash: hexOf(step.manifest_hash) } : [],
     );
     if (sim.passive.has(computer) && puts.some(({ hash }) => this.hasFallenBackFrom(hash))) sim.onGivingBack(computer);
-    if (sim.passive.has(computer)) sim.fail(`invariant 2: ${name}'s user did nothing, and it published ${shown}`);
+    if (sim.passive.has(computer) && !steps.every((step) => sim.lastCopies.completesUnpacking(step)))
+      sim.fail(`invariant 2: ${name}'s user did nothing, and it published ${shown}`);
     const isNew = ({ hash }: (typeof puts)[number]) =>
       !this.received.has(hash) && !sim.bundles.has(hash) && !isInBundle(sim, hash);
     const isDeletion = ({ op, path }: LoggedStep) =>
