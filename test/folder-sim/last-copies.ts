@@ -109,8 +109,9 @@ export class LastCopies {
   /** Whether the step brings a file, or its directory, that the unpacking computer has unchanged and could not publish yet. */
   completesUnpacking(step: LoggedStep): boolean {
     return this.#unpacked.some(({ computer, path, text }) => {
+      if (step.op === 'mkdir')
+        return path.startsWith(`${step.path}/`) && computer.fs.find(step.path)?.kind === 'directory';
       if (computer.fs.find(path)?.text !== text) return false;
-      if (step.op === 'mkdir') return path.startsWith(`${step.path}/`);
       return step.op === 'put' && step.path === path && hexOf(step.manifest_hash) === hashOf(text);
     });
   }
