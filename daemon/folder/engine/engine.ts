@@ -18,7 +18,7 @@ import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { LinkKeeping } from './archive/link-copies.ts';
 import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
-import { letLeave, markCorrupt, share, stopSharing } from './commands/marks.ts';
+import { letLeave, markCorrupt, share } from './commands/marks.ts';
 import { MoveRunner } from './commands/relocate-runner.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { Loop } from './round/loop.ts';
@@ -32,6 +32,7 @@ import type { Progress } from './store/folder-db.ts';
 import { FolderView } from './view.ts';
 import type { EnginePorts } from './workspace/engine-ports.ts';
 import { inherit } from './workspace/inherit.ts';
+import { stopSharing } from './workspace/stop-sharing.ts';
 import { Workspace } from './workspace/workspace.ts';
 
 export { type FolderStatus, rowOf } from './status.ts';

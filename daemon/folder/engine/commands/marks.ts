@@ -1,24 +1,12 @@
-// The commands that only change the marks of a row: stop_share, upload_file of a directory, free, and the verdict of the scrub.
+// The commands that only change the marks of a row: upload_file of a directory, free, and the verdict of the scrub.
 
 import { hash as digest } from 'node:crypto';
 import type { Row } from '../../core/entries.ts';
-import { hasContent, isIdentical, stopStamp } from '../../core/entries.ts';
+import { isIdentical } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import { markOfLeftOut } from '../../core/selection.ts';
 import type { Parts } from '../round/parts.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-
-export function stopSharing({ db, trees, contents }: Workspace, path: string): void {
-  const { intent } = db.progress;
-  if (intent?.effects.some((effect) => effect.path === path))
-    db.progress.intent = { ...intent, stopped: [...(intent.stopped ?? []), path] };
-  const { base, marks } = trees.get(path);
-  // A directory may have taken the file's name before this turn. No edit would ever end its mark.
-  if (!base || !hasContent(base.local)) return;
-  trees.update(path, { marks: { ...marks, stopped: stopStamp(base.local) }, state: 'dirty' });
-  // stop_share releases this name. A release by content would keep the entry in the group without a holder.
-  contents.unclaim(base.local.content);
-}
 
 /** @returns whether the group does not have the directory. */
 export function share({ space: { trees }, scanner }: Parts, path: string): boolean {
