@@ -148,6 +148,7 @@ const FOUND = {
   11564342: 'a deleted file returns with an edit, and is among too many overwritten ones',
   1564460: 'the directory of a file with a refused new name is renamed as the removal becomes due',
   11564601: 'a keeper rejoins while a limit refuses parts of an unpacked item',
+  1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -257,7 +257,7 @@ class Batch {
     const base = row.base && (row.local || row.remote) ? unconfirmed(row.base) : null;
     const lost = mayBeLostCopy(row) ? row.marks.lost : undefined;
     const placed = row.marks.unverified ? undefined : row.marks.placed;
-    const incoming = row.local ? row.marks.incoming : undefined;
+    const incoming = row.local && !placed ? row.marks.incoming : undefined;
     const marks = base ? { ...row.marks, rule } : { spelling: row.marks.spelling, rule, lost, incoming, placed };
     space.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
     // A move may have brought the base to a path that the scanner did not read.
