@@ -536,4 +536,23 @@ for (let diesIn = 1; diesIn <= 10; diesIn++) {
   });
 }
 
+play('a lost file ends the link of another directory only once a limit lets it in', {}, async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.takeBackup();
+  ann.computer.kill();
+  await write(script, bob, { 'd/secret': 'secret' });
+  bob.computer.kill();
+  await restore(script);
+  assert.ok(sim.trackers.world.runCluster('suspend_links', {}).reply.ok);
+  await start(script, ann);
+  await write(script, ann, { 'd/public': 'public' });
+  const link = makeLink(sim, 'd', 'newest');
+  sim.trackers.limitEntries(sim.trackers.tree().length);
+  await start(script, bob);
+  assert.equal([published(script), standing(sim, link)], [['d/public'], 'd']);
+  sim.trackers.limitEntries(0);
+  await sim.rest();
+  assert.equal([published(script), standing(sim, link)], [['d/public', 'd/secret'], 'ended']);
+});
+
 test.run();

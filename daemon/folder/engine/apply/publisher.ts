@@ -24,7 +24,7 @@ import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { freeConflictName } from '../archive/archive.ts';
 import type { Effect } from '../store/folder-db.ts';
-import { noteReplacedAbove } from '../workspace/replacements.ts';
+import { noteReplacedAbove, otherDirectoriesAbove, reportingReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Committer } from './committer.ts';
 import type { Preconditions } from './preconditions.ts';
@@ -36,6 +36,8 @@ interface Queued {
   readonly paths: readonly string[];
   readonly step: CommitStep;
   readonly effect: Effect | null;
+  /** The ids of the directories that count as replaced if the step is applied. */
+  readonly otherDirectories?: readonly number[];
 }
 
 export class Publisher {
@@ -74,7 +76,8 @@ export class Publisher {
       this.#bytes += stepBytes(removal);
       this.#queue.push({ paths: queued.paths, effect: null, step: removal });
     }
-    this.#queue.push(queued);
+    const otherDirectories = step.op === 'move' ? [] : otherDirectoriesAbove(this.#space, row);
+    this.#queue.push({ ...queued, otherDirectories });
     noteReplacedAbove(this.#space, row, step);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
     for (const path of queued.paths) {
@@ -96,11 +99,11 @@ export class Publisher {
     const { trees } = this.#space;
     const isRetry = queue.some(({ paths }) => trees.get(paths[0]!).problem?.retry === 'tracker');
     const steps = queue.map(({ step }) => step);
-    const result = await this.#committer.send({
-      steps,
-      evict: [],
-      effects: queue.flatMap(({ effect }) => effect ?? []),
-    });
+    const effects = queue.flatMap(({ effect }) => effect ?? []);
+    const entered = queue.flatMap(({ otherDirectories = [] }) => otherDirectories);
+    const result = await reportingReplaced(this.#space, entered, () =>
+      this.#committer.send({ steps, evict: [], effects }),
+    );
     if (result.outcome === 'refused') for (const refusal of result.refusals) this.#onRefused(queue, refusal);
     trees.wake(isRetry && result.outcome === 'applied' ? ['publishing', 'problem'] : ['publishing']);
   }

@@ -4,6 +4,7 @@
 // or a keeper keeps it until it may publish.
 
 import { lastName } from '../../../../codec/group-path.ts';
+import type { CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
@@ -33,20 +34,33 @@ function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
 /** Call it when a step for this row is queued for a commit. */
 export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep): void {
   for (const level of [...ancestorsOf(row.path, space.trees), row]) noteIfReplaced(space, level);
-  if (step.op !== 'move' && !row.remote) noteOtherDirectories(space, row);
   // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would follow it.
   const isDoubtful = step.op === 'move' && row.local!.kind === 'directory' && row.local!.ctime === NO_BIRTH;
   if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
 }
 
-/** An entry that the group had lost returns to its path. The directories there may be others by now, whose links must not show it. */
-function noteOtherDirectories(space: Workspace, { path, marks: { lost } }: Row): void {
-  if (!lost?.above) return;
-  for (const { remote } of ancestorsOf(path, space.trees).reverse()) {
-    if (!remote?.id) continue;
-    if (lost.above.includes(remote.id)) return;
-    note(space, remote.id);
+/** For an entry that the group had lost and that returns to its path: the directories there that are others by now. Their links must not show it. */
+export function otherDirectoriesAbove({ trees }: Workspace, { path, remote, marks: { lost } }: Row): number[] {
+  if (remote || !lost?.above) return [];
+  const ids = ancestorsOf(path, trees).flatMap((above) => above.remote?.id || []);
+  return ids.slice(ids.findLastIndex((id) => lost.above!.includes(id)) + 1);
+}
+
+/** Reports these entries as replaced with one commit. If that is refused, nothing has entered them, and their links stay. */
+export async function reportingReplaced(
+  space: Workspace,
+  ids: readonly number[],
+  send: () => Promise<CommitResult>,
+): Promise<CommitResult> {
+  const added = new Set(ids).difference(new Set(space.db.progress.replaced));
+  for (const id of added) note(space, id);
+  const result = await send();
+  const { progress } = space.db;
+  if (result.outcome !== 'applied' && progress.replaced) {
+    progress.replaced = progress.replaced.filter((id) => !added.has(id));
+    if (progress.replaced.length === 0) delete progress.replaced;
   }
+  return result;
 }
 
 function note({ db }: Workspace, id: number): void {
