@@ -93,6 +93,34 @@ play('an archived copy is confirmed at its path, not by an equal file', { f: 'te
   assert.equal(ann.archived(), ['text']);
 });
 
+play('an archived copy stays if another path begins to fetch it during the proof', { f: 'text' }, async (script) => {
+  const { sim, ann, bob } = script;
+  await withEvictedFile(script);
+  const { gates, disk } = ann.computer.running!;
+  let answer: (() => void) | undefined;
+  onConfirmation(sim, () => {
+    // The scheduler does not get the next step, which delivers the answer.
+    gates.push = (gate) => {
+      answer = gate;
+      return Number(Reflect.deleteProperty(gates, 'push'));
+    };
+  });
+  const passTime = async () => {
+    sim.nowMs += 1_000;
+    await sim.drain();
+  };
+  bob.computer.configure({ isPaused: false });
+  for (let count = 0; !answer && count < 100; count++) await passTime();
+  const flush = disk.flush.bind(disk);
+  disk.flush = (files, directories) => ([...files].length > 0 ? new Promise(() => {}) : flush(files, directories));
+  bob.write({ twin: 'text' });
+  for (let count = 0; count < 4; count++) await passTime();
+  assert.is(ann.computer.engine!.view.rows.get('twin').state, 'fetching');
+  answer!();
+  await sim.drain();
+  assert.equal(ann.archived(), ['text']);
+});
+
 play('a file that its program opens during the commit stays, and counts again', { f: 'text' }, async ({ sim, ann }) => {
   const { fs } = ann.computer;
   at(sim, /ann commits .* evicts 1/, () => {

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { toHex } from '../../cluster/state/base/bytes.ts';
 import { isBelow } from '../../codec/group-path.ts';
+import { BATCH_ITEMS_MAX } from '../../codec/tracker/tree-rpc.ts';
 import type { Progress } from '../../daemon/folder/engine/store/folder-db.ts';
 import { Prng } from '../sim/prng.ts';
 import { ok } from '../state/world.ts';
@@ -145,6 +146,19 @@ play('so does a replacement whose report reaches the trackers just after its use
   sim.trackers.setRole('ann', 'member');
   await sim.rest();
   assert.is(standing(sim, id), 'ended');
+});
+
+play('no step overtakes the report of a replacement that one commit has no room for', async ({ sim, ann }) => {
+  const id = makeLink(sim, 'out', 'newest');
+  watchLinks(sim, [id]);
+  ann.computer.isOnline = false;
+  sh(ann, 'rm out; put out/new');
+  await sim.rest();
+  // As if the user had replaced this many other entries first.
+  const earlier = Array.from({ length: BATCH_ITEMS_MAX }, (_, index) => 1_000_000 + index);
+  (ann.computer.engine!.view.progress as Progress).replaced = earlier;
+  await sim.settle();
+  assert.equal([standing(sim, id), Boolean(sim.trackers.entryAt('out/new'))], ['ended', true]);
 });
 
 play('a link ends if a lock refuses the rename that made room for another directory', async ({ sim, ann }) => {

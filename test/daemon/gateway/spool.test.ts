@@ -55,7 +55,12 @@ function withSpool(body: (fixture: Fixture) => Promise<void>) {
 }
 
 /** One pass of the drain, in which a member's computer answers `isConfirmed`, and `release` stands for the log. */
-async function drainOnce(spool: Spool, isConfirmed: boolean, release: () => Promise<{ kept: number[] }>) {
+async function drainOnce(
+  spool: Spool,
+  isConfirmed: boolean,
+  release: () => Promise<{ kept: number[] }>,
+  whileAsking?: () => Promise<unknown>,
+) {
   const passed = Promise.withResolvers<void>();
   let beatCount = 0;
   const nextAnswer = async () => {
@@ -73,7 +78,10 @@ async function drainOnce(spool: Spool, isConfirmed: boolean, release: () => Prom
     ...{ spool, log, presence: { nextAnswer }, onStranded: () => {} },
     client: { read, command: release, clock: { surelyMs: Date.now } },
     peers: { fetcherFor: () => ({ close: () => {} }) },
-    askForProof: async (_fetching, _group, _holder, copies) => copies.map(() => isConfirmed),
+    askForProof: async (_fetching, _group, _holder, copies) => {
+      await whileAsking?.();
+      return copies.map(() => isConfirmed);
+    },
   });
   await passed.promise;
   await drain.close();
@@ -146,6 +154,17 @@ test(
   }),
 );
 
+test(
+  'a content that is uploaded again while its proof is gathered is not given up',
+  withSpool(async ({ spool, stored, accept }) => {
+    await accept('plan');
+    const release = mock.fn(async () => ({ kept: [] }));
+    let second: Promise<unknown> | undefined;
+    await drainOnce(spool, true, release, () => (second ??= accept('plan')));
+    assert.equal([release.mock.callCount(), stored()], [0, ['plan', 'plan']]);
+  }),
+);
+
 const PARTIAL = {
   kind: 'link',
   owner: 'l',
@@ -176,6 +195,20 @@ test(
     mock.reset();
     await append('d');
     assert.equal([stored(), staging.get(id)!.offset_bytes], [['abcd'], 4]);
+  }),
+);
+
+test(
+  'a staged file is sent only after its row is flushed',
+  withSpool(async ({ spool, stored }) => {
+    const { id } = await stage(spool, 'plan');
+    await using probe = await open(import.meta.filename);
+    mock.method(Object.getPrototypeOf(probe), 'datasync', () =>
+      Promise.reject(Object.assign(new Error(), { code: 'EIO' })),
+    );
+    const [client, publish] = [{ registerClient: async () => 'c' }, mock.fn(async () => {})];
+    const code = await spool.publishStaged(id, { client, publish, signal }).catch((error) => error.code);
+    assert.equal([code, publish.mock.callCount(), stored()], ['EIO', 0, ['plan']]);
   }),
 );
 
