@@ -46,6 +46,23 @@ export async function checkRetention(sim: Sim): Promise<void> {
   if (lost) throw new Violation(`retention: the last copy of ${lost.slice(0, 8)} is gone, which a snapshot has`);
 }
 
+function portOf({ trackers }: Sim): RewindTrackers {
+  const { world } = trackers;
+  return {
+    resolve: async (moment) => resolveMoment(world.state, world.actor('owner'), { ...G, moment }),
+    differences: async (scope) => listDifferences(world.state, world.actor('owner'), { ...G, ...scope }),
+    revert: async (reverts) => {
+      const { reply } = ok(world.run('owner', 'revert', { ...G, reverts }));
+      trackers.onChanged();
+      return (reply as { result: { refused: [] } }).result;
+    },
+  };
+}
+
+export function rewindTo(sim: Sim, revision: number, port = portOf(sim)): ReturnType<typeof rewind> {
+  return rewind(port, { path: null, to: { revision }, by: null, until: null, dry_run: false });
+}
+
 /** At rest, rewinds to a recorded revision. The caller and the leader fail between and within batches. */
 export async function checkRewind(sim: Sim): Promise<void> {
   const { trackers, prng } = sim;
@@ -61,8 +78,7 @@ export async function checkRewind(sim: Sim): Promise<void> {
   );
   const actor = () => world.actor('owner');
   const port: RewindTrackers = {
-    resolve: async (moment) => resolveMoment(world.state, actor(), { ...G, moment }),
-    differences: async (scope) => listDifferences(world.state, actor(), { ...G, ...scope }),
+    ...portOf(sim),
     revert: async (all) => {
       const reverts = prng.chance(0.5) ? all : all.slice(0, prng.int(0, all.length));
       sim.trace(`  rewind to r${revision}: ${JSON.stringify(reverts)}`);
@@ -76,9 +92,8 @@ export async function checkRewind(sim: Sim): Promise<void> {
   };
   sim.ledger.live.clear();
   sim.deletions.onRewind();
-  const request = { path: null, to: { revision }, by: null, until: null, dry_run: false };
   const run = (): ReturnType<typeof rewind> =>
-    rewind(port, request).catch(async (error: MtError) => {
+    rewindTo(sim, revision, port).catch(async (error: MtError) => {
       if (error.code !== 'OUTCOME_UNKNOWN') throw error;
       prng.pick(sim.computers).diesIn = prng.int(1, 12);
       await sim.run(prng.int(0, 30));

@@ -33,11 +33,11 @@ import { markFound } from '../../tree/lost-contents.ts';
 import { move } from '../../tree/moves.ts';
 import { addToPast, createDirectory, createLink, removeEntry, touchEntry, treeOf } from '../../tree/tree.ts';
 import { makeRoom, succeed } from '../../tree/versions.ts';
-import { endAppPasswordsWithin } from '../accounts/end-app-passwords.ts';
 import { publisherOf, refusalsOf, withinCredit } from './commit-plan.ts';
 import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts';
 import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
+import { isExposed, noteReplaced } from './replacements.ts';
 
 type Commit = Payloads['commit'];
 
@@ -65,7 +65,13 @@ export const commitRules = {
     setKeeping(tx, group, daemon, keeps);
     const folder = known ?? newFolder(tx, group, daemon, report.id);
     const publishers = new Set<User>([daemon.user]);
-    noteReplaced(tx, group, daemon, commit.replaced);
+    // A reader publishes nothing, so what happens on its disk concerns no link and no app password.
+    if (commit.replaced && isExposed(state, group) && !group.members.get(daemon.user.id)!.isReader)
+      noteReplaced(
+        tx,
+        group,
+        commit.replaced.flatMap((id) => state.entries.withId(group, id) ?? []),
+      );
     for (const step of steps) applyStep(tx, group, daemon, step, publishers);
     const kept = applyHoldings(tx, group, daemon, commit, publishers);
     for (const publisher of publishers) makeMetadataRoom(state, publisher);
@@ -85,16 +91,6 @@ export const commitRules = {
     return { outcome: 'applied', revision, is_new: known === undefined, kept };
   },
 } satisfies Partial<Rules>;
-
-/** A reader publishes nothing, so what happens on its disk concerns no link and no app password. */
-function noteReplaced(tx: Transaction, group: Group, { user }: Daemon, ids: readonly number[] = []): void {
-  const { gateway, appPasswords, entries } = tx.state;
-  const isWatched = gateway.hasLinksIn(group.id) || appPasswords.in(group.id).length > 0;
-  if (!isWatched || group.members.get(user.id)!.isReader) return;
-  const replaced = ids.flatMap((id) => entries.withId(group, id) ?? []);
-  for (const entry of replaced) gateway.noteReplaced(entry);
-  endAppPasswordsWithin(tx, group, replaced);
-}
 
 function newFolder(tx: Transaction, group: Group, daemon: Daemon, id: string): Folder {
   const dropped = folderToDrop(tx.state, group, daemon.user);

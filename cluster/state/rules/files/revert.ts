@@ -1,6 +1,7 @@
 // The command `revert` (codec/tracker/rewind-rpc.ts): one batch of a rewind, or of a restore from the trash. Each path becomes steps of a commit, which pass the same checks.
 
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import { LIVE_LINKS_SINCE } from '../../../../codec/tracker/link-api.ts';
 import type { Revert } from '../../../../codec/tracker/rewind-rpc.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -20,6 +21,7 @@ import { addVersion, makeRoom, mayEdit, newVersion, succeed, versionsAt } from '
 import { applyStep } from './commit.ts';
 import { refusalsOf } from './commit-plan.ts';
 import { memberOf, tellVersion } from './files.ts';
+import { isExposed, noteReplaced, otherDirectoriesAbove } from './replacements.ts';
 
 export const revertRules = {
   revert(tx, { group_id, reverts }) {
@@ -49,7 +51,8 @@ interface Context {
 }
 
 /** @returns the reason if it is refused; then nothing has changed. */
-function revertPath(tx: Transaction, context: Context, { path, expect, revision, from, entry }: Revert): string | null {
+function revertPath(tx: Transaction, context: Context, revert: Revert): string | null {
+  const { path, expect, revision, from, entry } = revert;
   const { state } = tx;
   const { group, daemon, publishers } = context;
   const now = state.entries.at(group, path);
@@ -60,8 +63,13 @@ function revertPath(tx: Transaction, context: Context, { path, expect, revision,
   if (goal?.kind === 'directory' && now?.kind === 'directory') return null;
   if ((now?.pathRevision ?? 0) !== expect) return 'stale';
   const present = from ? state.entries.at(group, from.path) : now;
+  const mayExpose = goal !== null && state.version >= LIVE_LINKS_SINCE && isExposed(state, group);
+  const entered = mayExpose ? otherDirectoriesAbove(state, group, revert) : [];
   if (from && present?.kind === 'directory') {
-    return goal?.id === present.id && entry ? moveDirectory(tx, context, { op: 'move', ...from, to: path }) : 'stale';
+    if (goal?.id !== present.id || !entry) return 'stale';
+    const refusal = moveDirectory(tx, context, { op: 'move', ...from, to: path });
+    if (refusal === null && entered.length > 0) noteReplaced(tx, group, entered);
+    return refusal;
   }
   const isSameContent = goal?.kind === 'file' && present?.content.manifestHash === goal.content;
   const source = isSameContent ? (present as File) : goal?.kind === 'file' ? sourceOf(state, group, goal, true) : null;
@@ -78,6 +86,7 @@ function revertPath(tx: Transaction, context: Context, { path, expect, revision,
     reason = refusalOf(tx, context, steps);
   }
   if (reason !== undefined) return reason;
+  if (entered.length > 0 && (from || !isSameContent)) noteReplaced(tx, group, entered);
   for (const step of steps) {
     if (step.op === 'put') publishers.add(restore(tx, context, goal!, source!));
     else applyStep(tx, group, daemon, step, publishers);

@@ -1,0 +1,45 @@
+// A link or an app password shows only its own file or directory. It ends when that one is replaced, and a directory counts as replaced when
+// it gets the entries of another one.
+
+import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
+import type { Revert } from '../../../../codec/tracker/rewind-rpc.ts';
+import type { Transaction } from '../../access/transaction.ts';
+import type { Entry } from '../../model/entry.ts';
+import type { Group } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { flatPrefixAt, stateOfEntry } from '../../tree/path-history.ts';
+import { directoryAt } from '../../tree/tree.ts';
+import { endAppPasswordsWithin } from '../accounts/end-app-passwords.ts';
+
+/** Whether a replacement in the group can concern anybody. */
+export function isExposed({ gateway, appPasswords }: State, group: Group): boolean {
+  return gateway.hasLinksIn(group.id) || appPasswords.in(group.id).length > 0;
+}
+
+export function noteReplaced(tx: Transaction, group: Group, replaced: readonly Entry[]): void {
+  for (const entry of replaced) tx.state.gateway.noteReplaced(entry);
+  endAppPasswordsWithin(tx, group, replaced);
+}
+
+/** The present directories above the path that did not contain the returning entry at its revision. Call it before the revert. */
+export function otherDirectoriesAbove(state: State, group: Group, { path, revision, entry }: Revert): Entry[] {
+  const formerName = entry ? formerPrefixOf(state, group, entry, revision) : fileNameOfPath(path);
+  const others: Entry[] = [];
+  for (let level = parentOf(path); level !== ''; level = parentOf(level)) {
+    const above = state.entries.at(group, level);
+    if (above?.kind !== 'directory') continue;
+    const directory = directoryAt(state, above);
+    const hasExisted = directory !== undefined && stateOfEntry(state, group, above.id, revision, level) !== null;
+    if (hasExisted && formerName.startsWith(flatPrefixAt(state, directory, revision))) break;
+    others.push(above);
+  }
+  return others;
+}
+
+/** The flat prefix of an entry that existed at the revision. */
+function formerPrefixOf(state: State, group: Group, id: number, revision: number): string {
+  const entry = state.entries.withId(group, id);
+  const isUnchanged = entry !== undefined && entry.revision <= revision;
+  const directory = isUnchanged ? entry.dir : state.directories.get(state.spans.ofEntry(group, id, revision)!.dir);
+  return flatPrefixAt(state, directory, revision);
+}
