@@ -3,14 +3,14 @@ import * as v from 'valibot';
 import type { FileTree } from '../../../codec/content/file-tree.ts';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { type UploadCheck, uploadCheckSchema } from '../../../codec/control/page-api.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { groupPathSchema, parentOf } from '../../../codec/group-path.ts';
 import { idSchema } from '../../../codec/ids.ts';
 import { sha1TextSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import { DETAILS_PROTOCOL } from '../../../codec/tracker/path-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import { GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../../folder/rules/gitignore.ts';
+import { describeFlaw, flawOf, GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../../folder/rules/gitignore.ts';
 import type { CallSettings } from '../../trackers/client.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Sender, Staged } from '../spool/staging.ts';
@@ -207,7 +207,10 @@ export function differsInCase(path: string): MtError {
   return new MtError('FILE_EXISTS', message, 'Choose another name.');
 }
 
-/** @returns the patterns by directory, of those files that can be read now. */
+/**
+ * @returns the patterns by directory, of those files that can be read now.
+ * @throws MtError FORBIDDEN if the path is new and one of them cannot be applied whole. In a folder, such a file would wait.
+ */
 export async function gitignoresAbove(
   tree: FileTree,
   path: string,
@@ -218,11 +221,11 @@ export async function gitignoresAbove(
     directory = parentOf(directory);
     try {
       const node = await tree.find(directory === '' ? GITIGNORE : `${directory}/${GITIGNORE}`, signal);
-      if (node.kind !== 'file' || node.size > GITIGNORE_BYTES_MAX) continue;
+      if (node.kind !== 'file') continue;
       const parts: Buffer[] = [];
       await tree.read(
         node,
-        { first: 0, length: node.size },
+        { first: 0, length: Math.min(node.size, GITIGNORE_BYTES_MAX + 1) },
         async (bytes) => void parts.push(Buffer.from(bytes)),
         signal,
       );
@@ -231,5 +234,11 @@ export async function gitignoresAbove(
       if (!isMtError(error, 'NO_SUCH_FILE', 'NO_SEEDERS', 'PATH_NOT_FOUND')) throw error;
     }
   }
+  const [flawed] = [...patterns].flatMap(([directory, lines]) => {
+    const flaw = flawOf(lines);
+    return flaw ? describeFlaw(directory, flaw) : [];
+  });
+  if (flawed && !(await tree.find(path, signal).catch(nullOn('NO_SUCH_FILE', 'PATH_NOT_FOUND'))))
+    throw new MtError('FORBIDDEN', `"${path}" may be private: ${flawed}`, 'Repair that file, and upload again.');
   return patterns;
 }

@@ -191,6 +191,21 @@ runSideBySide('clients of the gateway', [
     },
   },
   {
+    name: 'a member uploads no new file below a .gitignore that cannot be applied whole',
+    async run(scene) {
+      const [gateway, [a]] = await Promise.all([Gateway.of(scene.world), scene.pair({ 'p/.gitignore': '*.log\n' })]);
+      await a.ok('ignore', '--gitignore', 'on');
+      a.write({ 'p/.gitignore': `*.log\n${Buffer.from('.env\r\n', 'utf16le').toString('latin1')}` });
+      await settle(a);
+      const browser = await gateway.browserOf(scene.bob);
+      const put = (path: string) => browser.put(uploadPath(a.group, path), path);
+      assert.match((await put('p/.env')).text, 'p/.gitignore cannot be applied whole');
+      assert.is((await put('beside')).status, 200);
+      const repair = await browser.post('/api/upload', { group_id: a.group, path: 'p/.gitignore', size: 1 });
+      assert.equal([repair.status, await a.listed()], [200, ['beside', 'p/.gitignore']]);
+    },
+  },
+  {
     name: 'a large directory item is listed in pages, and its archive is whole',
     skip: whyNo('unzip', 'curl'),
     async run(scene) {
