@@ -72,6 +72,20 @@ playPurge('a copy that was ignored during the purge waits once its rule goes, un
   assert.equal([published(script), named(bob)], [['docs/f', 'old/key'], []]);
 });
 
+playPurge('so does a copy with new times that a first scan finds', async (script) => {
+  const { sim, bob } = script;
+  purge(script);
+  await sim.rest();
+  bob.computer.kill();
+  bob.computer.setRoot(bob.computer.fs.newNode('directory', ''));
+  bob.write({ 'backup/key': 'secret' });
+  bob.computer.start();
+  await sim.rest();
+  bob.computer.configure({}, true);
+  await sim.rest();
+  assert.equal([published(script), named(bob)], [['docs/f'], ['backup/key']]);
+});
+
 playPurge('a file that is written after the folder has learned of the purge is published', async (script) => {
   purge(script);
   await script.sim.rest();
@@ -182,6 +196,7 @@ const AFTERWARDS: Record<string, (script: Script) => unknown> = {
     }
   },
   'a rename of the waiting directory': ({ bob }) => bob.computer.fs.rename('p/new', 'p/other'),
+  'a move of the waiting file': ({ bob }) => bob.computer.fs.rename('p/new/.env', 'p/.env'),
   'a rename of its parent during a restore': ({ sim, bob }) => {
     sim.trackers.takeBackup();
     bob.computer.fs.rename('p', 'q');

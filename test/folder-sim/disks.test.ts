@@ -345,4 +345,13 @@ play(
   },
 );
 
+play("a user's file that equals the group's is flushed before it becomes the base", {}, async ({ sim, ann, bob }) => {
+  bob.computer.kill();
+  for (const desk of [ann, bob]) desk.write({ f: 'same' });
+  await sim.rest();
+  bob.computer.start();
+  await sim.rest();
+  assert.is(bob.computer.fs.find('f')!.durableText, 'same');
+});
+
 test.run();
