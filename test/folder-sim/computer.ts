@@ -4,6 +4,7 @@ import { Engine } from '../../daemon/folder/engine/engine.ts';
 import { FolderDb } from '../../daemon/folder/engine/store/folder-db.ts';
 import type { Clock } from '../../daemon/folder/ports/clock.ts';
 import { DEFAULT_SETTINGS, type FolderRecord } from '../../daemon/folder/rules/settings.ts';
+import { originalOf } from '../../daemon/system/conflict-name.ts';
 import { Prng } from '../sim/prng.ts';
 import { tokenOf } from '../state/world.ts';
 import { FileSystem, type Node } from './file-system.ts';
@@ -116,7 +117,10 @@ export class Computer {
       },
       gate: () => new Promise((resolve) => running.gates.push(resolve)),
       onDestroyed: (node, whole) => sim.ledger.onDaemonDestroyed(this, node, whole),
-      onDirectoryChanged: (path) => sim.links.onDaemonChanged(this, path),
+      onDirectoryChanged: (path) => {
+        sim.links.onDaemonChanged(this, path);
+        if (originalOf(path) !== null) sim.deletions.onConflictCopy(this, path);
+      },
     };
     const clock: Clock = {
       ...{ wallMs: () => sim.nowMs, surelyMs: () => sim.nowMs, monotonicMs: () => sim.nowMs },

@@ -93,6 +93,13 @@ export class Deletions {
     this.#pending.delete(hashOf(node.text));
   }
 
+  /** A directory has become a conflict copy. Its ignored files are published when their rule ends, and a later deletion of the original does not concern them. */
+  onConflictCopy(computer: Computer, root: string): void {
+    const isIgnored = (path: string) => path.startsWith(`${root}/`) && path.split('/').includes(RULED_NAME);
+    for (const [path, node] of this.#sim.isRuled(computer) ? filesOn(computer) : [])
+      if (isIgnored(path) && !this.#applied.has(hashOf(node.text))) this.#changed.set(node, computer);
+  }
+
   /** These deletions are no longer to be published. */
   cancel(test: (deletion: Pending, hash: string) => boolean): void {
     for (const [hash, deletion] of this.#pending) if (test(deletion, hash)) this.#pending.delete(hash);
