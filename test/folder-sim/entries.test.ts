@@ -297,4 +297,59 @@ for (const [name, change] of [
   });
 }
 
+/** Ann has the only copies of `d/m` and `e/m`. Bob is off. */
+async function withOwnFiles({ sim, ann, bob }: Script): Promise<void> {
+  bob.computer.kill();
+  sh(ann, 'put d/m; put d/x; put e/m');
+  await sim.rest();
+}
+
+for (const away of AWAYS) {
+  play(`a stopped file is no new version of the file whose directory it replaces (${away})`, async (script) => {
+    const { sim, ann, bob } = script;
+    await withOwnFiles(script);
+    await stopShare(script, ann, 'd/m');
+    await during(script, [ann, away], ann, 'rm e; mv d e');
+    await sim.settle();
+    assert.equal([listing(ann), ann.content()['e/m'], listing(bob)], ['e/m e/x', 'ann d/m', 'e/x']);
+  });
+}
+
+for (const away of ['offline', 'stopped'])
+  play(`a stopped file stays stopped if its directory is renamed before a restore (${away})`, async (script) => {
+    const { sim, ann, bob } = script;
+    await withOwnFiles(script);
+    sim.trackers.takeBackup();
+    await stopShare(script, ann, 'd/m');
+    if (away === 'stopped') ann.computer.kill();
+    else ann.computer.isOnline = false;
+    sh(ann, 'mv d z');
+    await sim.rest();
+    assert.ok(sim.trackers.recover(true));
+    await sim.settle();
+    assert.equal([ann.content()['z/m'], Object.values(bob.content()).includes('ann d/m')], ['ann d/m', false]);
+  });
+
+for (const [what, own, others] of [
+  ['a new file takes its name', 'mv d/m n; put d/m', 'put other'],
+  ['another member takes its new name', 'mv d/m n', 'put n'],
+])
+  play(`a renamed stopped file stays stopped if ${what}`, async (script) => {
+    const { sim, ann, bob } = script;
+    await withOwnFiles(script);
+    await stopShare(script, ann, 'd/m');
+    ann.computer.kill();
+    const text = 'ann d/m';
+    sh(ann, own);
+    if (ann.computer.fs.find('d/m')) ann.write({ 'd/m': 'new' });
+    bob.computer.start();
+    sh(bob, others);
+    await sim.rest();
+    await sim.settle();
+    assert.equal(
+      [ann, bob].map((desk) => Object.values(desk.content()).includes(text)),
+      [true, false],
+    );
+  });
+
 test.run();

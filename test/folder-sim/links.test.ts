@@ -5,11 +5,12 @@ import { toHex } from '../../cluster/state/base/bytes.ts';
 import { isBelow } from '../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../codec/tracker/tree-rpc.ts';
 import type { Progress } from '../../daemon/folder/engine/store/folder-db.ts';
+import type { FolderRecord } from '../../daemon/folder/rules/settings.ts';
 import { Prng } from '../sim/prng.ts';
 import { ok } from '../state/world.ts';
 import { hashOf } from './ledger.ts';
 import { makeLink, standing } from './links.ts';
-import { takeSnapshot } from './rewinds.ts';
+import { rewindTo, takeSnapshot } from './rewinds.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
 import type { Sim } from './sim.ts';
@@ -376,5 +377,128 @@ for (const [mode, change, path, expected] of [
     assert.is(standing(sim, id), expected);
   });
 }
+
+/** Ann links the directory that is `out` now. The link may end or be suspended, but never shows the text `secret`. */
+function linkOut(sim: Sim): string {
+  const id = makeLink(sim, 'out', 'newest');
+  sim.onStep.add(() => {
+    const shown = sim.trackers.tree().filter(({ path }) => isBelow(path, standing(sim, id)));
+    if (shown.some(({ hash }) => hash && toHex(hash) === hashOf('secret'))) sim.fail('the link shows the secret');
+  });
+  return id;
+}
+
+const isPublished = ({ trackers }: Sim, path: string) => trackers.entryAt(path)?.hash === hashOf('secret');
+
+const ABSENCES: Record<string, [Partial<FolderRecord>, Partial<FolderRecord>]> = {
+  paused: [{ isPaused: true }, { isPaused: false }],
+  ended: [{ isActive: false }, { isActive: true }],
+};
+
+for (const [absence, [away, back]] of Object.entries(ABSENCES))
+  for (const path of ['out/a', 'out/new', 'out/sub/b'])
+    for (const change of ['rm out', 'mv out old'])
+      play(`${path} from a ${absence} folder enters no link to a later directory: ${change}`, async (script) => {
+        const { sim, ann, bob } = script;
+        await bob.configure(away);
+        bob.write({ [path]: 'secret' });
+        for (const command of [change, 'put out/a']) {
+          sh(ann, command);
+          await sim.rest();
+        }
+        linkOut(sim);
+        await bob.configure(back);
+        assert.ok(Object.values(ann.content()).includes('secret'));
+      });
+
+play("a watch's edit enters no link to a later directory", async ({ sim, ann, bob }) => {
+  await bob.configure({ mode: 'send' });
+  sh(ann, 'mv out old; put out/new');
+  await sim.rest();
+  linkOut(sim);
+  bob.write({ 'out/a': 'secret' });
+  await sim.rest();
+  assert.ok(isPublished(sim, 'out/a'));
+});
+
+play('a member without changes ends no link to a later directory', async ({ sim, ann, bob }) => {
+  await bob.configure({ isPaused: true });
+  for (const command of ['rm out', 'put out/a']) {
+    sh(ann, command);
+    await sim.rest();
+  }
+  const id = makeLink(sim, 'out', 'newest');
+  await bob.configure({ isPaused: false });
+  bob.write({ 'out/a': 'edited', 'out/sub/b': 'new' });
+  await sim.rest();
+  assert.is(standing(sim, id), 'out');
+});
+
+for (const [way, perform] of Object.entries(WAYS))
+  play(`an edit follows a directory whose name another one takes: ${way}`, async ({ sim, ann, bob }) => {
+    await bob.configure({ isPaused: true });
+    bob.write({ 'out/a': 'secret' });
+    await perform(sim, ann, () => sh(ann, 'mv out old; mv private out'));
+    await sim.settle();
+    const id = linkOut(sim);
+    await bob.configure({ isPaused: false });
+    assert.equal([isPublished(sim, 'old/a'), standing(sim, id)], [true, 'out']);
+  });
+
+play('so it does if both directories were made in one tick of the clock', async ({ sim, ann, bob }) => {
+  const { fs } = ann.computer;
+  sh(ann, 'put first/a; put second/b');
+  fs.find('second')!.birthMs = fs.find('first')!.birthMs;
+  await sim.rest();
+  await bob.configure({ isPaused: true });
+  bob.write({ 'first/a': 'secret' });
+  sh(ann, 'mv first old; mv second first');
+  await sim.rest();
+  await bob.configure({ isPaused: false });
+  assert.ok(isPublished(sim, 'old/a'));
+});
+
+play('a file enters no link because a lock takes the rename of its directory back', async ({ sim, bob }) => {
+  linkOut(sim);
+  const lock = { group_id: 'g', path: 'out/a', life_ms: 86_400_000, automatic: false };
+  ok(sim.trackers.world.run('ann', 'lock', lock));
+  sim.trackers.onChanged();
+  await sim.rest();
+  sh(bob, 'mv out mine');
+  bob.write({ 'mine/pay': 'secret' });
+  await sim.rest();
+  assert.ok(isPublished(sim, 'out/pay'));
+});
+
+play("a file enters no link because another member's rename of its directory wins", async ({ sim, ann, bob }) => {
+  linkOut(sim);
+  await bob.configure({ isPaused: true });
+  sh(bob, 'mv out/sub mine');
+  bob.write({ 'mine/pay': 'secret' });
+  sh(ann, 'mv out/sub out/renamed');
+  await sim.rest();
+  await bob.configure({ isPaused: false });
+  assert.ok(isPublished(sim, 'out/renamed/pay'));
+});
+
+for (const [changes, expected] of [
+  ['rm out, put out/new', 'ended'],
+  ['mv out old, put out/new', 'ended'],
+  ['mv out old, mv private out', 'ended'],
+  ['rm out/pay, mv out/a a', 'out'],
+  ['rm out/pay, mv out old, mv old out', 'out'],
+])
+  play(`a rewind keeps a link only on the directory of that time: ${changes}`, async ({ sim, ann }) => {
+    ann.write({ 'out/pay': 'secret' });
+    await sim.rest();
+    const { revision } = sim.trackers;
+    for (const command of changes.split(', ')) {
+      sh(ann, command);
+      await sim.rest();
+    }
+    const id = makeLink(sim, 'out', 'newest');
+    await rewindTo(sim, revision);
+    assert.equal([isPublished(sim, 'out/pay'), standing(sim, id)], [true, expected]);
+  });
 
 test.run();

@@ -1,9 +1,10 @@
 // Links to directories, and the oracle that a link shows only its own: a computer publishes below a working link only what has been in the
-// directory that this computer had there when the link was made.
+// directory that this computer had there when the link was made, and nothing that its user wrote while that was another entry of the group.
 import { toHex } from '../../cluster/state/base/bytes.ts';
 import type { LoggedStep } from '../../cluster/state/log/commit-payload.ts';
-import { isBelow } from '../../codec/group-path.ts';
+import { isBelow, parentOf } from '../../codec/group-path.ts';
 import type { LinkMode } from '../../codec/tracker/link-api.ts';
+import type { Change } from '../../codec/tracker/tree-rpc.ts';
 import { fingerprintOf, ok, secretHashOf } from '../state/world.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
@@ -43,6 +44,8 @@ interface Watch {
 
 export class Links {
   #watches: Watch[] = [];
+  /** By the hash of a text that is not published: the directories above it when it was written, with their ids in the group. */
+  readonly #origins = new Map<string, Map<Node, number>>();
   readonly #sim: Sim;
 
   constructor(sim: Sim) {
@@ -67,6 +70,21 @@ export class Links {
     this.observe();
   }
 
+  onWritten({ engine, fs }: Computer, path: string, text: string): void {
+    const ids = new Map<Node, number>();
+    for (let above = parentOf(path); engine && above !== ''; above = parentOf(above)) {
+      const [{ base }, directory] = [engine.view.rows.get(above.normalize()), fs.find(above)!];
+      const isKnown = base?.local.kind === 'directory' && Number(base.local.ctime.slice(0, -6)) === directory.birthMs;
+      if (isKnown && base.remote.id !== 0) ids.set(directory, base.remote.id);
+    }
+    this.#origins.set(hashOf(text), ids);
+  }
+
+  /** A user has put the text somewhere else. */
+  onHandled(text: string): void {
+    this.#origins.delete(hashOf(text));
+  }
+
   /** Before and after whatever may change a linked directory. */
   observe(): void {
     // A link that somebody else has moved may merge with a directory that this computer has at the new path.
@@ -84,7 +102,9 @@ export class Links {
     this.#watches = this.#watches.filter((watch) => !isAffected(watch));
   }
 
-  onCommitted(computer: Computer, steps: readonly LoggedStep[]): void {
+  /** @param before the group's tree. */
+  onCommitted(computer: Computer, steps: readonly LoggedStep[], before: readonly Change[]): void {
+    this.#requireSameEntries(computer, steps, before);
     for (const watch of this.#watches.filter((one) => one.computer === computer)) {
       const root = standing(this.#sim, watch.id);
       if (root === 'ended' || root === 'suspended') continue;
@@ -98,6 +118,25 @@ export class Links {
         const isWithin = step.op === 'move' && isBelow(step.path, root);
         if (!isOwn && !isWithin)
           this.#sim.fail(`a link to ${root} shows ${computer.name}'s ${path}, which was never in its directory`);
+      }
+    }
+  }
+
+  #requireSameEntries({ name, fs }: Computer, steps: readonly LoggedStep[], before: readonly Change[]): void {
+    const { trackers } = this.#sim;
+    // A directory that this computer has created in the group is its own.
+    for (const { path, id, kind } of trackers.tree()) {
+      const directory = kind === 'directory' && !before.some((entry) => entry.id === id) && fs.find(path);
+      for (const ids of directory ? this.#origins.values() : []) if (ids.has(directory)) ids.set(directory, id);
+    }
+    for (const step of steps.filter((one) => one.op === 'put')) {
+      const ids = this.#origins.get(toHex(step.manifest_hash));
+      this.#origins.delete(toHex(step.manifest_hash));
+      for (const link of ids ? trackers.world.state.gateway.links.keys() : []) {
+        const root = standing(this.#sim, link);
+        const id = isBelow(step.path, root) && ids!.get(fs.find(root)!);
+        if (id && id !== trackers.entryAt(root)!.id)
+          this.#sim.fail(`a link to ${root} shows ${name}'s ${step.path}, which was written in an earlier ${root}`);
       }
     }
   }

@@ -230,6 +230,13 @@ const MUTANTS: readonly Mutant[] = [
     find: 'if (isLocal(rules, retained)) return false;',
     replace: '',
   },
+  {
+    name: 'a file from an earlier directory enters the link of a later one',
+    start: 12_000_017,
+    file: `${FOLDER}/engine/round/batch.ts`,
+    find: 'noteIfSucceeded(space, row);',
+    replace: '',
+  },
 ];
 
 export function huntMutants(): Promise<boolean> {

@@ -160,6 +160,28 @@ function endingScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `${scenario.theme} endings`, isAlone: false, actions };
 }
 
+/** A million seeds from here on replace and link directories while a member who works in them is away. */
+export const ABSENCES_FROM_SEED = 12_000_000;
+const WORK_WHILE_AWAY = kinds('edit edit create create renameDirectory');
+const REPLACING = kinds('rotate rotate rotate renameDirectory remove mkdir lock');
+
+function absenceScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const scenario = themedScenarioOf(seed);
+  const actionOf = (kind: ActionKind, computer = 0): Action => ({ kind, computer, seed: prng.uint32(), steps: 0 });
+  const away = prng.int(1, 2);
+  const [leave, back] = prng.pick(['pause pause', 'unsync unsync', 'network network', 'kill start'].map(kinds));
+  const actions = [
+    ...[...PLANTING, 'rest' as const].map((kind) => actionOf(kind)),
+    ...[leave!, 'rest' as const].map((kind) => actionOf(kind, away)),
+    ...Array.from({ length: 3 }, () => actionOf(prng.pick(WORK_WHILE_AWAY), away)),
+    ...Array.from({ length: 3 }, () => [actionOf(prng.pick(REPLACING)), actionOf('rest')]).flat(),
+    actionOf(back!, away),
+    ...scenario.actions.slice(0, 10),
+  ];
+  return { ...scenario, theme: `absences ${scenario.theme}`, isAlone: false, actions };
+}
+
 /** The first seed of each kind of scenario. */
 export const RANGES = [
   0,
@@ -170,9 +192,11 @@ export const RANGES = [
   MARKS_FROM_SEED,
   GITIGNORES_FROM_SEED,
   ENDINGS_FROM_SEED,
+  ABSENCES_FROM_SEED,
 ];
 
 export function scenarioOf(seed: number): Scenario {
+  if (seed >= ABSENCES_FROM_SEED && seed < ABSENCES_FROM_SEED + 1_000_000) return absenceScenarioOf(seed);
   if (seed >= ENDINGS_FROM_SEED && seed < ENDINGS_FROM_SEED + 1_000_000) return endingScenarioOf(seed);
   if (seed >= LAST_COPIES_FROM_SEED && seed < LAST_COPIES_FROM_SEED + 1_000_000) return lastCopiesScenarioOf(seed);
   if (seed >= GITIGNORES_FROM_SEED && seed < GITIGNORES_FROM_SEED + 1_000_000) return gitignoreScenarioOf(seed);

@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from './run.ts';
 import {
+  ABSENCES_FROM_SEED,
   ENDINGS_FROM_SEED,
   GITIGNORES_FROM_SEED,
   LAST_COPIES_FROM_SEED,
@@ -51,6 +52,11 @@ test('so do the first seeds with .gitignore files', async () => {
 
 test('so do the first seeds that end folders', async () => {
   for (let seed = ENDINGS_FROM_SEED; seed < ENDINGS_FROM_SEED + 4; seed++)
+    assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
+});
+
+test('so do the first seeds that replace directories while a member is away', async () => {
+  for (let seed = ABSENCES_FROM_SEED; seed < ABSENCES_FROM_SEED + 4; seed++)
     assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
 });
 
@@ -148,6 +154,8 @@ const FOUND = {
   11564342: 'a deleted file returns with an edit, and is among too many overwritten ones',
   1564460: 'the directory of a file with a refused new name is renamed as the removal becomes due',
   11564601: 'a keeper rejoins while a limit refuses parts of an unpacked item',
+  7612239: 'a lost file that a limit refuses causes no report at each attempt',
+  9612527: 'a stopped file stays stopped as the conflict copy of a run that crashed',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))

@@ -364,7 +364,7 @@ export class Trackers {
     for (const { path, hash } of puts) sim.privacy.onPublished(computer, path, hash);
     for (const { path, hash } of puts)
       sim.gitignores.onPublished(computer, path, hash, !before.some((one) => one.path === path));
-    sim.links.onCommitted(computer, steps);
+    sim.links.onCommitted(computer, steps, before);
     // A file that gives its name to a new directory is renamed, with its versions, and that may meet its deletion.
     for (const step of steps)
       if (step.op === 'move' && computer.engine?.view.rows.get(step.path).local?.kind === 'directory')

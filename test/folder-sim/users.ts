@@ -86,6 +86,7 @@ export class User {
     const text = ledger.newText();
     fs.modify(node, { text, ...change });
     if (this.prng.chance(0.5)) node.durableText = text;
+    if (path !== null && fs.linkCount(node) === 1) this.sim.links.onWritten(this.computer, path, text);
     const isIgnored =
       path?.split('/').includes(RULED_NAME) && engine?.view.rules().ignoredBy(path, false) === RULED_NAME;
     if (isIgnored && fs.linkCount(node) === 1 && this.sim.isRuled(this.computer)) ledger.secrets.add(hashOf(text));
@@ -126,6 +127,7 @@ export class User {
       const { text } = file;
       if (file.kind === 'file') this.sim.deletions.onFileChanged(this.computer, file);
       this.sim.purges.handled.add(hashOf(text));
+      this.sim.links.onHandled(text);
       if (unruled.some(([, other]) => other.text === text)) this.sim.ledger.secrets.delete(hashOf(text));
     }
   }

@@ -108,10 +108,14 @@ export interface Marks {
   readonly listedAtMs?: number | undefined;
   /** The base's entry when the group may have lost it, in a restore or with a member. While the local entry equals it, even a keeper publishes it. */
   readonly lost?: LostEntry | undefined;
+  /** The ids of the group's directories that the unpublished entry was in, before others took their place above it. Their links must not show it. */
+  readonly wasIn?: readonly number[] | undefined;
   /** The file went back to the group's text in commits that a restore has lost. A new revision keeps the texts in between from replacing it. */
   readonly reverted?: true | undefined;
   /** The group's content that the local file is to replace only because no computer is known to have it. */
   readonly fallbackFor?: string | undefined;
+  /** The directory is not the base's, although both were made in one tick of the clock. This disk does not renumber its inodes. */
+  readonly bornTogether?: true | undefined;
   /** The trackers confirmed that it is an old copy, or the user has undone the change. */
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */
@@ -272,6 +276,18 @@ export function isAsBundled({ base, local, marks }: Row): boolean {
 /** Whether the group no longer has, at this path, the entry whose sharing the user has ended. */
 export function isWithdrawn({ base, remote, marks }: Row): boolean {
   return marks.stopped !== undefined && base !== null && remote?.id !== base.remote.id;
+}
+
+/** Whether the local entry is unchanged since the user ended its sharing. */
+export function isAsStopped({ base, local, marks }: Row): boolean {
+  if (!local || !marks.stopped) return false;
+  return base ? isSame(local, base.local) : marks.stopped === stopStamp(local);
+}
+
+/** The mark `stopped`, if the row's file is withheld from a group that may not have it. The mark follows that file to any new name. */
+export function withheldStamp(row: Row): string | undefined {
+  const { base, marks } = row;
+  return marks.stopped && (!base || base.remote.began === UNCONFIRMED || isWithdrawn(row)) ? marks.stopped : undefined;
 }
 
 export function isLitter({ local }: Row): boolean {

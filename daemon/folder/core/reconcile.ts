@@ -12,6 +12,7 @@ import {
   hasTimeOf,
   IMPORTED,
   isAsBundled,
+  isAsStopped,
   isFallbackOf,
   isIdentical,
   isLitter,
@@ -27,7 +28,6 @@ import {
   NO_LOCAL,
   type Remote,
   type Row,
-  stopStamp,
   type TreeView,
   UNCONFIRMED,
 } from './entries.ts';
@@ -42,6 +42,7 @@ import {
   isRenamed,
   localMove,
   remoteMove,
+  withdrawnOnto,
 } from './moves.ts';
 import { type Displace, type Policy, problem, rest, type Step } from './steps.ts';
 
@@ -65,6 +66,8 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   const moved = local && !base && !marks.unshared ? localMove(row, local, view, policy) : null;
   if (moved && (moved.op !== 'move' || mayPublishBelow(situation))) return moved;
   if (moved) return rest('moving');
+  const withdrawn = local && withdrawnOnto(row, local, view, policy);
+  if (withdrawn) return withdrawn;
   // The move brings the bases below it. Acting without one could delete a file whose base then makes that look like the user's deletion.
   if (local && !base && situation.ancestors.some(({ state }) => state === 'moving')) return rest('waiting');
   if (hasLostMembers(row)) return { op: 'mark-lost' };
@@ -145,10 +148,12 @@ function exclude(situation: Situation): Step | null {
   if (ancestors.some(hidesDescendants) && mayExist) return rest('waiting');
   if (local?.kind === 'unsettled') return local.note === '' ? rest('unsettled') : problem('TIMEOUT', local.note);
   if (local?.kind === 'problem') return problem(local.content, local.note);
-  if (ancestors.some(isStopped) || (isStopped(row) && policy.mode !== 'send')) {
+  // A move brings the base, which tells an edit better than the mark's stamp does.
+  const staysStopped = isStopped(row) && (row.base !== null || !localMove(row, local!, situation.view, policy));
+  if (ancestors.some(isStopped) || (staysStopped && policy.mode !== 'send')) {
     return { op: 'rest', state: 'ignored', rule: MESSAGES.stoppedRule };
   }
-  if (isStopped(row)) return problem('NO_SUCH_SHARE', MESSAGES.removed);
+  if (staysStopped) return problem('NO_SUCH_SHARE', MESSAGES.removed);
   if (isMissingMount(row)) return problem('PATH_NOT_FOUND', MESSAGES.notMounted);
   if (local?.kind === 'special') {
     if (remote && policy.mode !== 'send') return problem('FILE_EXISTS', MESSAGES.specialInTheWay(local.note));
@@ -197,9 +202,9 @@ function isUnbundled({ base, local, remote, marks }: Row): boolean {
 }
 
 /** stop_share holds until the file changes here or in the group. */
-function isStopped({ base, local, remote, marks }: Row): boolean {
-  if (!local || !marks.stopped) return false;
-  if (base ? !isSame(local, base.local) : marks.stopped !== stopStamp(local)) return false;
+function isStopped(row: Row): boolean {
+  const { local, remote } = row;
+  if (!local || !isAsStopped(row)) return false;
   return !remote || isSame(local, remote) || (local.kind === 'directory' && remote.kind === 'bundle');
 }
 

@@ -265,8 +265,8 @@ export class RealDisk implements Disk {
     }
   }
 
-  makeDirectory(path: string): void {
-    fs.mkdirSync(this.#at(path));
+  makeDirectory(path: string, modeMax = 0o777): void {
+    fs.mkdirSync(this.#at(path), modeMax);
     if (path !== PRIVATE_DIRECTORY) return;
     hideDirectory(`${this.root}/${path}`);
     // In a git work tree, `git add -A` would commit the archive and `git clean` would delete it.

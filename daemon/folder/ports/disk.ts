@@ -78,7 +78,8 @@ export interface Disk {
 
   /** Whether a new entry in this directory would be listed under that name, in any Unicode form. It leaves nothing there. */
   keepsName(directory: string, name: string): boolean;
-  makeDirectory(path: string): void;
+  /** @param modeMax it gets no permission bit beyond these. */
+  makeDirectory(path: string, modeMax?: number): void;
   makeSymlink(path: string, target: string): void;
   /** Creates a new file. */
   write(path: string, bytes: Uint8Array, attributes?: Attributes): void;

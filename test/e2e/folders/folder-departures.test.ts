@@ -1,6 +1,6 @@
 // Through the real programs: what may not be lost when a copy is given up, a member leaves, or a directory item is unpacked.
 import { execFileSync } from 'node:child_process';
-import { existsSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, existsSync, rmSync, statSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import type { Freed } from '../../../codec/control/space-api.ts';
 import { RunningMt } from '../../cli/run-mt.ts';
@@ -158,6 +158,19 @@ runSideBySide('folder departures', [
         await b.ok('unsync');
         rmSync(b.root, { recursive: true });
       });
+    },
+  },
+  {
+    name: 'a directory that a keeper moves file by file stays closed to other users',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      a.write({ 'private/plan': 'plan' });
+      await b.ok('keep', b.root);
+      await settle(await a.sync(), b);
+      chmodSync(b.path('private'), 0o750);
+      a.rename('private', 'renamed');
+      await settle(a, b);
+      assert.is(statSync(b.path('renamed')).mode & 0o007, 0);
     },
   },
   {

@@ -5,11 +5,12 @@ import { MtError } from '../../../../codec/errors.ts';
 import { isBelow, isInsideSymlink, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import {
   hasContent,
+  isAsStopped,
   isIdentical,
-  isIntact,
   type Local,
   lastingMarks,
   NO_LOCAL,
+  type Remote,
   type Row,
   stopStamp,
 } from '../../core/entries.ts';
@@ -192,7 +193,7 @@ export class Executor {
     const diskPath = this.#space.diskPath(path);
     const remote = trees.get(path).remote!;
     try {
-      if (remote.kind === 'directory') disk.makeDirectory(diskPath);
+      if (remote.kind === 'directory') disk.makeDirectory(diskPath, this.#modeBeforeMove(remote));
       else if (remote.kind === 'link') disk.makeSymlink(diskPath, spellTarget(trees, path, remote.content));
       else if (remote.kind === 'file' && disk.hardLink(staged!.diskPath, diskPath)) disk.unlink(staged!.diskPath);
       else if (disk.stat(diskPath)) throw this.#nameTaken(path);
@@ -200,6 +201,14 @@ export class Executor {
     } catch (error) {
       throw errnoOf(error) === 'EEXIST' ? this.#nameTaken(path) : error;
     }
+  }
+
+  /** A directory that moves file by file, as at a keeper, is made anew. It must not open its files to more users than before. */
+  #modeBeforeMove({ id }: Remote): number | undefined {
+    const { trees, disk } = this.#space;
+    const former = trees.withBaseId(id).find(({ local }) => local?.kind === 'directory');
+    const stat = former && disk.stat(this.#space.diskPath(former.path));
+    return stat?.kind === 'directory' ? (stat.mode & 0o777) | 0o700 : undefined;
   }
 
   /** Something has the name: a file that the user has just created, or a twin on a disk that ignores case. @throws StaleScan */
@@ -283,12 +292,12 @@ export class Executor {
   #makeConflictCopy(row: Row, isUnshared: boolean): void {
     const { trees } = this.#space;
     const path = freeConflictName(this.#space, row.path);
-    const { deselected, lost, preexisting, unapplied } = row.marks;
-    const stopped = row.marks.stopped && isIntact(row) ? stopStamp(row.local!) : undefined;
+    const { deselected, lost, preexisting, unapplied, wasIn } = row.marks;
+    const stopped = hasContent(row.local) && isAsStopped(row) ? stopStamp(row.local!) : undefined;
     // With the base of a removed bundle, only the edited files stay in the copy.
     this.#move(row, path, row.local!.kind === 'directory' && isBundleSupplanted(row));
     trees.update(path, {
-      marks: { deselected, lost, preexisting, stopped, unapplied, ...(isUnshared && { unshared: true }) },
+      marks: { deselected, lost, preexisting, stopped, unapplied, wasIn, ...(isUnshared && { unshared: true }) },
     });
   }
 

@@ -5,7 +5,7 @@ import { hasLeftGroup } from '../../core/moves.ts';
 import { isSelected, isSelectedWhole } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
 import { setRemote } from '../workspace/remote-tree.ts';
-import { noteIfReplaced } from '../workspace/replacements.ts';
+import { noteIfReplaced, noteRenameOverruled } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /**
@@ -18,6 +18,8 @@ export function adoptMove(space: Workspace, from: string, to: string): void {
   if (!hasLeftGroup(source)) noteIfReplaced(space, source);
   for (const path of [to, from]) space.relyOn(space.diskPath(path));
   rebase(space, from, to);
+  const moved = space.trees.get(to);
+  if (moved.local?.kind === 'directory' && hasLeftGroup(moved)) noteRenameOverruled(space, to);
 }
 
 /**

@@ -22,14 +22,14 @@ import { adoptMove } from '../apply/rebase.ts';
 import { onUnpackingQueued, prepareUnpacking } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
 import { inPurgedBundles } from '../workspace/bundle-origins.ts';
-import { noteIfReplaced } from '../workspace/replacements.ts';
+import { noteIfReplaced, noteIfSucceeded } from '../workspace/replacements.ts';
 import { askAboutCopies } from './old-copies.ts';
 import type { Parts } from './parts.ts';
 
 /** A row needs at most a step for each missing ancestor, and a few of its own. */
 const STEPS_PER_ROW_MAX = 80;
 /** For an entry that the group has. These marks would otherwise pass to the next entry at its path. */
-const NO_DOUBT = { lost: undefined, unverified: undefined, listedAtMs: undefined } as const;
+const NO_DOUBT = { lost: undefined, unverified: undefined, listedAtMs: undefined, wasIn: undefined } as const;
 
 /** @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones. */
 export async function runBatch(parts: Parts, removals: boolean): Promise<void> {
@@ -268,6 +268,7 @@ class Batch {
   #record(row: Row, { base, marks = lastingMarks(row.marks) }: Extract<Step, { op: 'record' }>): void {
     const { space } = this.#parts;
     noteIfReplaced(space, row);
+    noteIfSucceeded(space, row);
     // The user's file becomes the base, so it must survive a power cut as it is.
     const isKnown = base && row.base && isSame(row.base.local, base.local) && row.base.local.inode === base.local.inode;
     if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');

@@ -12,8 +12,10 @@ import {
   type Local,
   type Marks,
   mayBeLostCopy,
+  NO_BIRTH,
   NO_LOCAL,
   type Row,
+  withheldStamp,
 } from '../../core/entries.ts';
 import { isReplaced } from '../../core/moves.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
@@ -267,9 +269,10 @@ export class Scanner {
     space.disk.unwatch(space.diskPath(source.path), true);
     this.#visit(source, undefined, false);
     // The other entries get rows too, or the scan would miss the plain rows below one that has gone. A base brings its marks later.
-    for (const { path, base, local, marks } of space.trees.irregularBelow(source.path)) {
+    for (const below of space.trees.irregularBelow(source.path)) {
+      const { path, base, local, marks } = below;
       if (!local || local.kind === 'ignored') continue;
-      const own = base ? { spelling: marks.spelling } : { ...marks, incoming: undefined };
+      const own = base ? { spelling: marks.spelling, stopped: withheldStamp(below) } : { ...marks, incoming: undefined };
       space.trees.update(row.path + path.slice(source.path.length), { local, marks: own, state: 'dirty' });
     }
   }
@@ -299,21 +302,31 @@ export class Scanner {
     const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && isAsked;
     const mayBeInstalled = row.marks.rule === undefined && Boolean(row.remote || row.marks.incoming);
     const isPlaced = local?.kind === 'ignored' && !row.base && !mayBeInstalled && !this.#mayBeOld(row);
+    const stopped = local && !row.base && this.#space.exclusions.departures.stoppedOf(local);
     const marks: Marks = local
       ? {
           ...row.marks,
           spelling: spelled,
           corrupt: undefined,
           interrupted: local.kind === 'unsettled' ? row.marks.interrupted : undefined,
+          bornTogether: this.#isBornTogether(row.base, local),
           placed: isPlaced || undefined,
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
+          ...(stopped && { stopped }),
           ...this.#marksOfKeepersCopy(row, local),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
           ...this.#space.confirmations.markOfNew({ ...row, local }),
         }
       : marksOfMissing(row);
     trees.update(row.path, { local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
+  }
+
+  /** Birth times advance in ticks of some milliseconds, so the directories of one copy or download share theirs. */
+  #isBornTogether(base: Row['base'], local: Local): true | undefined {
+    const { db, disk } = this.#space;
+    if (local.kind !== 'directory' || base?.local.ctime !== local.ctime || local.ctime === NO_BIRTH) return undefined;
+    return (base.local.inode !== local.inode && !db.progress.staleIdentities && !disk.mayRenumber) || undefined;
   }
 
   /** Whether a removal is blocked, due, or being debounced. */
@@ -330,7 +343,7 @@ export class Scanner {
   #isVanishing({ path, base, local: before, marks }: Row, local: Local | null): boolean {
     // An entry that waits for confirmation keeps its mark while an editor saves it, or a rename is being scanned.
     if (before === null || (base === null && typeof marks.unapplied !== 'object')) return false;
-    const isNewDirectory = local?.kind === 'directory' && !isIdentical(before, local) && isReplaced({ base, local });
+    const isNewDirectory = local?.kind === 'directory' && !isIdentical(before, local) && isReplaced({ base, local, marks: { bornTogether: this.#isBornTogether(base, local) } });
     return (local === null || isNewDirectory) && !isReplaced(this.#space.trees.get(parentOf(path)));
   }
 

@@ -1,7 +1,7 @@
 // Entries that have left their paths while no base remembers them. The scanner may see the old name of a renamed entry gone before it finds
 // the new one, and what kept a file private, or has a keeper give it back, must still follow the rename.
 
-import { isSameFile, type Local, type Marks, type Row, type Unapplied } from '../../core/entries.ts';
+import { isSameFile, type Local, type Marks, type Row, type Unapplied, withheldStamp } from '../../core/entries.ts';
 import { PathRecords } from '../store/path-records.ts';
 import type { FolderContext } from './folder-context.ts';
 
@@ -10,6 +10,7 @@ interface Departure {
   readonly local: Local;
   readonly unapplied?: Unapplied;
   readonly lost?: Marks['lost'];
+  readonly stopped?: string;
 }
 
 export class Departures {
@@ -23,10 +24,14 @@ export class Departures {
   }
 
   /** Call it before the row's local entry is replaced by `next`. */
-  note({ path, base, local, marks: { unapplied, unverified, lost } }: Row, next: Local | null): void {
+  note(row: Row, next: Local | null): void {
+    const { path, base, local } = row;
     if (!local?.inode || local.inode === next?.inode) return;
+    const { unapplied, unverified, lost } = row.marks;
+    const stopped = local.kind === 'file' && withheldStamp(row);
     const isInBase = base !== null && !unverified && isSameFile(base.local, local);
     if (typeof unapplied === 'object') this.records.set(local.inode, { path, local, unapplied });
+    else if (stopped) this.records.set(local.inode, { path, local, stopped });
     else if (lost && this.#space.record.mode === 'receive') this.records.set(local.inode, { path, local, lost });
     else if (local.kind === 'directory' && !isInBase) this.records.set(local.inode, { path, local });
   }
@@ -34,6 +39,16 @@ export class Departures {
   of(found: Local): Departure | undefined {
     const departure = this.records.all.get(found.inode);
     return departure && isSameFile(departure.local, found) ? departure : undefined;
+  }
+
+  /** The mark `stopped` for a file that is new at its path. Its move may never be recognised, as after a crash or a restore. */
+  stoppedOf(found: Local): string | undefined {
+    if (found.kind !== 'file' && (found.kind !== 'unsettled' || found.inode === '')) return undefined;
+    const isSource = (row: Row): boolean => {
+      const known = withheldStamp(row) && (row.base?.local ?? row.local);
+      return Boolean(known && isSameFile(known, found));
+    };
+    return (this.#space.trees.withInode(found.inode).find(isSource)?.marks ?? this.of(found))?.stopped;
   }
 
   /** Also for an entry that is still unsettled. The mark names its content, so it is void on a reused inode. */

@@ -6,11 +6,12 @@
 import { lastName } from '../../../../codec/group-path.ts';
 import type { CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isSameFile, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
+import { isSame, isSameFile, type Local, NO_BIRTH, type Remote, type Row } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import type { Trees } from '../store/trees.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Call it before the row's local entry becomes its base. */
@@ -39,11 +40,32 @@ export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep)
   if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
 }
 
-/** For an entry that the group had lost and that returns to its path: the directories there that are others by now. Their links must not show it. */
-export function otherDirectoriesAbove({ trees }: Workspace, { path, remote, marks: { lost } }: Row): number[] {
-  if (remote || !lost?.above) return [];
+/** Call it before a directory's base changes. If the group has another directory there, what was left in the former one is not that one's. */
+export function noteIfSucceeded({ trees }: Workspace, row: Row): void {
+  const { path, base, local, remote } = row;
+  if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return;
+  if (base.remote.id !== 0 && base.remote.id !== remote.id) markBelow(trees, path, (below) => below.remote);
+}
+
+/** The user has renamed this directory, and it is about to get the group's name instead. What the user has put there was not meant for that one. */
+export function noteRenameOverruled({ trees }: Workspace, path: string): void {
+  markBelow(trees, path, ({ base }) => base?.local);
+}
+
+/** Marks the local entries that differ from what the group has of them. Only the directories above `path` are still theirs. */
+function markBelow(trees: Trees, path: string, sharedOf: (row: Row) => Local | Remote | null | undefined): void {
+  const above = ancestorsOf(path, trees).flatMap(({ remote }) => remote?.id || []);
+  for (const row of trees.below(path))
+    if (row.local && !row.marks.wasIn && !isSame(row.local, sharedOf(row)))
+      trees.update(row.path, { marks: { ...row.marks, wasIn: above } });
+}
+
+/** The directories that an entry would enter, although it was changed or lost in others. Their links must not show it. */
+export function otherDirectoriesAbove({ trees }: Workspace, { path, remote, marks }: Row): number[] {
+  const own = marks.wasIn ?? (remote ? undefined : marks.lost?.above);
+  if (!own) return [];
   const ids = ancestorsOf(path, trees).flatMap((above) => above.remote?.id || []);
-  return ids.slice(ids.findLastIndex((id) => lost.above!.includes(id)) + 1);
+  return ids.slice(ids.findLastIndex((id) => own.includes(id)) + 1);
 }
 
 /** Reports these entries as replaced with one commit. If that is refused, nothing has entered them, and their links stay. */
@@ -52,7 +74,7 @@ export async function reportingReplaced(
   ids: readonly number[],
   send: () => Promise<CommitResult>,
 ): Promise<CommitResult> {
-  const added = new Set(ids).difference(new Set(space.db.progress.replaced));
+  const added = new Set(ids.filter((id) => !space.db.progress.replaced?.includes(id)));
   for (const id of added) note(space, id);
   const result = await send();
   const { progress } = space.db;
