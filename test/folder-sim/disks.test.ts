@@ -348,6 +348,8 @@ play(
 play("a user's file that equals the group's is flushed before it becomes the base", {}, async ({ sim, ann, bob }) => {
   bob.computer.kill();
   for (const desk of [ann, bob]) desk.write({ f: 'same' });
+  // Setting its time would flush it too.
+  bob.computer.fs.find('f')!.mtimeMs = ann.computer.fs.find('f')!.mtimeMs;
   await sim.rest();
   bob.computer.start();
   await sim.rest();

@@ -352,4 +352,15 @@ for (const [what, own, others] of [
     );
   });
 
+for (const name of ['a', 'z'])
+  play(`the conflict copy of a stopped file stays stopped when it is renamed to ${name}`, async (script) => {
+    const { ann, bob } = script;
+    await withOwnFiles(script);
+    await stopShare(script, ann, 'd/m');
+    await during(script, [bob, 'stopped'], bob, 'put d/m');
+    ann.computer.fs.rename('d/m (ann 2023-11-14)', name);
+    await script.sim.rest();
+    assert.equal([ann.content()[name], bob.content()[name]], ['ann d/m', undefined]);
+  });
+
 test.run();

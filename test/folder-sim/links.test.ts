@@ -411,6 +411,18 @@ for (const [absence, [away, back]] of Object.entries(ABSENCES))
         assert.ok(Object.values(ann.content()).includes('secret'));
       });
 
+play('nor does its conflict copy', async ({ sim, ann, bob }) => {
+  await bob.configure({ isPaused: true });
+  bob.write({ 'out/a': 'secret' });
+  sh(ann, 'rm out');
+  await sim.rest();
+  ann.write({ 'out/a': 'public' });
+  await sim.rest();
+  linkOut(sim);
+  await bob.configure({ isPaused: false });
+  assert.ok(isPublished(sim, 'out/a (bob 2023-11-14)'));
+});
+
 play("a watch's edit enters no link to a later directory", async ({ sim, ann, bob }) => {
   await bob.configure({ mode: 'send' });
   sh(ann, 'mv out old; put out/new');
@@ -500,5 +512,19 @@ for (const [changes, expected] of [
     await rewindTo(sim, revision);
     assert.equal([isPublished(sim, 'out/pay'), standing(sim, id)], [true, expected]);
   });
+
+play('a rewind moves no directory back into the link of another parent', async ({ sim, ann }) => {
+  sh(ann, 'rm out; put out/sub/pay');
+  ann.write({ 'out/sub/pay': 'secret' });
+  await sim.rest();
+  const { revision } = sim.trackers;
+  for (const command of ['mv out/sub mine', 'rm out', 'mkdir out']) {
+    sh(ann, command);
+    await sim.rest();
+  }
+  const id = makeLink(sim, 'out', 'newest');
+  await rewindTo(sim, revision);
+  assert.equal([isPublished(sim, 'out/sub/pay'), standing(sim, id)], [true, 'ended']);
+});
 
 test.run();

@@ -100,7 +100,8 @@ export function isUnsettled({ local }: Row): boolean {
  */
 export function isReplaced({ base, local, marks }: Pick<Row, 'base' | 'local' | 'marks'>): boolean {
   if (base?.local.kind !== 'directory' || base.remote.began === UNCONFIRMED || !local) return false;
-  if (local.kind === 'directory') return local.inode !== base.local.inode && (local.ctime !== base.local.ctime || marks.bornTogether === true);
+  if (local.kind === 'directory')
+    return local.inode !== base.local.inode && (local.ctime !== base.local.ctime || marks.bornTogether === true);
   return local.kind === 'file' || local.kind === 'link';
 }
 

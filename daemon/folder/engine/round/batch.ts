@@ -29,7 +29,7 @@ import type { Parts } from './parts.ts';
 /** A row needs at most a step for each missing ancestor, and a few of its own. */
 const STEPS_PER_ROW_MAX = 80;
 /** For an entry that the group has. These marks would otherwise pass to the next entry at its path. */
-const NO_DOUBT = { lost: undefined, unverified: undefined, listedAtMs: undefined, wasIn: undefined } as const;
+const NO_DOUBT = { lost: undefined, unverified: undefined, listedAtMs: undefined } as const;
 
 /** @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones. */
 export async function runBatch(parts: Parts, removals: boolean): Promise<void> {

@@ -272,7 +272,9 @@ export class Scanner {
     for (const below of space.trees.irregularBelow(source.path)) {
       const { path, base, local, marks } = below;
       if (!local || local.kind === 'ignored') continue;
-      const own = base ? { spelling: marks.spelling, stopped: withheldStamp(below) } : { ...marks, incoming: undefined };
+      const own = base
+        ? { spelling: marks.spelling, stopped: withheldStamp(below) }
+        : { ...marks, incoming: undefined };
       space.trees.update(row.path + path.slice(source.path.length), { local, marks: own, state: 'dirty' });
     }
   }
@@ -343,7 +345,10 @@ export class Scanner {
   #isVanishing({ path, base, local: before, marks }: Row, local: Local | null): boolean {
     // An entry that waits for confirmation keeps its mark while an editor saves it, or a rename is being scanned.
     if (before === null || (base === null && typeof marks.unapplied !== 'object')) return false;
-    const isNewDirectory = local?.kind === 'directory' && !isIdentical(before, local) && isReplaced({ base, local, marks: { bornTogether: this.#isBornTogether(base, local) } });
+    const isNewDirectory =
+      local?.kind === 'directory' &&
+      !isIdentical(before, local) &&
+      isReplaced({ base, local, marks: { bornTogether: this.#isBornTogether(base, local) } });
     return (local === null || isNewDirectory) && !isReplaced(this.#space.trees.get(parentOf(path)));
   }
 
