@@ -26,8 +26,13 @@ type Flaw = keyof typeof FLAWS;
 const FLAW_LINE = '#flaw ';
 const IGNORE_CASE_LINE = '#ignore case';
 const LINE_FEED = 0x0a;
-/** In the bytes of a UTF-16 file, a line of single-byte characters. A few Chinese names look the same, and must be saved as UTF-8. */
-const NARROW_LINE = /\n\0?[ -~]{3,}(?:\r?\n(?!\0)|$)/;
+/**
+ * What a single-byte line feed makes of UTF-16: with a carriage return, or after it has shifted the rest by a byte, an unassigned character;
+ * with another byte, a Gurmukhi letter after a foreign one.
+ */
+const NARROW_BREAK = /[\u0a00\u0a0d]|[\u0b00-\uffff][\u0a20-\u0a7e]/;
+/** In the bytes of a UTF-16 file, a last line of single-byte characters. A few Chinese names look the same, and need a line break. */
+const NARROW_END = /\n\0?[ -~]{3,}$/;
 
 /** @param bytes at least one more than GITIGNORE_BYTES_MAX if the file is longer. @param ignoresCase its disk does. */
 export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[] {
@@ -39,7 +44,8 @@ export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[]
   const patterns = lines.filter((line) => line.trim() !== '' && !line.startsWith('#') && !line.includes('\0'));
   if (ignoresCase && patterns.length > 0) patterns.push(IGNORE_CASE_LINE);
   // Single bytes that were appended to UTF-16 decode to other letters, and their line feed is lost.
-  const hasNarrowLine = bytes.includes(0) && NARROW_LINE.test(Buffer.from(bytes).toString('latin1'));
+  const hasNarrowLine =
+    bytes.includes(0) && (NARROW_BREAK.test(text) || NARROW_END.test(Buffer.from(bytes).toString('latin1')));
   const isMixed = text.includes('\0') || hasNarrowLine || (bytes.at(-1) === LINE_FEED && lines.at(-1) !== '');
   return isLong ? withFlaw(patterns, 'long') : isMixed ? withFlaw(patterns, 'mixed') : patterns;
 }

@@ -124,11 +124,11 @@ test('a .gitignore is decoded like other typed text, or has a flaw', () => {
     [utf8, marked],
     [marked, utf8],
     [marked, Buffer.from('.env\n')],
-    ...['.env\n', '.env\r\n'].map((line) => [marked, Buffer.from(line), utf16]),
+    ...['.env\n', '.env\r\n', 'db\n', 'Schlüssel/\n'].map((line) => [marked, Buffer.from(line), utf16]),
     ...['.env', '*.pem'].map((line) => [marked, Buffer.from(line)]),
   ].map((parts) => flawOf(parseGitignore(Buffer.concat(parts))));
-  assert.equal(flaws, Array(8).fill('mixed'));
-  const names = ['*.log', '数据', '晚上', '文档'];
+  assert.equal(flaws, Array(10).fill('mixed'));
+  const names = ['*.log', '数据', '晚上', 'ਪੰਜਾਬੀ', '文档'];
   for (const end of ['\n', '\r\n'])
     assert.equal(parseGitignore(Buffer.from(`\ufeff${names.join(end)}`, 'utf16le')), names);
   assert.equal(
