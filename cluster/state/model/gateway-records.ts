@@ -163,6 +163,8 @@ export class GatewayRecords {
   readonly vacated = new Map<Group, Set<string>>();
   /** Likewise: the paths, before the command, of the entries that a folder reports as replaced. */
   readonly replaced = new Map<Group, Set<string>>();
+  /** Likewise: the directories to which an entry of another one has returned. */
+  readonly entered = new Map<Group, Set<string>>();
   readonly #records: RecordStore;
   readonly #linksByGroup = new Map<string, Ordered<Link, string>>();
   readonly #linkCounts = new Map<User, number>();
@@ -236,6 +238,10 @@ export class GatewayRecords {
 
   noteReplaced(entry: Entry): void {
     this.#note(this.replaced, entry);
+  }
+
+  noteEntered(entry: Entry): void {
+    this.#note(this.entered, entry);
   }
 
   #note(paths: Map<Group, Set<string>>, { group, path }: Entry): void {

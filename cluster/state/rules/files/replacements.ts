@@ -7,9 +7,10 @@ import type { Transaction } from '../../access/transaction.ts';
 import type { Entry } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
+import { openApp } from '../../queries/app-queries.ts';
 import { flatPrefixAt, stateOfEntry } from '../../tree/path-history.ts';
 import { directoryAt } from '../../tree/tree.ts';
-import { endAppPasswordsWithin } from '../accounts/end-app-passwords.ts';
+import { endAppPasswords, endAppPasswordsWithin } from '../accounts/end-app-passwords.ts';
 
 /** Whether a replacement in the group can concern anybody. */
 export function isExposed({ gateway, appPasswords }: State, group: Group): boolean {
@@ -21,6 +22,18 @@ export function noteReplaced(tx: Transaction, group: Group, replaced: readonly E
   endAppPasswordsWithin(tx, group, replaced);
 }
 
+/** These directories have got an entry of another one. That does not concern the links below them. */
+export function noteEntered(tx: Transaction, group: Group, entered: readonly Entry[]): void {
+  if (entered.length === 0) return;
+  const { state } = tx;
+  for (const entry of entered) state.gateway.noteEntered(entry);
+  const isEntered = (root: string | undefined): boolean => entered.some(({ path }) => path === root);
+  endAppPasswords(
+    tx,
+    state.appPasswords.in(group.id).filter((app) => isEntered(openApp(state, app)?.root)),
+  );
+}
+
 /** The present directories above the path that did not contain the returning entry at its revision. Call it before the revert. */
 export function otherDirectoriesAbove(state: State, group: Group, { path, revision, entry }: Revert): Entry[] {
   const formerName = entry ? formerPrefixOf(state, group, entry, revision) : fileNameOfPath(path);
@@ -30,8 +43,7 @@ export function otherDirectoriesAbove(state: State, group: Group, { path, revisi
     if (above?.kind !== 'directory') continue;
     const directory = directoryAt(state, above);
     const hasExisted = directory !== undefined && stateOfEntry(state, group, above.id, revision, level) !== null;
-    if (hasExisted && formerName.startsWith(flatPrefixAt(state, directory, revision))) break;
-    others.push(above);
+    if (!hasExisted || !formerName.startsWith(flatPrefixAt(state, directory, revision))) others.push(above);
   }
   return others;
 }

@@ -21,7 +21,7 @@ import { addVersion, makeRoom, mayEdit, newVersion, succeed, versionsAt } from '
 import { applyStep } from './commit.ts';
 import { refusalsOf } from './commit-plan.ts';
 import { memberOf, tellVersion } from './files.ts';
-import { isExposed, noteReplaced, otherDirectoriesAbove } from './replacements.ts';
+import { isExposed, noteEntered, otherDirectoriesAbove } from './replacements.ts';
 
 export const revertRules = {
   revert(tx, { group_id, reverts }) {
@@ -68,7 +68,7 @@ function revertPath(tx: Transaction, context: Context, revert: Revert): string |
   if (from && present?.kind === 'directory') {
     if (goal?.id !== present.id || !entry) return 'stale';
     const refusal = moveDirectory(tx, context, { op: 'move', ...from, to: path });
-    if (refusal === null && entered.length > 0) noteReplaced(tx, group, entered);
+    if (refusal === null) noteEntered(tx, group, entered);
     return refusal;
   }
   const isSameContent = goal?.kind === 'file' && present?.content.manifestHash === goal.content;
@@ -86,7 +86,7 @@ function revertPath(tx: Transaction, context: Context, revert: Revert): string |
     reason = refusalOf(tx, context, steps);
   }
   if (reason !== undefined) return reason;
-  if (entered.length > 0 && (from || !isSameContent)) noteReplaced(tx, group, entered);
+  if (from || !isSameContent) noteEntered(tx, group, entered);
   for (const step of steps) {
     if (step.op === 'put') publishers.add(restore(tx, context, goal!, source!));
     else applyStep(tx, group, daemon, step, publishers);

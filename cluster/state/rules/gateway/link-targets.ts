@@ -19,14 +19,14 @@ import { endLink, suspendLink } from './links.ts';
 /** After each command. */
 export function followLinkTargets(tx: Transaction): void {
   const { state } = tx;
-  const { vacated, replaced } = state.gateway;
-  for (const group of new Set([...vacated.keys(), ...replaced.keys()])) {
+  const { vacated, replaced, entered } = state.gateway;
+  for (const group of new Set([...vacated.keys(), ...replaced.keys(), ...entered.keys()])) {
     state.settle();
     for (const link of state.gateway.linksIn(group.id)) {
       const { mode, path } = link.terms;
       if (mode === 'fixed') continue;
       const hasLeft = isWithin(path, vacated.get(group));
-      const isReplaced = isWithin(path, replaced.get(group));
+      const isReplaced = isWithin(path, replaced.get(group)) || entered.get(group)?.has(path);
       if (link.loss !== null && hasLeft) followParent(state, link);
       else if (hasLeft && !keepsEntry(state, link)) followOrLose(tx, link);
       if (isReplaced && link.loss === null && state.gateway.links.has(link.terms.id)) lose(tx, link, 'replaced');
@@ -34,6 +34,7 @@ export function followLinkTargets(tx: Transaction): void {
   }
   vacated.clear();
   replaced.clear();
+  entered.clear();
 }
 
 /** A rename that is applied as a new file and a removal. Call it between the two. */
