@@ -332,6 +332,9 @@ for (const away of ['offline', 'stopped'])
 
 for (const [what, own, others] of [
   ['a new file takes its name', 'mv d/m n; put d/m', 'put other'],
+  ['it replaces a file, and a new file takes its name', 'mv d/m e/m; put d/m', 'put other'],
+  ['it replaces a directory', 'rm e; mv d/m e', 'put other'],
+  ['its directory is swapped', 'mv d t; mv e d; mv t e', 'put other'],
   ['another member takes its new name', 'mv d/m n', 'put n'],
 ])
   play(`a renamed stopped file stays stopped if ${what}`, async (script) => {

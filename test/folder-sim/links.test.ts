@@ -423,6 +423,32 @@ play('nor does its conflict copy', async ({ sim, ann, bob }) => {
   assert.ok(isPublished(sim, 'out/a (bob 2023-11-14)'));
 });
 
+for (const moved of ['private/pay', 'private'])
+  play(`nor does ${moved} that the member has moved into the earlier directory`, async ({ sim, ann, bob }) => {
+    ann.write({ 'private/pay': 'secret' });
+    await sim.rest();
+    await bob.configure({ isPaused: true });
+    sh(bob, `mv ${moved} out/moved`);
+    for (const command of ['rm out', 'put out/a']) {
+      sh(ann, command);
+      await sim.rest();
+    }
+    const id = linkOut(sim);
+    await bob.configure({ isPaused: false });
+    assert.equal([Boolean(sim.trackers.entryAt('out/moved')), standing(sim, id)], [true, 'ended']);
+  });
+
+play("a directory that a member's change has revived is that member's own", async ({ sim, ann, bob }) => {
+  await bob.configure({ isPaused: true, localRules: ['draft'] });
+  sh(bob, 'put out/new; put out/draft');
+  sh(ann, 'rm out');
+  await sim.rest();
+  await bob.configure({ isPaused: false });
+  const id = makeLink(sim, 'out', 'newest');
+  await bob.configure({ localRules: [] });
+  assert.equal([Boolean(sim.trackers.entryAt('out/draft')), standing(sim, id)], [true, 'out']);
+});
+
 play("a watch's edit enters no link to a later directory", async ({ sim, ann, bob }) => {
   await bob.configure({ mode: 'send' });
   sh(ann, 'mv out old; put out/new');
@@ -525,6 +551,32 @@ play('a rewind moves no directory back into the link of another parent', async (
   const id = makeLink(sim, 'out', 'newest');
   await rewindTo(sim, revision);
   assert.equal([isPublished(sim, 'out/sub/pay'), standing(sim, id)], [true, 'ended']);
+});
+
+play('a live link follows its directory back into a parent that the rewind makes again', async ({ sim, ann }) => {
+  const [id, { revision }] = [makeLink(sim, 'out/sub', 'newest', true), sim.trackers];
+  for (const command of ['mv out/sub mine', 'rm out']) {
+    sh(ann, command);
+    await sim.rest();
+  }
+  await rewindTo(sim, revision);
+  assert.is(standing(sim, id), 'out/sub');
+});
+
+play('a file from the Trash enters no link into which its directory has moved since', async ({ sim, ann }) => {
+  const { world, revision } = sim.trackers;
+  const entry = sim.trackers.entryAt('private/sub/b')!.id;
+  for (const command of ['rm private/sub/b', 'mv private/sub out/moved']) {
+    sh(ann, command);
+    await sim.rest();
+  }
+  const ids = ['out', 'out/moved', 'out/sub'].map((path) => makeLink(sim, path, 'newest'));
+  const reverts = [{ path: 'out/moved/b', expect: 0, entry, revision, from: null }];
+  ok(world.run('owner', 'revert', { group_id: 'g', reverts }));
+  assert.equal(
+    ids.map((id) => standing(sim, id)),
+    ['ended', 'out/moved', 'out/sub'],
+  );
 });
 
 test.run();

@@ -35,8 +35,8 @@ export function withheldBy(row: Row): string | null {
 
 /** Whether the row has a new or changed content that nothing marks as private or corrupt. */
 export function isOfferedChange(row: Row): boolean {
-  const { stopped, corrupt, purge } = row.marks;
-  return hasContent(row.local) && !isIntact(row) && !stopped && !corrupt && !purge?.waits;
+  const { stopped, withheld, corrupt, purge } = row.marks;
+  return hasContent(row.local) && !isIntact(row) && !stopped && !withheld && !corrupt && !purge?.waits;
 }
 
 /** The group's content at this path, if the row has come to rest without it. */

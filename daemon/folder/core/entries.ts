@@ -134,6 +134,8 @@ export interface Marks {
   readonly corrupt?: true | undefined;
   /** The `stopStamp` of an entry whose sharing the user ended with stop_share. */
   readonly stopped?: string | undefined;
+  /** The `stopStamp` of such a file that has come to this path. It becomes `stopped`, unless a move brings that mark with the base. */
+  readonly withheld?: string | undefined;
   /**
    * For a path that is not selected. `stays`: the user has changed it there, so it syncs like a selected one. `leaves`: the change that is
    * being debounced is older than the selection. `vanishing`: so is the absence that is being debounced. It becomes `stays` if the entry is
@@ -287,7 +289,8 @@ export function isAsStopped({ base, local, marks }: Row): boolean {
 /** The mark `stopped`, if the row's file is withheld from a group that may not have it. The mark follows that file to any new name. */
 export function withheldStamp(row: Row): string | undefined {
   const { base, marks } = row;
-  return marks.stopped && (!base || base.remote.began === UNCONFIRMED || isWithdrawn(row)) ? marks.stopped : undefined;
+  const isOwn = !base || base.remote.began === UNCONFIRMED || isWithdrawn(row);
+  return isOwn ? marks.stopped : undefined;
 }
 
 export function isLitter({ local }: Row): boolean {

@@ -43,25 +43,6 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
 }
 
-/**
- * For a file that differs from its base: the step if it is a withdrawn one that has taken this name, as with its directory. It is no new
- * version of the entry here, which the user has deleted.
- */
-export function withdrawnOnto(row: Row, local: Local, view: TreeView, policy: Policy): Step | null {
-  const { base, remote } = row;
-  if (policy.mode !== 'two-way' || base?.local.kind !== 'file' || local.kind !== 'file') return null;
-  if (local.inode === base.local.inode || isSame(local, remote)) return null;
-  const source = sourceOf(row, local, view);
-  if (!source || !isWithdrawn(source) || !isSame(local, source.base!.local)) return null;
-  if ([source, ...ancestorsOf(source.path, view)].some(isUnsettled)) return rest('moving');
-  // A hard link.
-  if (source.local?.inode === local.inode) return null;
-  const isDeleted = remote !== null && isSame(remote, base.remote) && remote.began === base.remote.began;
-  return isDeleted && !policy.isReader && policy.mayRemove(remote)
-    ? { op: 'remove' }
-    : { op: 'rebase', from: source.path };
-}
-
 /** Whether the group has or had the base's entry at this row's path. */
 function isMovedInGroup({ remote, marks }: Row, base: Base): boolean {
   return [remote, ...(marks.incoming ?? [])].some((entry) => entry?.id === base.remote.id);

@@ -28,6 +28,7 @@ import {
   NO_LOCAL,
   type Remote,
   type Row,
+  stopStamp,
   type TreeView,
   UNCONFIRMED,
 } from './entries.ts';
@@ -42,7 +43,6 @@ import {
   isRenamed,
   localMove,
   remoteMove,
-  withdrawnOnto,
 } from './moves.ts';
 import { type Displace, type Policy, problem, rest, type Step } from './steps.ts';
 
@@ -66,8 +66,8 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   const moved = local && !base && !marks.unshared ? localMove(row, local, view, policy) : null;
   if (moved && (moved.op !== 'move' || mayPublishBelow(situation))) return moved;
   if (moved) return rest('moving');
-  const withdrawn = local && withdrawnOnto(row, local, view, policy);
-  if (withdrawn) return withdrawn;
+  const withheld = local?.kind === 'file' && withhold(situation, local);
+  if (withheld) return withheld;
   // The move brings the bases below it. Acting without one could delete a file whose base then makes that look like the user's deletion.
   if (local && !base && situation.ancestors.some(({ state }) => state === 'moving')) return rest('waiting');
   if (hasLostMembers(row)) return { op: 'mark-lost' };
@@ -148,12 +148,10 @@ function exclude(situation: Situation): Step | null {
   if (ancestors.some(hidesDescendants) && mayExist) return rest('waiting');
   if (local?.kind === 'unsettled') return local.note === '' ? rest('unsettled') : problem('TIMEOUT', local.note);
   if (local?.kind === 'problem') return problem(local.content, local.note);
-  // A move brings the base, which tells an edit better than the mark's stamp does.
-  const staysStopped = isStopped(row) && (row.base !== null || !localMove(row, local!, situation.view, policy));
-  if (ancestors.some(isStopped) || (staysStopped && policy.mode !== 'send')) {
+  if (ancestors.some(isStopped) || (isStopped(row) && policy.mode !== 'send')) {
     return { op: 'rest', state: 'ignored', rule: MESSAGES.stoppedRule };
   }
-  if (staysStopped) return problem('NO_SUCH_SHARE', MESSAGES.removed);
+  if (isStopped(row)) return problem('NO_SUCH_SHARE', MESSAGES.removed);
   if (isMissingMount(row)) return problem('PATH_NOT_FOUND', MESSAGES.notMounted);
   if (local?.kind === 'special') {
     if (remote && policy.mode !== 'send') return problem('FILE_EXISTS', MESSAGES.specialInTheWay(local.note));
@@ -206,6 +204,16 @@ function isStopped(row: Row): boolean {
   const { local, remote } = row;
   if (!local || !isAsStopped(row)) return false;
   return !remote || isSame(local, remote) || (local.kind === 'directory' && remote.kind === 'bundle');
+}
+
+/** For a stopped file that has come to this path without its base. It is no new version of the entry here, which the user has deleted. */
+function withhold({ row: { base, remote, marks }, policy }: Situation, local: Local): Step | null {
+  if (marks.withheld !== stopStamp(local) || isSame(local, remote) || isSame(local, base?.local)) return null;
+  // The directory is removed first, or the file becomes a conflict copy. The mark outlasts both.
+  if (remote?.kind === 'directory' && policy.mode === 'two-way') return null;
+  const isDeleted = base !== null && remote !== null && isSame(remote, base.remote) && isBaseOf(base, remote);
+  if (isDeleted && policy.mode === 'two-way' && !policy.isReader && policy.mayRemove(remote)) return { op: 'remove' };
+  return { op: 'record', base: null, marks: { ...marks, stopped: marks.withheld, withheld: undefined } };
 }
 
 /** Both sides have the same content. What remains are the attributes, the base, and the selection. */

@@ -248,17 +248,22 @@ export class Committer {
       const { path, base, isNewVersion } = effect;
       const applied =
         base && isNewVersion ? { ...base, remote: { ...base.remote, began: revision, fallbackTo: undefined } } : base;
+      const { marks } = trees.get(path);
+      // After a removal, these marks belong to the local entry that has taken the name.
+      const successor = !base && { wasIn: marks.wasIn, withheld: marks.withheld };
       trees.update(path, {
         base: applied,
         ...(isFeedOlder && { remote: applied?.remote ?? null }),
-        marks: lastingMarks(trees.get(path).marks),
+        marks: { ...lastingMarks(marks), ...successor },
         problem: null,
         state: 'dirty',
       });
     }
     for (const { path, local } of effects.flatMap(({ parents = [] }) => parents)) {
       const base = { local, remote: { ...assumedRemote(local), began: revision } };
-      if (!trees.get(path).base) trees.update(path, { base, state: 'dirty' });
+      // The base of a directory that the group had removed would make this one pass for another member's.
+      const before = trees.get(path).base;
+      if (!before || before.local.kind === 'directory') trees.update(path, { base, state: 'dirty' });
     }
   }
 

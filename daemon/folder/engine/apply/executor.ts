@@ -292,12 +292,21 @@ export class Executor {
   #makeConflictCopy(row: Row, isUnshared: boolean): void {
     const { trees } = this.#space;
     const path = freeConflictName(this.#space, row.path);
-    const { deselected, lost, preexisting, unapplied, wasIn } = row.marks;
+    const { deselected, lost, preexisting, unapplied, wasIn, withheld } = row.marks;
     const stopped = hasContent(row.local) && isAsStopped(row) ? stopStamp(row.local!) : undefined;
     // With the base of a removed bundle, only the edited files stay in the copy.
     this.#move(row, path, row.local!.kind === 'directory' && isBundleSupplanted(row));
     trees.update(path, {
-      marks: { deselected, lost, preexisting, stopped, unapplied, wasIn, ...(isUnshared && { unshared: true }) },
+      marks: {
+        deselected,
+        lost,
+        preexisting,
+        stopped,
+        unapplied,
+        wasIn,
+        withheld,
+        ...(isUnshared && { unshared: true }),
+      },
     });
   }
 

@@ -76,7 +76,7 @@ export class Publisher {
       this.#bytes += stepBytes(removal);
       this.#queue.push({ paths: queued.paths, effect: null, step: removal });
     }
-    const otherDirectories = step.op === 'move' ? [] : otherDirectoriesAbove(this.#space, row);
+    const otherDirectories = otherDirectoriesAbove(this.#space, row, step);
     this.#queue.push({ ...queued, otherDirectories });
     noteReplacedAbove(this.#space, row, step);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;

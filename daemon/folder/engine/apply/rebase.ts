@@ -33,7 +33,7 @@ function rebase({ trees, record }: Workspace, from: string, to: string, clearsRe
     const { stopped: _stopped, unpacked: _unpacked, outdated: _outdated, ...staying } = row.marks;
     const left = { base: null, marks: staying, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
     const { path, marks: own } = trees.get(to + row.path.slice(from.length));
-    const marks = { ...own, ...entryMarks(row.marks), ...doubtOf(row) };
+    const marks = { ...own, withheld: undefined, ...entryMarks(row.marks), ...doubtOf(row) };
     // The scanner has judged an arrival in a deselected place. Elsewhere the selection may still follow the move.
     if (!isSelected(path, record.selection)) marks.deselected = own.deselected;
     trees.move(row.path, left, path, { base: row.base, marks, state: 'dirty' });

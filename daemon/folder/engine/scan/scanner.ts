@@ -273,7 +273,7 @@ export class Scanner {
       const { path, base, local, marks } = below;
       if (!local || local.kind === 'ignored') continue;
       const own = base
-        ? { spelling: marks.spelling, stopped: withheldStamp(below) }
+        ? { spelling: marks.spelling, withheld: marks.withheld ?? withheldStamp(below) }
         : { ...marks, incoming: undefined };
       space.trees.update(row.path + path.slice(source.path.length), { local, marks: own, state: 'dirty' });
     }
@@ -304,7 +304,6 @@ export class Scanner {
     const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && isAsked;
     const mayBeInstalled = row.marks.rule === undefined && Boolean(row.remote || row.marks.incoming);
     const isPlaced = local?.kind === 'ignored' && !row.base && !mayBeInstalled && !this.#mayBeOld(row);
-    const stopped = local && !row.base && this.#space.exclusions.departures.stoppedOf(local);
     const marks: Marks = local
       ? {
           ...row.marks,
@@ -315,7 +314,7 @@ export class Scanner {
           placed: isPlaced || undefined,
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
-          ...(stopped && { stopped }),
+          withheld: this.#space.exclusions.departures.withheldOf(row, local),
           ...this.#marksOfKeepersCopy(row, local),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
           ...this.#space.confirmations.markOfNew({ ...row, local }),

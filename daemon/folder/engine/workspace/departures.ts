@@ -28,7 +28,7 @@ export class Departures {
     const { path, base, local } = row;
     if (!local?.inode || local.inode === next?.inode) return;
     const { unapplied, unverified, lost } = row.marks;
-    const stopped = local.kind === 'file' && withheldStamp(row);
+    const stopped = row.marks.withheld ?? (local.kind === 'file' && withheldStamp(row));
     const isInBase = base !== null && !unverified && isSameFile(base.local, local);
     if (typeof unapplied === 'object') this.records.set(local.inode, { path, local, unapplied });
     else if (stopped) this.records.set(local.inode, { path, local, stopped });
@@ -41,14 +41,19 @@ export class Departures {
     return departure && isSameFile(departure.local, found) ? departure : undefined;
   }
 
-  /** The mark `stopped` for a file that is new at its path. Its move may never be recognised, as after a crash or a restore. */
-  stoppedOf(found: Local): string | undefined {
-    if (found.kind !== 'file' && (found.kind !== 'unsettled' || found.inode === '')) return undefined;
-    const isSource = (row: Row): boolean => {
-      const known = withheldStamp(row) && (row.base?.local ?? row.local);
-      return Boolean(known && isSameFile(known, found));
-    };
-    return (this.#space.trees.withInode(found.inode).find(isSource)?.marks ?? this.of(found))?.stopped;
+  /** The mark `withheld` for what the scanner has found at a row's path. Its move may never be recognised, as after a crash or a restore. */
+  withheldOf({ path, base, local, marks }: Row, found: Local): string | undefined {
+    const isFile = found.kind === 'file' || (found.kind === 'unsettled' && found.inode !== '');
+    if (!isFile || (base && isSameFile(base.local, found))) return undefined;
+    // The file has been seen here before, and may have been shared again since.
+    if (local?.inode === found.inode && found.birth !== '' && local.birth === found.birth) return marks.withheld;
+    for (const other of this.#space.trees.withInode(found.inode)) {
+      if (other.path === path) continue;
+      if (other.marks.withheld && other.local && isSameFile(other.local, found)) return other.marks.withheld;
+      const known = withheldStamp(other) && (other.base?.local ?? other.local);
+      if (known && isSameFile(known, found)) return other.marks.stopped;
+    }
+    return this.of(found)?.stopped;
   }
 
   /** Also for an entry that is still unsettled. The mark names its content, so it is void on a reused inode. */

@@ -40,11 +40,15 @@ export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep)
   if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
 }
 
+/** Whether the disk still has a directory that the group has replaced by another one. */
+function isSucceeded({ base, local, remote }: Row): boolean {
+  if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return false;
+  return base.remote.id !== 0 && base.remote.id !== remote.id;
+}
+
 /** Call it before a directory's base changes. If the group has another directory there, what was left in the former one is not that one's. */
 export function noteIfSucceeded({ trees }: Workspace, row: Row): void {
-  const { path, base, local, remote } = row;
-  if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return;
-  if (base.remote.id !== 0 && base.remote.id !== remote.id) markBelow(trees, path, (below) => below.remote);
+  if (isSucceeded(row)) markBelow(trees, row.path, ({ remote }) => remote);
 }
 
 /** The user has renamed this directory, and it is about to get the group's name instead. What the user has put there was not meant for that one. */
@@ -61,11 +65,19 @@ function markBelow(trees: Trees, path: string, sharedOf: (row: Row) => Local | R
 }
 
 /** The directories that an entry would enter, although it was changed or lost in others. Their links must not show it. */
-export function otherDirectoriesAbove({ trees }: Workspace, { path, remote, marks }: Row): number[] {
-  const own = marks.wasIn ?? (remote ? undefined : marks.lost?.above);
-  if (!own) return [];
-  const ids = ancestorsOf(path, trees).flatMap((above) => above.remote?.id || []);
-  return ids.slice(ids.findLastIndex((id) => own.includes(id)) + 1);
+export function otherDirectoriesAbove(
+  { trees }: Workspace,
+  { path, remote, marks }: Row,
+  { op }: PublishStep,
+): number[] {
+  if (op === 'remove') return [];
+  const ancestors = ancestorsOf(path, trees).filter((above) => above.remote?.id);
+  const own = marks.wasIn ?? (remote || op === 'move' ? undefined : marks.lost?.above);
+  // A directory's move comes before the step that marks the rows.
+  const first = own
+    ? ancestors.findLastIndex((above) => own.includes(above.remote!.id)) + 1
+    : ancestors.findIndex(isSucceeded);
+  return first < 0 ? [] : ancestors.slice(first).map((above) => above.remote!.id);
 }
 
 /** Reports these entries as replaced with one commit. If that is refused, nothing has entered them, and their links stay. */
