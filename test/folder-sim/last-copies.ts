@@ -78,8 +78,10 @@ export class LastCopies {
       this.left.add(hexOf(hash));
       if (trackers.entryAt(path)) this.fallenBack.add(id);
       // A computer that has the file publishes it again.
+      const isPart = (text: string) => this.#sim.bundles.get(hexOf(hash))?.entries.some(([, part]) => part === text);
       for (const other of this.#sim.computers)
-        if (filesOn(other).some(([, { text }]) => hashOf(text) === hexOf(hash))) this.#sim.onGivingBack(other);
+        if (filesOn(other).some(([, { text }]) => hashOf(text) === hexOf(hash) || isPart(text)))
+          this.#sim.onGivingBack(other);
       // What the member's folder shows returns with the member.
       for (const text of ledger.live) if (hashOf(text) === hexOf(hash) && !visible.has(text)) ledger.live.delete(text);
     }

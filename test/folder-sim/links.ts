@@ -70,7 +70,9 @@ export class Links {
     this.observe();
   }
 
+  /** An ignored file is added to a directory only by the person who ends its rule. */
   onWritten({ engine, fs }: Computer, path: string, text: string): void {
+    if (engine?.view.rules().ignoredBy(path.normalize(), false)) return;
     const ids = new Map<Node, number>();
     for (let above = parentOf(path); engine && above !== ''; above = parentOf(above)) {
       const [{ base }, directory] = [engine.view.rows.get(above.normalize()), fs.find(above)!];

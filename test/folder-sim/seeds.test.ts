@@ -156,6 +156,8 @@ const FOUND = {
   11564601: 'a keeper rejoins while a limit refuses parts of an unpacked item',
   7612239: 'a lost file that a limit refuses causes no report at each attempt',
   9612527: 'a stopped file stays stopped as the conflict copy of a run that crashed',
+  8612597: 'an ignored file of a conflict copy is published although the original was deleted',
+  8621060: 'a keeper that left with the last copy of an item gives it back',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))
