@@ -356,4 +356,18 @@ play("a user's file that equals the group's is flushed before it becomes the bas
   assert.is(bob.computer.fs.find('f')!.durableText, 'same');
 });
 
+play('a locked file gets its write bits back under an ignored name', { f: 'text' }, async ({ sim, bob }) => {
+  const { fs } = bob.computer;
+  const node = fs.find('f')!;
+  ok(sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'f', life_ms: 86_400_000, automatic: false }));
+  sim.trackers.onChanged();
+  await sim.rest();
+  assert.ok(node.isReadOnly);
+  fs.rename('f', 'f~');
+  await sim.rest();
+  bob.computer.command((engine) => engine.rescan());
+  await sim.rest();
+  assert.not(node.isReadOnly);
+});
+
 test.run();

@@ -77,7 +77,10 @@ export class WriteProtection {
       !trees.has('unsettled') &&
       !trees.has('dirty') &&
       !trees.withProblem().some(({ local }) => local?.kind === 'problem');
-    if (path === null) return (this.#restoreRenamed(file, isFullyScanned) ?? isGone()) ? [] : [file];
+    if (path === null) {
+      const isOver = this.#restoreRenamed(file, isFullyScanned) ?? (isGone() && this.#restoreIgnored(file));
+      return isOver ? [] : [file];
+    }
     const { local, state } = trees.get(path);
     const isLocked = locked.has(path) && state !== 'ignored' && local?.kind !== 'ignored';
     if (isLocked && local?.kind === 'file' && local.inode === file.inode) return [file];
@@ -101,6 +104,16 @@ export class WriteProtection {
     if (paths.length === 0) return null;
     this.#handled.clear();
     return paths.map((path) => this.#restore(path, file)).every(Boolean);
+  }
+
+  /** The row of an ignored name has no inode. @returns false if it has to be tried again. */
+  #restoreIgnored(file: ProtectedFile): boolean {
+    const isIt = (path: string): boolean => {
+      const stat = this.#stat(path);
+      return stat?.inode === file.inode && stat.birth === (file.birth ?? stat.birth);
+    };
+    const ignored = this.#space.trees.inState('ignored', Number.MAX_SAFE_INTEGER);
+    return ignored.every(({ path }) => !isIt(path) || this.#restore(path, file));
   }
 
   #protect(path: string): void {
