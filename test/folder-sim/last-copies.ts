@@ -71,6 +71,8 @@ export class LastCopies {
     const events = history(world.state, world.actor('owner'), after).events;
     const lost = events.flatMap(({ type, file_name }) => (type === 'lost' ? pathOfFileName(file_name!) : []));
     const visible = new Set(visibleEntries(computer).map(([, { text }]) => text));
+    // The group lacks these parts of an item although nobody has deleted them.
+    if (this.#unpacked.some(({ text }) => visible.has(text))) this.#sim.onGivingBack(computer);
     for (const { path, hash, id } of before) {
       if (!hash || trackers.entryAt(path)?.hash === hexOf(hash)) continue;
       if (!named.includes(path)) this.#sim.fail(`${path} left with ${computer.name}, and the answer did not name it`);

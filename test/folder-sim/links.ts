@@ -8,6 +8,7 @@ import type { Change } from '../../codec/tracker/tree-rpc.ts';
 import { fingerprintOf, ok, secretHashOf } from '../state/world.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
+import { COVERED_NAME } from './gitignores.ts';
 import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
 import { visibleEntries } from './users.ts';
@@ -70,9 +71,9 @@ export class Links {
     this.observe();
   }
 
-  /** An ignored file is added to a directory only by the person who ends its rule. */
+  /** A file that is ignored or waits is added to a directory only by the person who releases it. */
   onWritten({ engine, fs }: Computer, path: string, text: string): void {
-    if (engine?.view.rules().ignoredBy(path.normalize(), false)) return;
+    if (path.endsWith(COVERED_NAME) || engine?.view.rules().ignoredBy(path.normalize(), false)) return;
     const ids = new Map<Node, number>();
     for (let above = parentOf(path); engine && above !== ''; above = parentOf(above)) {
       const [{ base }, directory] = [engine.view.rows.get(above.normalize()), fs.find(above)!];

@@ -158,6 +158,7 @@ const FOUND = {
   9612527: 'a stopped file stays stopped as the conflict copy of a run that crashed',
   8612597: 'an ignored file of a conflict copy is published although the original was deleted',
   8621060: 'a keeper that left with the last copy of an item gives it back',
+  8632208: 'a keeper that leaves during a refused unpacking may give back an ignored part',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))
