@@ -271,11 +271,14 @@ export class Scanner {
     // The other entries get rows too, or the scan would miss the plain rows below one that has gone. A base brings its marks later.
     for (const below of space.trees.irregularBelow(source.path)) {
       const { path, base, local, marks } = below;
-      if (!local || local.kind === 'ignored') continue;
+      const arrived = row.path + path.slice(source.path.length);
+      // Its own directory may have left in an earlier rename. No scan would reach the row then.
+      const isOrphan = parentOf(path) !== source.path && !space.trees.get(parentOf(arrived)).local;
+      if (!local || local.kind === 'ignored' || isOrphan) continue;
       const own = base
         ? { spelling: marks.spelling, withheld: marks.withheld ?? withheldStamp(below) }
         : { ...marks, incoming: undefined };
-      space.trees.update(row.path + path.slice(source.path.length), { local, marks: own, state: 'dirty' });
+      space.trees.update(arrived, { local, marks: own, state: 'dirty' });
     }
   }
 
