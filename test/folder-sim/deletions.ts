@@ -93,11 +93,10 @@ export class Deletions {
     this.#pending.delete(hashOf(node.text));
   }
 
-  /** A directory has become a conflict copy. Its ignored files are published when their rule ends, and a later deletion of the original does not concern them. */
+  /** A directory has become a conflict copy. A later deletion of the original does not concern its files, however long they wait to be published. */
   onConflictCopy(computer: Computer, root: string): void {
-    const isIgnored = (path: string) => path.startsWith(`${root}/`) && path.split('/').includes(RULED_NAME);
-    for (const [path, node] of this.#sim.isRuled(computer) ? filesOn(computer) : [])
-      if (isIgnored(path) && !this.#applied.has(hashOf(node.text))) this.#changed.set(node, computer);
+    for (const [path, node] of filesOn(computer))
+      if (path.startsWith(`${root}/`) && !this.#applied.has(hashOf(node.text))) this.#changed.set(node, computer);
   }
 
   /** These deletions are no longer to be published. */
