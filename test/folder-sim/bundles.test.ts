@@ -275,6 +275,23 @@ play('an item that changes before its files are hashed stays whole', async ({ si
   assert.match(troubleOf(bob), 'its a is ignored here, and the item changed before');
 });
 
+play('a file that is deleted before it is hashed does not return with a member', async ({ sim, ann, bob, group }) => {
+  ann.computer.kill();
+  uploadBundle(sim, 't');
+  await sim.rest();
+  bob.computer.kill();
+  sh(bob, 'put t/new');
+  sim.lastCopies.removeMember(bob.computer);
+  ann.computer.start();
+  const remove = () => ann.computer.fs.find('t') && sim.onStep.delete(remove) && sh(ann, 'rm t/b');
+  sim.onStep.add(remove);
+  await sim.rest();
+  sim.trackers.admit('bob');
+  bob.computer.start();
+  await sim.rest();
+  assert.equal([group().includes('t/new'), group().includes('t/b')], [true, false]);
+});
+
 const LEFT_OUT = { ignored: { localRules: ['c'] }, 'not selected': { selection: { only: [], skip: ['s/c'] } } };
 for (const [why, settings] of Object.entries(LEFT_OUT)) {
   for (const change of ['write', 'remove']) {

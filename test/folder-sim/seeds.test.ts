@@ -159,6 +159,8 @@ const FOUND = {
   8612597: 'an ignored file of a conflict copy is published although the original was deleted',
   8621060: 'a keeper that left with the last copy of an item gives it back',
   8632208: 'a keeper that leaves during a refused unpacking may give back an ignored part',
+  1632377: 'a directory and then its parent are renamed, and no row outlives its directory',
+  8632532: 'a file that was deleted from an unhashed item does not return with a member',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))

@@ -55,17 +55,18 @@ function staysWhole(inner: string, why: keyof typeof STAYS_WHOLE): Step {
 
 /**
  * The members that the user has deleted or edited, deletions first, as far as they fit into one step. The trackers know only the bundle, and
- * could not otherwise tell a folder in doubt that its copy of one is outdated.
+ * could not otherwise tell a folder in doubt that its copy of one is outdated. A file that was deleted before it was hashed gets the bundle's hash.
  */
-export function formerMembers({ trees, contents }: Workspace, { path: root, remote }: Row): FormerMember[] {
-  const { deleted = [], edited = [] } = Object.groupBy(contents.members(remote!.content), ([inner, kind, content]) => {
-    const { local } = trees.get(join(root, inner));
-    return !local ? 'deleted' : isSame(local, { kind, content }) ? 'same' : 'edited';
+export function formerMembers(space: Workspace, { path: root, remote }: Row): FormerMember[] {
+  const { deleted = [], edited = [] } = Object.groupBy(membersOf(space, remote!.content), ([inner, kind, content]) => {
+    const { local } = space.trees.get(join(root, inner));
+    const isUnhashed = kind === 'file' && content === '';
+    return !local ? 'deleted' : isUnhashed || isSame(local, { kind, content }) ? 'other' : 'edited';
   });
   const former: FormerMember[] = [];
   let bytes = 0;
   for (const [inner, kind, content] of [...deleted, ...edited].slice(0, BATCH_ITEMS_MAX)) {
-    const member = { path: join(root, inner), hash: kind === 'file' ? hashBytesOf(content) : null };
+    const member = { path: join(root, inner), hash: kind === 'file' ? hashBytesOf(content || remote!.content) : null };
     bytes += formerBytes(member);
     if (bytes > COMMIT_BYTES_MAX / 2) break;
     if (pathProblem(member.path) === null) former.push(member);

@@ -32,6 +32,7 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
   const questions = asked.map((row) => questionOf(space, row));
   space.disk.release();
   const past = [...(await trackers.checkPast(questions))];
+  await askAboutMembers(space, asked, questions, past);
   if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(space, questions, past);
   const revisions = await revisionsWhenListed(space, asked);
   const unpacked = await unpackedInGroup(space, asked.filter(isUnpackedOnBoth));
@@ -79,6 +80,23 @@ function questionOf({ db }: Workspace, row: Row): Question {
       db.progress.cursor &&
       wasListed && { listed_at: marks.listedAtMs, began: marks.lost?.began ?? 0 }),
   };
+}
+
+/** The trackers know a file that was deleted from an unhashed bundle only by that bundle's hash. */
+async function askAboutMembers(
+  { contents, trackers }: Workspace,
+  asked: readonly Row[],
+  questions: readonly Question[],
+  past: boolean[],
+): Promise<void> {
+  const members = asked.flatMap((row, index) => {
+    const wasNoEntry = row.local?.kind === 'file' && isLostCopy(row) && row.marks.lost!.began === undefined;
+    const bundle = wasNoEntry && !past[index] && !row.remote && contents.originOf(row.local!.content);
+    return bundle ? { index, question: { ...questions[index]!, hash: hashBytesOf(bundle) } } : [];
+  });
+  if (members.length === 0) return;
+  const answers = await trackers.checkPast(members.map(({ question }) => question));
+  for (const [at, { index }] of members.entries()) past[index] = answers[at]!;
 }
 
 /** For each `listedAtMs`, the present log's last revision before that millisecond. This folder may not have seen one within it. */
