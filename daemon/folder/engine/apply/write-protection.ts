@@ -14,6 +14,8 @@ export class WriteProtection {
   readonly #space: Workspace;
   /** By path, the inode that was last protected. It is not protected twice, so a user can make it writable on purpose. */
   readonly #handled = new Map<string, string>();
+  /** How many names could not be scanned in the last round, while a file was missing. */
+  #unscannedCount = 0;
 
   constructor(space: Workspace) {
     this.#space = space;
@@ -29,7 +31,12 @@ export class WriteProtection {
     const { db, trees } = this.#space;
     const locked = this.#lockedPaths();
     for (const path of this.#handled.keys()) if (!locked.has(path)) this.#handled.delete(path);
-    const files = (db.progress.protected ?? []).flatMap((file) => this.#follow(file, locked, isFullyScanned));
+    const known = db.progress.protected ?? [];
+    const unscannedCount = known.some(({ path }) => path === null) ? this.#countUnscanned() : 0;
+    // A missing file may have come out from under such a name.
+    const maySearch = isFullyScanned || unscannedCount < this.#unscannedCount;
+    const files = known.flatMap((file) => this.#follow(file, locked, { isFullyScanned, maySearch }));
+    this.#unscannedCount = files.some(({ path }) => path === null) ? this.#countUnscanned() : 0;
     const due = [...locked].filter((path) => {
       const { local, state } = trees.get(path);
       return state !== 'ignored' && local?.kind === 'file' && local.inode !== this.#handled.get(path);
@@ -60,6 +67,10 @@ export class WriteProtection {
     }
   }
 
+  #countUnscanned(): number {
+    return this.#space.trees.withProblem().filter(({ local }) => local?.kind === 'problem').length;
+  }
+
   #lockedPaths(): Set<string> {
     const { db, isActive, hasMarker, userId } = this.#space;
     const locks = isActive && hasMarker ? Object.values(db.progress.locks ?? {}) : [];
@@ -67,18 +78,19 @@ export class WriteProtection {
   }
 
   /** Gives the write bits back wherever the file is not locked now. @returns what must still be remembered. */
-  #follow(file: ProtectedFile, locked: ReadonlySet<string>, isFullyScanned: boolean): ProtectedFile[] {
+  #follow(
+    file: ProtectedFile,
+    locked: ReadonlySet<string>,
+    { isFullyScanned, maySearch }: Record<'isFullyScanned' | 'maySearch', boolean>,
+  ): ProtectedFile[] {
     const { trees } = this.#space;
     const { path } = file;
     // The row of a name that cannot be scanned has no inode, and no scan reads below a directory that is being debounced. Such a row is
     // still dirty if no batch has run, as in a paused folder.
     const isGone = (): boolean =>
-      isFullyScanned &&
-      !trees.has('unsettled') &&
-      !trees.has('dirty') &&
-      !trees.withProblem().some(({ local }) => local?.kind === 'problem');
+      isFullyScanned && !trees.has('unsettled') && !trees.has('dirty') && this.#countUnscanned() === 0;
     if (path === null) {
-      const isOver = this.#restoreRenamed(file, isFullyScanned) ?? (isGone() && this.#restoreIgnored(file));
+      const isOver = this.#restoreRenamed(file, maySearch) ?? (isGone() && this.#restoreIgnored(file));
       return isOver ? [] : [file];
     }
     const { local, state } = trees.get(path);
