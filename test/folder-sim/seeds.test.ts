@@ -161,6 +161,10 @@ const FOUND = {
   8632208: 'a keeper that leaves during a refused unpacking may give back an ignored part',
   1632377: 'a directory and then its parent are renamed, and no row outlives its directory',
   8632532: 'a file that was deleted from an unhashed item does not return with a member',
+  12651263: "the mode that a crashed run has set is no change of the user's",
+  12651344: 'a locked file gets its write bits back after a refused name, on a disk that renumbers inodes',
+  8651377: 'two members bring back one lost file, and the first conflict copy is deleted',
+  2651408: 'a new file takes the name that a refused rename has left, and its directory is renamed',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))

@@ -221,6 +221,8 @@ function agree(situation: Situation, local: Local, remote: Remote): Step {
   const { row, policy } = situation;
   if (row.marks.reverted && mayBeReverted(row) && policy.mayEdit(remote))
     return { op: 'touch', executable: executableOf(row, local) };
+  const applied = appliedAttributes(row, local);
+  if (applied) return { op: 'record', base: { local, remote: applied } };
   const attributes = local.kind === 'file' ? mergeAttributes(situation, local, remote) : null;
   if (attributes) return attributes;
   if (!row.base || !isIdentical(row.base.local, local) || !isIdentical(row.base.remote, remote))
@@ -228,6 +230,15 @@ function agree(situation: Situation, local: Local, remote: Remote): Step {
   if (policy.mode === 'send' || policy.want(row) !== 'evict') return rest('synced');
   if (hasContent(local)) return rest('leaving');
   return local.kind === 'directory' ? deleteDirectory(situation) : { op: 'delete' };
+}
+
+/** The superseded entry whose attributes a crashed run has given the file. They are no change of the user's. */
+function appliedAttributes({ base, marks }: Row, local: Local): Remote | undefined {
+  if (local.kind !== 'file' || !base || !isSame(base.local, local) || hasAttributesOf(base.local, local))
+    return undefined;
+  return marks.incoming?.findLast(
+    (entry) => isSame(entry, local) && entry.executable === local.executable && hasTimeOf(entry, local),
+  );
 }
 
 function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remote): Step | null {

@@ -10,9 +10,10 @@ const INCOMING_MAX = 4;
 export function setRemote({ trees }: Workspace, path: string, remote: Remote | null): void {
   const row = trees.get(path);
   if (isIdentical(row.remote, remote)) return;
-  const incoming = isUnapplied(row)
-    ? [...(row.marks.incoming ?? []).slice(0, INCOMING_MAX - 1), row.remote!]
-    : row.marks.incoming;
+  const incoming =
+    isUnapplied(row) || hasUnappliedAttributes(row)
+      ? [...(row.marks.incoming ?? []).slice(0, INCOMING_MAX - 1), row.remote!]
+      : row.marks.incoming;
   const state = remote ? 'dirty' : stateAfterLoss({ ...row, remote });
   const doubt = remote && maySupersede(remote, row) && ({ unverified: true } as const);
   trees.update(path, { remote, marks: { ...row.marks, incoming, ...doubt }, state });
@@ -22,6 +23,11 @@ export function setRemote({ trees }: Workspace, path: string, remote: Remote | n
 function maySupersede(remote: Remote, row: Row): boolean {
   if (remote.kind !== 'file' || row.local?.kind !== 'file' || !isLostCopy(row)) return false;
   return ![row.local, row.remote, row.base?.remote].some((known) => isSame(known, remote));
+}
+
+function hasUnappliedAttributes({ base, local, remote }: Row): boolean {
+  if (remote?.kind !== 'file' || !base || !local) return false;
+  return remote.executable !== base.remote.executable || remote.mtimeMs !== base.remote.mtimeMs;
 }
 
 /** Whether the row's remote entry is still to be installed, as far as the row knows. */
