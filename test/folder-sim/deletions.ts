@@ -6,6 +6,7 @@ import { isIntact, isLostCopy } from '../../daemon/folder/core/entries.ts';
 import { isSelected } from '../../daemon/folder/core/selection.ts';
 import { hasStamp } from '../../daemon/folder/ports/disk.ts';
 import { markerPath } from '../../daemon/folder/rules/ignore.ts';
+import { originalOf } from '../../daemon/system/conflict-name.ts';
 import { bundleOf, filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
@@ -30,6 +31,8 @@ export class Deletions {
   #appliedAtBackup = new Set<string>();
   /** Files with a change that is not in sync yet, and that a deletion elsewhere does not cancel. */
   readonly #changed = new Map<Node, Computer>();
+  /** Copies of a lost entry. The deletion of another computer's conflict copy of it does not concern them. */
+  readonly #lostCopies = new Map<Node, Computer>();
   /** Computers that may not have learned of new rules, new rights or a restore. */
   readonly #unaware = new Set<Computer>();
   readonly #sim: Sim;
@@ -60,7 +63,7 @@ export class Deletions {
     for (const { path, hash, entry } of filesIn(this.#sim, entries)) {
       // An unpacked item's other files follow in this commit or in later ones.
       const mayFollow = entry.kind === 'bundle' && hashOf(computer.fs.find(path)?.text ?? '') === hash;
-      if (this.#byUsers.has(hash) && !mayFollow) this.#onApplied(hash);
+      if (this.#byUsers.has(hash) && !mayFollow && !this.#hasOtherLostCopy(path, hash)) this.#onApplied(hash);
     }
   }
 
@@ -82,6 +85,12 @@ export class Deletions {
     for (const { hash } of filesIn(this.#sim, entries)) this.#onApplied(hash);
   }
 
+  #hasOtherLostCopy(copy: string, hash: string): boolean {
+    const original = originalOf(copy);
+    const isStill = ([node, { fs }]: [Node, Computer]) => hashOf(node.text) === hash && fs.find(original!) === node;
+    return original !== null && [...this.#lostCopies].some(isStill);
+  }
+
   #onApplied(hash: string): void {
     if (!this.#isChanged(hash) && !filesIn(this.#sim).some((file) => file.hash === hash)) this.#applied.add(hash);
   }
@@ -97,6 +106,11 @@ export class Deletions {
   onConflictCopy(computer: Computer, root: string): void {
     for (const [path, node] of filesOn(computer))
       if (path.startsWith(`${root}/`) && !this.#applied.has(hashOf(node.text))) this.#changed.set(node, computer);
+  }
+
+  /** The file's entry has left with a member. */
+  onLost(computer: Computer, node: Node, id: number): void {
+    if (!this.#sim.trackers.tree().some((entry) => entry.id === id)) this.#lostCopies.set(node, computer);
   }
 
   /** These deletions are no longer to be published. */

@@ -81,9 +81,12 @@ export class LastCopies {
       if (trackers.entryAt(path)) this.fallenBack.add(id);
       // A computer that has the file publishes it again.
       const isPart = (text: string) => this.#sim.bundles.get(hexOf(hash))?.entries.some(([, part]) => part === text);
-      for (const other of this.#sim.computers)
-        if (filesOn(other).some(([, { text }]) => hashOf(text) === hexOf(hash) || isPart(text)))
-          this.#sim.onGivingBack(other);
+      for (const other of this.#sim.computers) {
+        const copies = filesOn(other).filter(([, { text }]) => hashOf(text) === hexOf(hash) || isPart(text));
+        if (copies.length > 0) this.#sim.onGivingBack(other);
+        // Once another file has the name, each computer's copy becomes a conflict copy of its own.
+        for (const [name, node] of copies) if (name.normalize() === path) this.#sim.deletions.onLost(other, node, id);
+      }
       // What the member's folder shows returns with the member.
       for (const text of ledger.live) if (hashOf(text) === hexOf(hash) && !visible.has(text)) ledger.live.delete(text);
     }

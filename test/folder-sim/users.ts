@@ -116,6 +116,9 @@ export class User {
     for (const [path, { text }] of [[from, node] as const, ...fs.entries(node, `${from}/`)])
       this.sim.ledger.onCopyMoved(text, path);
     if (node.kind === 'file') this.sim.privacy.onFileRenamed(node.text);
+    const { misnamed } = this.sim.ledger;
+    for (const [text, path] of misnamed)
+      if (path.startsWith(`${from}/`)) misnamed.set(text, to + path.slice(from.length));
     fs.rename(from, to);
     this.entangle(node);
   }
