@@ -67,6 +67,17 @@ function reportReplaced(world: World, folder: TestFolder, path: string): void {
   ok(world.run('ann', 'commit', payloadOfCommit({ ...folder.params([]), replaced: [folder.at(path)!.id] })));
 }
 
+/** Deletes a file, lets `meanwhile` happen, and restores the file from the Trash at `to`. */
+function restoreAt(world: World, ann: TestFolder, path: string, to: string, meanwhile = () => {}): void {
+  const [entry, revision] = [ann.at(path)!.id, world.index];
+  ann.commit([ann.remove(path)]);
+  meanwhile();
+  const { reply } = ok(
+    world.run('ann', 'revert', { ...G, reverts: [{ path: to, expect: 0, entry, revision, from: null }] }),
+  );
+  assert.equal(reply.result, { refused: [] });
+}
+
 const retire = (world: World, by: string, name: string) =>
   ok(
     world.run(by, 'retire_computer', {
@@ -94,6 +105,12 @@ const CHANGES: [string, (world: World, ann: TestFolder) => unknown, string][] = 
   ['a folder reports it as replaced', (world, ann) => reportReplaced(world, ann, 'top/pub'), 'ended'],
   ['a folder reports its parent as replaced', (world, ann) => reportReplaced(world, ann, 'top'), 'ended'],
   ['a folder reports a child as replaced', (world, ann) => reportReplaced(world, ann, 'top/pub/sub'), 'top/pub'],
+  ['its own file is restored', (world, ann) => restoreAt(world, ann, 'top/pub/a', 'top/pub/a'), 'top/pub'],
+  [
+    "another directory's file is restored in it",
+    (world, ann) => restoreAt(world, ann, 'hr/pay', 'top/pub/hr/pay', () => ann.commit([ann.move('hr', 'top/pub/hr')])),
+    'ended',
+  ],
   ['its computer logs out', (world) => ok(world.run('bob', 'logout', {})), 'top/pub'],
   ['its user retires it', (world) => retire(world, 'bob', 'app'), 'ended'],
   ['the owner retires it', (world) => retire(world, 'ann', 'app'), 'ended'],
