@@ -19,6 +19,7 @@ import { until } from '../../harness/until.ts';
 const test = suite('daemon/gateway spool');
 const log = pino({ enabled: false });
 const { signal } = new AbortController();
+const confirmed = async () => true;
 
 interface Fixture {
   readonly spool: Spool;
@@ -54,13 +55,8 @@ function withSpool(body: (fixture: Fixture) => Promise<void>) {
   };
 }
 
-/** One pass of the drain, in which a member's computer answers `isConfirmed`, and `release` stands for the log. */
-async function drainOnce(
-  spool: Spool,
-  isConfirmed: boolean,
-  release: () => Promise<{ kept: number[] }>,
-  whileAsking?: () => Promise<unknown>,
-) {
+/** One pass of the drain, in which `confirms` stands for a member's computer, and `release` for the log. */
+async function drainOnce(spool: Spool, confirms: () => Promise<boolean>, release: () => Promise<{ kept: number[] }>) {
   const passed = Promise.withResolvers<void>();
   let beatCount = 0;
   const nextAnswer = async () => {
@@ -79,7 +75,7 @@ async function drainOnce(
     client: { read, command: release, clock: { surelyMs: Date.now } },
     peers: { fetcherFor: () => ({ close: () => {} }) },
     askForProof: async (_fetching, _group, _holder, copies) => {
-      await whileAsking?.();
+      const isConfirmed = await confirms();
       return copies.map(() => isConfirmed);
     },
   });
@@ -133,10 +129,10 @@ test(
       ['the log refuses', true, async () => ({ kept: [0] })],
       ['the outcome is unknown', true, () => Promise.reject(new MtError('OUTCOME_UNKNOWN', 'No answer'))],
     ] as const) {
-      await drainOnce(spool, isConfirmed, release);
+      await drainOnce(spool, async () => isConfirmed, release);
       assert.equal(stored(), ['plan'], why);
     }
-    await drainOnce(spool, true, accepted);
+    await drainOnce(spool, confirmed, accepted);
     assert.equal([stored(), spool.usedBytes], [[], 0]);
   }),
 );
@@ -146,7 +142,7 @@ test(
   withSpool(async ({ spool, stored, accept }) => {
     await accept('plan');
     mock.timers.enable({ apis: ['Date'], now: Date.now() });
-    await drainOnce(spool, true, async () => {
+    await drainOnce(spool, confirmed, async () => {
       mock.timers.tick(3_600_000);
       return { kept: [] };
     });
@@ -159,8 +155,10 @@ test(
   withSpool(async ({ spool, stored, accept }) => {
     await accept('plan');
     const release = mock.fn(async () => ({ kept: [] }));
-    let second: Promise<unknown> | undefined;
-    await drainOnce(spool, true, release, () => (second ??= accept('plan')));
+    // The same pass may reach the second upload and ask again, depending on its random id. Only the first request is confirmed.
+    const confirms = mock.fn(async () => false);
+    confirms.mock.mockImplementationOnce(() => accept('plan').then(() => true));
+    await drainOnce(spool, confirms, release);
     assert.equal([release.mock.callCount(), stored()], [0, ['plan', 'plan']]);
   }),
 );
@@ -228,14 +226,14 @@ test(
     };
     for (const code of ['LOCKED', 'OUTCOME_UNKNOWN', 'NO_QUORUM'] as const) {
       assert.is(await publishWith(code), code);
-      await drainOnce(spool, true, async () => ({ kept: [] }));
+      await drainOnce(spool, confirmed, async () => ({ kept: [] }));
       assert.equal([stored(), spool.usedBytes], [['plan'], 65_536], code);
     }
     await publishWith(null, (await stage(spool, 'other')).id);
     await publishWith(null);
     await publishWith(null);
     assert.equal(requests, ['c1/1', 'c1/2', 'c1/2', 'c2/1', 'c1/2']);
-    await drainOnce(spool, true, async () => ({ kept: [] }));
+    await drainOnce(spool, confirmed, async () => ({ kept: [] }));
     assert.equal([stored(), spool.usedBytes, spool.staging.get(id)!.state], [[], 0, 'published']);
   }),
 );
