@@ -14,7 +14,9 @@ is_dockerd() { [ "$(cat "/proc/${1:-none}/comm" 2>/dev/null)" = dockerd ]; }
 compose() {
   { docker compose version || command -v docker-compose; } >/dev/null 2>&1 && return
   [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return
-  { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends docker-compose; } >/dev/null 2>&1
+  local log
+  log=$({ apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends docker-compose; } 2>&1) ||
+    echo "could not install docker-compose: $(tail -1 <<<"$log")" >&2
 }
 
 case ${1:-start} in
