@@ -39,7 +39,6 @@ const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable
 export const PUBLISHER_SINCE = 5;
 export const PUBLISHER_PROTOCOL = 6;
 
-/** `hash` null: a directory. */
 /** `hash` is the bundle's own for a file that was deleted before it was hashed, and null for a directory. */
 const formerMemberSchema = v.strictObject({ path: groupPathSchema, hash: v.nullable(sha256Schema) });
 export type FormerMember = v.InferOutput<typeof formerMemberSchema>;
