@@ -292,6 +292,19 @@ play('a file that is deleted before it is hashed does not return with a member',
   assert.equal([group().includes('t/new'), group().includes('t/b')], [true, false]);
 });
 
+play('a deleted file does not return from an item that a crashed run installed', async ({ sim, ann, bob, group }) => {
+  const crash = () => bob.computer.fs.find('t') && sim.onStep.delete(crash) && bob.computer.kill();
+  sim.onStep.add(crash);
+  uploadBundle(sim, 't');
+  await sim.rest();
+  sh(ann, 'rm t/b');
+  await sim.rest();
+  sh(bob, 'put t/new');
+  bob.computer.start();
+  await sim.rest();
+  assert.equal([group().includes('t/new'), group().includes('t/b')], [true, false]);
+});
+
 const LEFT_OUT = { ignored: { localRules: ['c'] }, 'not selected': { selection: { only: [], skip: ['s/c'] } } };
 for (const [why, settings] of Object.entries(LEFT_OUT)) {
   for (const change of ['write', 'remove']) {

@@ -386,12 +386,14 @@ export class Scanner {
     return isChange && !isOlder ? 'stays' : undefined;
   }
 
-  /** Whether the entry may be an old copy: a safe first sync has found it, or an ignored directory above it. */
+  /** Whether the entry may be an old copy: a safe first sync has found it, or it is in an ignored directory or in a bundle that a crashed run installed. */
   #mayBeOld(row: Row): boolean {
     const { db, trees } = this.#space;
     if (db.progress.firstScan !== null || (row.local?.kind === 'ignored' && !row.marks.placed)) return true;
     const parent = parentOf(row.path);
-    return parent !== '' && trees.get(parent).marks.unverified === true;
+    if (parent === '') return false;
+    const { local, marks } = trees.get(parent);
+    return marks.unverified === true || (marks.staged !== undefined && marks.staged.inode === local?.inode);
   }
 
   /** The path is no directory now. While it is unsettled or unreadable, its descendants keep their last known state. */
