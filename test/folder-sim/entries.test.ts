@@ -355,6 +355,30 @@ for (const [what, own, others] of [
     );
   });
 
+for (const [commands, isTouched, alsoStopped] of [
+  ['mv d/m e/m; mv e z', false],
+  ['mv e z; mv d/m z/m', false],
+  ['mv d/m e/m; mv e z', false, 'e/m'],
+  ['mv d/m e/m', true],
+  ['rm e; mv d e', true],
+] as const)
+  for (const away of AWAYS)
+    play(
+      `a ${isTouched ? 'touched ' : ''}stopped file displaces a ${alsoStopped ? 'stopped' : 'synced'} one: ${commands} (${away})`,
+      async (script) => {
+        const { sim, ann, bob } = script;
+        await withOwnFiles(script);
+        for (const path of ['d/m', alsoStopped ?? []].flat()) await stopShare(script, ann, path);
+        if (isTouched) ann.computer.fs.modify(ann.computer.fs.find('d/m')!, { mtimeMs: sim.tick() });
+        await during(script, [ann, away], ann, commands);
+        await sim.settle();
+        assert.equal(
+          [ann, bob].map((desk) => Object.values(desk.content()).includes('ann d/m')),
+          [true, false],
+        );
+      },
+    );
+
 for (const name of ['a', 'z'])
   play(`the conflict copy of a stopped file stays stopped when it is renamed to ${name}`, async (script) => {
     const { ann, bob } = script;

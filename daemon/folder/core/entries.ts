@@ -283,7 +283,7 @@ export function isWithdrawn({ base, remote, marks }: Row): boolean {
 /** Whether the local entry is unchanged since the user ended its sharing. */
 export function isAsStopped({ base, local, marks }: Row): boolean {
   if (!local || !marks.stopped) return false;
-  return base ? isSame(local, base.local) : marks.stopped === stopStamp(local);
+  return base ? isSame(local, base.local) : hasStopStamp(local, marks.stopped);
 }
 
 /** The mark `stopped`, if the row's file is withheld from a group that may not have it. The mark follows that file to any new name. */
@@ -320,9 +320,15 @@ export function isIdentical<T extends object>(a: T | null, b: T | null): boolean
   return true;
 }
 
-/** Changes when a file is edited, and never for a directory. */
-export function stopStamp({ size, mtime }: Pick<Local, 'size' | 'mtime'>): string {
-  return `${size} ${mtime}`;
+/** What is known of an entry when its sharing ends. Stamps of earlier releases lack the content. */
+export function stopStamp({ size, mtime, content }: Local): string {
+  return `${size} ${mtime} ${content}`;
+}
+
+/** False once a file is edited, and never for a directory. A new time alone is no edit. */
+export function hasStopStamp(local: Local, stamp: string | undefined): boolean {
+  const [size, mtime, content] = stamp?.split(' ') ?? [];
+  return (size === String(local.size) && mtime === local.mtime) || (local.kind === 'file' && content === local.content);
 }
 
 /** Unix ms; a time outside the years 1 to 9999 is clamped. */

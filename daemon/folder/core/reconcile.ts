@@ -9,6 +9,7 @@ import {
   BUNDLED,
   hasContent,
   hasLostMembers,
+  hasStopStamp,
   hasTimeOf,
   IMPORTED,
   isAsBundled,
@@ -28,7 +29,6 @@ import {
   NO_LOCAL,
   type Remote,
   type Row,
-  stopStamp,
   type TreeView,
   UNCONFIRMED,
 } from './entries.ts';
@@ -208,7 +208,7 @@ function isStopped(row: Row): boolean {
 
 /** For a stopped file that has come to this path without its base. It is no new version of the entry here, which the user has deleted. */
 function withhold({ row: { base, remote, marks }, policy }: Situation, local: Local): Step | null {
-  if (marks.withheld !== stopStamp(local) || isSame(local, remote) || isSame(local, base?.local)) return null;
+  if (!hasStopStamp(local, marks.withheld) || isSame(local, remote) || isSame(local, base?.local)) return null;
   // The directory is removed first, or the file becomes a conflict copy. The mark outlasts both.
   if (remote?.kind === 'directory' && policy.mode === 'two-way') return null;
   const isDeleted = base !== null && remote !== null && isSame(remote, base.remote) && isBaseOf(base, remote);

@@ -1,6 +1,6 @@
 // Updates a folder's rows after a rename: moves a subtree's base, local or remote entries to the new path.
 import type { DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
-import { entryMarks, isSame, type Marks, type Row } from '../../core/entries.ts';
+import { entryMarks, isSame, isSameFile, type Marks, type Row } from '../../core/entries.ts';
 import { hasLeftGroup } from '../../core/moves.ts';
 import { isSelected, isSelectedWhole } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
@@ -32,8 +32,10 @@ function rebase({ trees, record }: Workspace, from: string, to: string, clearsRe
     // Another entry may have taken the old name while the move was unanswered.
     const { stopped: _stopped, unpacked: _unpacked, outdated: _outdated, ...staying } = row.marks;
     const left = { base: null, marks: staying, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
-    const { path, marks: own } = trees.get(to + row.path.slice(from.length));
-    const marks = { ...own, withheld: undefined, ...entryMarks(row.marks), ...doubtOf(row) };
+    const { path, local, marks: own } = trees.get(to + row.path.slice(from.length));
+    // The base of a file that a stopped one has displaced does not bring that one's mark.
+    const withheld = local && isSameFile(row.base.local, local) ? undefined : own.withheld;
+    const marks = { ...own, withheld, ...entryMarks(row.marks), ...doubtOf(row) };
     // The scanner has judged an arrival in a deselected place. Elsewhere the selection may still follow the move.
     if (!isSelected(path, record.selection)) marks.deselected = own.deselected;
     trees.move(row.path, left, path, { base: row.base, marks, state: 'dirty' });

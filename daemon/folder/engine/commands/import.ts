@@ -90,7 +90,7 @@ async function importShares(loop: Loop, parts: ImportParts): Promise<boolean> {
 function importStopped(space: Workspace, files: readonly StoppedFile[]): void {
   for (const { diskPath, size, mtime } of files) {
     if (space.trees.get(diskPath.normalize()).base) continue;
-    const stopped = stopStamp(mtime === '0' ? NO_LOCAL : { size, mtime });
+    const stopped = stopStamp(mtime === '0' ? NO_LOCAL : { ...NO_LOCAL, size, mtime });
     place(space, diskPath, NO_LOCAL, { stopped });
   }
 }
