@@ -27,12 +27,13 @@ const FLAW_LINE = '#flaw ';
 const IGNORE_CASE_LINE = '#ignore case';
 const LINE_FEED = 0x0a;
 /**
- * What a single-byte line feed makes of UTF-16: with a carriage return, or after it has shifted the rest by a byte, an unassigned character;
- * with another byte, a Gurmukhi letter after a foreign one.
+ * A single-byte line feed that becomes the high byte of a UTF-16 unit gives a Gurmukhi or Gujarati letter. In real names, such a letter
+ * follows no other script and does not stand alone.
  */
-const NARROW_BREAK = /[\u0a00\u0a0d]|[\u0b00-\uffff][\u0a20-\u0a7e]/;
-/** In the bytes of a UTF-16 file, a last line of single-byte characters. A few Chinese names look the same, and need a line break. */
-const NARROW_END = /\n\0?[ -~]{3,}$/;
+const STRAY_LETTER =
+  /[\u0b00-\u1fff\u2020-\uffff][\u0a00-\u0aff]|(?<![\u0a01-\u0aff])[\u0a00-\u0aff](?![\u0a01-\u0aff])/;
+/** In the bytes of a UTF-16 file, a single-byte line break of Windows, or such a last line. A few Chinese names look like the latter, and need a line break. */
+const NARROW_LINE = /\r\n|\n\0?[ -~]{3,}$/;
 
 /** @param bytes at least one more than GITIGNORE_BYTES_MAX if the file is longer. @param ignoresCase its disk does. */
 export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[] {
@@ -43,11 +44,15 @@ export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[]
   if (isLong) lines.pop();
   const patterns = lines.filter((line) => line.trim() !== '' && !line.startsWith('#') && !line.includes('\0'));
   if (ignoresCase && patterns.length > 0) patterns.push(IGNORE_CASE_LINE);
-  // Single bytes that were appended to UTF-16 decode to other letters, and their line feed is lost.
-  const hasNarrowLine =
-    bytes.includes(0) && (NARROW_BREAK.test(text) || NARROW_END.test(Buffer.from(bytes).toString('latin1')));
-  const isMixed = text.includes('\0') || hasNarrowLine || (bytes.at(-1) === LINE_FEED && lines.at(-1) !== '');
+  const isMixed =
+    text.includes('\0') || hasNarrowText(bytes, text) || (bytes.at(-1) === LINE_FEED && lines.at(-1) !== '');
   return isLong ? withFlaw(patterns, 'long') : isMixed ? withFlaw(patterns, 'mixed') : patterns;
+}
+
+/** Whether single bytes were appended to UTF-16. They decode to other letters, and their line feed is lost. */
+function hasNarrowText(bytes: Uint8Array, text: string): boolean {
+  if (!bytes.includes(0)) return false;
+  return bytes.length % 2 === 1 || STRAY_LETTER.test(text) || NARROW_LINE.test(Buffer.from(bytes).toString('latin1'));
 }
 
 export function withFlaw(patterns: readonly string[], flaw: Flaw): string[] {

@@ -119,16 +119,20 @@ test('a .gitignore is decoded like other typed text, or has a flaw', () => {
   assert.equal(parseGitignore(utf16), ['.env']);
   assert.equal(parseGitignore(Buffer.concat([marked, marked])), ['.env', '.env']);
   assert.equal(parseGitignore(Buffer.from('schl\xfcssel\r*.log', 'latin1')), ['schlüssel', '*.log']);
-  const flaws = [
+  const words = ['a', 'db', 'key', '.env', '*.pem', 'café', 'clé', 'Schlüssel/', 'ключи'];
+  const lines = words.flatMap((word) => [`${word}\n`, `${word}\r\n`, `${word}\n\n`]);
+  const tails = [utf16, ...['', '.env', 'key'].map((text) => Buffer.from(text)), Buffer.from('tmp', 'utf16le')];
+  const mixtures = [
     [utf8, utf16],
     [utf8, marked],
-    [marked, utf8],
-    [marked, Buffer.from('.env\n')],
-    ...['.env\n', '.env\r\n', 'db\n', 'Schlüssel/\n'].map((line) => [marked, Buffer.from(line), utf16]),
     ...['.env', '*.pem'].map((line) => [marked, Buffer.from(line)]),
-  ].map((parts) => flawOf(parseGitignore(Buffer.concat(parts))));
-  assert.equal(flaws, Array(10).fill('mixed'));
-  const names = ['*.log', '数据', '晚上', 'ਪੰਜਾਬੀ', '文档'];
+    ...lines.flatMap((line) => [...tails, ...lines].map((tail) => [marked, Buffer.from(line), Buffer.from(tail)])),
+  ].map((parts) => Buffer.concat(parts));
+  assert.equal(
+    mixtures.filter((bytes) => flawOf(parseGitignore(bytes)) !== 'mixed').map((bytes) => bytes.toString('latin1')),
+    [],
+  );
+  const names = ['*.log', '数据', '晚上', 'ਪੰਜਾਬੀ', 'ગુજરાતી', '文档'];
   for (const end of ['\n', '\r\n'])
     assert.equal(parseGitignore(Buffer.from(`\ufeff${names.join(end)}`, 'utf16le')), names);
   assert.equal(
