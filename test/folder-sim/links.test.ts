@@ -539,6 +539,24 @@ for (const [changes, expected] of [
     assert.equal([isPublished(sim, 'out/pay'), standing(sim, id)], [true, expected]);
   });
 
+for (const path of ['out/draft', 'out/draft/pay'])
+  play(`${path} enters no later directory's link when the group's rule ends`, async ({ sim, ann, bob }) => {
+    sim.trackers.setRules(['draft'], []);
+    await sim.rest();
+    bob.computer.isOnline = false;
+    bob.write({ [path]: 'secret' });
+    for (const command of ['rm out', 'put out/new']) {
+      sh(ann, command);
+      await sim.rest();
+    }
+    const id = makeLink(sim, 'out', 'newest');
+    await sim.settle();
+    assert.is(standing(sim, id), 'out');
+    sim.trackers.setRules([], ['draft']);
+    await sim.settle();
+    assert.equal([isPublished(sim, path), standing(sim, id)], [true, 'ended']);
+  });
+
 play('a rewind moves no directory back into the link of another parent', async ({ sim, ann }) => {
   sh(ann, 'rm out; put out/sub/pay');
   ann.write({ 'out/sub/pay': 'secret' });

@@ -47,6 +47,10 @@ export class Links {
   #watches: Watch[] = [];
   /** By the hash of a text that is not published: the directories above it when it was written, with their ids in the group. */
   readonly #origins = new Map<string, Map<Node, number>>();
+  /** Those of them that were ignored or waiting. */
+  readonly #withheld = new Set<string>();
+  /** The ids under which computers have created their own directories in the present log. Their bases learn them later. */
+  #created = new WeakMap<Node, number>();
   readonly #sim: Sim;
 
   constructor(sim: Sim) {
@@ -71,16 +75,23 @@ export class Links {
     this.observe();
   }
 
-  /** A file that is ignored or waits is added to a directory only by the person who releases it. */
   onWritten({ engine, fs }: Computer, path: string, text: string): void {
-    if (path.endsWith(COVERED_NAME) || engine?.view.rules().ignoredBy(path.normalize(), false)) return;
     const ids = new Map<Node, number>();
     for (let above = parentOf(path); engine && above !== ''; above = parentOf(above)) {
       const [{ base }, directory] = [engine.view.rows.get(above.normalize()), fs.find(above)!];
       const isKnown = base?.local.kind === 'directory' && Number(base.local.ctime.slice(0, -6)) === directory.birthMs;
-      if (isKnown && base.remote.id !== 0) ids.set(directory, base.remote.id);
+      if (isKnown && base.remote.id !== 0)
+        ids.set(directory, Math.max(base.remote.id, this.#created.get(directory) ?? 0));
     }
+    if (path.endsWith(COVERED_NAME) || engine?.view.rules().ignoredBy(path.normalize(), false))
+      this.#withheld.add(hashOf(text));
     this.#origins.set(hashOf(text), ids);
+  }
+
+  /** A withheld file outlasts the recovery, in which its directory is published again under another id. */
+  onRestore(): void {
+    for (const hash of this.#withheld) this.#origins.delete(hash);
+    this.#created = new WeakMap();
   }
 
   /** A user has put the text somewhere else. */
@@ -130,6 +141,7 @@ export class Links {
     // A directory that this computer has created in the group is its own.
     for (const { path, id, kind } of trackers.tree()) {
       const directory = kind === 'directory' && !before.some((entry) => entry.id === id) && fs.find(path);
+      if (directory) this.#created.set(directory, id);
       for (const ids of directory ? this.#origins.values() : []) if (ids.has(directory)) ids.set(directory, id);
     }
     for (const step of steps.filter((one) => one.op === 'put')) {

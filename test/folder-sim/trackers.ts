@@ -157,6 +157,7 @@ export class Trackers {
     this.onChanged();
     this.#sim.ledger.onRestore();
     this.#sim.deletions.onRestore();
+    this.#sim.links.onRestore();
     for (const { engine } of this.#sim.computers) engine?.onGap();
     return true;
   }

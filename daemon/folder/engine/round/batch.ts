@@ -258,7 +258,8 @@ class Batch {
     const lost = mayBeLostCopy(row) ? row.marks.lost : undefined;
     const placed = row.marks.unverified ? undefined : row.marks.placed;
     const incoming = row.local && !placed ? row.marks.incoming : undefined;
-    const marks = base ? { ...row.marks, rule } : { spelling: row.marks.spelling, rule, lost, incoming, placed };
+    const { spelling, wasIn } = row.marks;
+    const marks = base ? { ...row.marks, rule } : { spelling, wasIn, rule, lost, incoming, placed };
     space.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
     // A move may have brought the base to a path that the scanner did not read.
     if (base && row.local?.kind === 'ignored') scanner.request(row.path, true);
