@@ -165,6 +165,7 @@ const FOUND = {
   12651344: 'a locked file gets its write bits back after a refused name, on a disk that renumbers inodes',
   8651377: 'two members bring back one lost file, and the first conflict copy is deleted',
   2651408: 'a new file takes the name that a refused rename has left, and its directory is renamed',
+  9664095: 'a file that waits to be moved has reused the inode of a locked file that was deleted',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))

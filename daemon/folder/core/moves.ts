@@ -155,7 +155,9 @@ export function awaitsMove(row: Row, view: TreeView): boolean {
  */
 export function awaitsDestination(row: Row, view: TreeView, mayRemove = true): boolean {
   return successorsOf(row, view).some(({ base, local, remote, state }) => {
-    if (state === 'moving' || (local!.kind === 'unsettled' && local!.note === '')) return true;
+    if (local!.kind === 'unsettled' && local!.note === '') return true;
+    // Another file may have reused the inode.
+    if (state === 'moving') return isSameFile(row.base!.local, local!);
     // A directory must be removed before a file can take its name, and this entry may be in it.
     if ((mayRemove && remote?.kind === 'directory') || state === 'ignored') return false;
     return !isSame(local, base?.local) && isSameFile(row.base!.local, local!);
