@@ -11,7 +11,7 @@ import { bundleOf, filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf, namedAsLost } from './ledger.ts';
-import { hasAccess } from './people.ts';
+import { isInformed } from './people.ts';
 import { type Sim, Violation } from './sim.ts';
 import { RULED_NAME, visibleEntries } from './users.ts';
 
@@ -175,11 +175,7 @@ export class Deletions {
   /** When nothing happens any more. */
   onRest(): void {
     this.#forgetSynced();
-    for (const computer of this.#unaware) {
-      const isInformed = computer.isOnline && !computer.isFrozen && hasAccess(this.#sim, computer);
-      if (isInformed && computer.engine?.status(this.#sim.trackers.revision).status === 'up_to_date')
-        this.#unaware.delete(computer);
-    }
+    for (const computer of this.#unaware) if (isInformed(this.#sim, computer)) this.#unaware.delete(computer);
   }
 
   requireNoReturn(): void {

@@ -8,7 +8,7 @@ import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
 import { User } from './users.ts';
 
-export const COVERED_NAME = 'q.env';
+const COVERED_NAME = 'q.env';
 /** The second is what PowerShell's `>>` appends. */
 const LINES = [`${COVERED_NAME}\n`, Buffer.from(`${COVERED_NAME}\r\n`, 'utf16le').toString('latin1')];
 

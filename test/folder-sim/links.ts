@@ -8,8 +8,8 @@ import type { Change } from '../../codec/tracker/tree-rpc.ts';
 import { fingerprintOf, ok, secretHashOf } from '../state/world.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
-import { COVERED_NAME } from './gitignores.ts';
 import { hashOf } from './ledger.ts';
+import { isInformed } from './people.ts';
 import type { Sim } from './sim.ts';
 import { visibleEntries } from './users.ts';
 
@@ -47,8 +47,8 @@ export class Links {
   #watches: Watch[] = [];
   /** By the hash of a text that is not published: the directories above it when it was written, with their ids in the group. */
   readonly #origins = new Map<string, Map<Node, number>>();
-  /** Those of them that were ignored or waiting. */
-  readonly #withheld = new Set<string>();
+  /** Computers whose bases may still have the ids from before a restore. */
+  readonly #unaware = new Set<Computer>();
   /** The ids under which computers have created their own directories in the present log. Their bases learn them later. */
   #created = new WeakMap<Node, number>();
   readonly #sim: Sim;
@@ -75,7 +75,9 @@ export class Links {
     this.observe();
   }
 
-  onWritten({ engine, fs }: Computer, path: string, text: string): void {
+  onWritten(computer: Computer, path: string, text: string): void {
+    const { engine, fs } = computer;
+    if (this.#unaware.has(computer)) return;
     const ids = new Map<Node, number>();
     for (let above = parentOf(path); engine && above !== ''; above = parentOf(above)) {
       const [{ base }, directory] = [engine.view.rows.get(above.normalize()), fs.find(above)!];
@@ -83,15 +85,19 @@ export class Links {
       if (isKnown && base.remote.id !== 0)
         ids.set(directory, Math.max(base.remote.id, this.#created.get(directory) ?? 0));
     }
-    if (path.endsWith(COVERED_NAME) || engine?.view.rules().ignoredBy(path.normalize(), false))
-      this.#withheld.add(hashOf(text));
     this.#origins.set(hashOf(text), ids);
   }
 
-  /** A withheld file outlasts the recovery, in which its directory is published again under another id. */
+  /** The same directory may be published again under another id, so the ids of two logs cannot be compared. The watches go on. */
   onRestore(): void {
-    for (const hash of this.#withheld) this.#origins.delete(hash);
+    this.#origins.clear();
     this.#created = new WeakMap();
+    for (const computer of this.#sim.computers) this.#unaware.add(computer);
+  }
+
+  /** When nothing happens any more. */
+  onRest(): void {
+    for (const computer of this.#unaware) if (isInformed(this.#sim, computer)) this.#unaware.delete(computer);
   }
 
   /** A user has put the text somewhere else. */

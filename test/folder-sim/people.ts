@@ -192,3 +192,9 @@ export class Purges {
     if (left) throw new Violation(`purge: ${computer.name} still has ${left[1].text} as ${left[0]}`);
   }
 }
+
+/** At rest: whether the computer has learned of all that has happened in the group. */
+export function isInformed(sim: Sim, computer: Computer): boolean {
+  const isConnected = computer.isOnline && !computer.isFrozen && hasAccess(sim, computer);
+  return isConnected && computer.engine?.status(sim.trackers.revision).status === 'up_to_date';
+}

@@ -130,6 +130,7 @@ export class Sim {
       quiet = this.activity === before && !hasActed ? quiet + 1 : 0;
     }
     this.deletions.onRest();
+    this.links.onRest();
   }
 
   /** Ends the faults of processes and networks, and runs until nothing happens any more. */
