@@ -166,6 +166,7 @@ const FOUND = {
   8651377: 'two members bring back one lost file, and the first conflict copy is deleted',
   2651408: 'a new file takes the name that a refused rename has left, and its directory is renamed',
   9664095: 'a file that waits to be moved has reused the inode of a locked file that was deleted',
+  8665018: 'a member rejoins twice, and a file from a deleted directory enters no link of the next one',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))
