@@ -379,6 +379,39 @@ for (const [commands, isTouched, alsoStopped] of [
       },
     );
 
+play('a stopped file does not stand in for a lost version at its new name', async (script) => {
+  const { sim, ann, bob } = script;
+  await withOwnFiles(script);
+  await stopShare(script, ann, 'd/m');
+  sim.trackers.takeBackup();
+  sh(ann, 'mv d/m e/m');
+  await sim.rest();
+  sim.nowMs += 1_000;
+  sim.trackers.recover(true);
+  await sim.settle();
+  assert.equal(
+    [ann, bob].map((desk) => Object.values(desk.content()).includes('ann d/m')),
+    [true, false],
+  );
+});
+
+for (const away of ['online', 'offline'])
+  play(
+    `a file that was stopped, and published again since, is not withheld after a rename (${away})`,
+    async (script) => {
+      const { sim, ann, bob } = script;
+      await withOwnFiles(script);
+      await stopShare(script, ann, 'd/m');
+      await during(script, [bob, 'online'], ann, 'mv d/m e/m');
+      for (const text of ['edited', 'ann d/m']) {
+        ann.write({ 'e/m': text });
+        await sim.rest();
+      }
+      await during(script, [ann, away], ann, 'mv e/m d/x');
+      assert.is(bob.content()['d/x'], 'ann d/m');
+    },
+  );
+
 for (const name of ['a', 'z'])
   play(`the conflict copy of a stopped file stays stopped when it is renamed to ${name}`, async (script) => {
     const { ann, bob } = script;

@@ -3,7 +3,7 @@
 
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Row } from '../../core/entries.ts';
-import { isSame } from '../../core/entries.ts';
+import { isAsStopped, isSame } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { baseOfEdit } from '../../core/reconcile.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
@@ -51,6 +51,7 @@ export async function resolveLost(space: Workspace, rows: readonly Row[]): Promi
       isEdit &&
       remote!.kind === 'file' &&
       !marks.corrupt &&
+      !isAsStopped(trees.get(path)) &&
       policy.mode === 'two-way' &&
       policy.mayEdit(remote!)
     ) {

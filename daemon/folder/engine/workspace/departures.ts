@@ -34,6 +34,7 @@ export class Departures {
     else if (stopped) this.records.set(local.inode, { path, local, stopped });
     else if (lost && this.#space.record.mode === 'receive') this.records.set(local.inode, { path, local, lost });
     else if (local.kind === 'directory' && !isInBase) this.records.set(local.inode, { path, local });
+    else if (local.kind === 'file' && this.of(local)?.stopped) this.records.delete(local.inode);
   }
 
   of(found: Local): Departure | undefined {
@@ -53,7 +54,8 @@ export class Departures {
       const known = withheldStamp(other) && (other.base?.local ?? other.local);
       if (known && isSameFile(known, found)) return other.marks.stopped;
     }
-    return this.of(found)?.stopped;
+    const isShared = ({ base, marks }: Row) => base !== null && !marks.stopped && isSameFile(base.local, found);
+    return this.#space.trees.withInode(found.inode).some(isShared) ? undefined : this.of(found)?.stopped;
   }
 
   /** Also for an entry that is still unsettled. The mark names its content, so it is void on a reused inode. */
