@@ -539,22 +539,28 @@ for (const [changes, expected] of [
     assert.equal([isPublished(sim, 'out/pay'), standing(sim, id)], [true, expected]);
   });
 
-for (const path of ['out/draft', 'out/draft/pay'])
-  play(`${path} enters no later directory's link when the group's rule ends`, async ({ sim, ann, bob }) => {
+for (const [inner, root] of [
+  ['draft', 'out'],
+  ['draft/pay', 'out'],
+  ['draft', 'web'],
+])
+  play(`${root}/${inner} enters no later directory's link when the group's rule ends`, async ({ sim, ann, bob }) => {
     sim.trackers.setRules(['draft'], []);
     await sim.rest();
     bob.computer.isOnline = false;
-    bob.write({ [path]: 'secret' });
+    bob.write({ [`out/${inner}`]: 'secret' });
     for (const command of ['rm out', 'put out/new']) {
       sh(ann, command);
       await sim.rest();
     }
-    const id = makeLink(sim, 'out', 'newest');
+    const id = makeLink(sim, 'out', 'newest', true);
     await sim.settle();
-    assert.is(standing(sim, id), 'out');
+    if (root !== 'out') sh(bob, `mv out ${root}`);
+    await sim.rest();
+    assert.is(standing(sim, id), root);
     sim.trackers.setRules([], ['draft']);
     await sim.settle();
-    assert.equal([isPublished(sim, path), standing(sim, id)], [true, 'ended']);
+    assert.equal([isPublished(sim, `${root}/${inner}`), standing(sim, id)], [true, 'suspended']);
   });
 
 play('a rewind moves no directory back into the link of another parent', async ({ sim, ann }) => {

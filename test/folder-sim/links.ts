@@ -32,6 +32,11 @@ export function standing({ trackers }: Sim, id: string): string {
   return !link ? 'ended' : link.suspension ? 'suspended' : link.terms.path;
 }
 
+/** By its path in the group, in whatever Unicode form the disk has it. */
+function nodeAt(fs: Computer['fs'], path: string): Node | undefined {
+  return fs.find(path) ?? fs.entries().find(([diskPath]) => diskPath.normalize() === path)?.[1];
+}
+
 /** One link, as one computer knows its directory. */
 interface Watch {
   readonly id: string;
@@ -146,7 +151,7 @@ export class Links {
     const { trackers } = this.#sim;
     // A directory that this computer has created in the group is its own.
     for (const { path, id, kind } of trackers.tree()) {
-      const directory = kind === 'directory' && !before.some((entry) => entry.id === id) && fs.find(path);
+      const directory = kind === 'directory' && !before.some((entry) => entry.id === id) && nodeAt(fs, path);
       if (directory) this.#created.set(directory, id);
       for (const ids of directory ? this.#origins.values() : []) if (ids.has(directory)) ids.set(directory, id);
     }
@@ -155,7 +160,7 @@ export class Links {
       this.#origins.delete(toHex(step.manifest_hash));
       for (const link of ids ? trackers.world.state.gateway.links.keys() : []) {
         const root = standing(this.#sim, link);
-        const id = isBelow(step.path, root) && ids!.get(fs.find(root)!);
+        const id = isBelow(step.path, root) && ids!.get(nodeAt(fs, root)!);
         if (id && id !== trackers.entryAt(root)!.id)
           this.#sim.fail(`a link to ${root} shows ${name}'s ${step.path}, which was written in an earlier ${root}`);
       }

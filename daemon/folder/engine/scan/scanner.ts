@@ -274,9 +274,9 @@ export class Scanner {
       const arrived = row.path + path.slice(source.path.length);
       // Its own directory may have left in an earlier rename. No scan would reach the row then.
       const isOrphan = parentOf(path) !== source.path && !space.trees.get(parentOf(arrived)).local;
-      if (!local || local.kind === 'ignored' || isOrphan) continue;
+      if (!local || (local.kind === 'ignored' && !marks.wasIn) || isOrphan) continue;
       const own = base
-        ? { spelling: marks.spelling, withheld: marks.withheld ?? withheldStamp(below) }
+        ? { spelling: marks.spelling, wasIn: marks.wasIn, withheld: marks.withheld ?? withheldStamp(below) }
         : { ...marks, incoming: undefined };
       space.trees.update(arrived, { local, marks: own, state: 'dirty' });
     }
