@@ -305,6 +305,26 @@ play('a deleted file does not return from an item that a crashed run installed',
   assert.equal([group().includes('t/new'), group().includes('t/b')], [true, false]);
 });
 
+for (const [commands, waiting] of [
+  ['mv s/b z', 'z'],
+  ['mv s u', 'u'],
+])
+  play(`a purged file of an item waits after an offline member's ${commands}`, async ({ sim, ann, bob }) => {
+    const secret = bob.content()['s/b'];
+    bob.computer.kill();
+    sh(bob, commands);
+    sh(ann, 'rm s/b');
+    await sim.rest();
+    assert.ok(sim.purges.purge('s/b'));
+    bob.computer.start();
+    await sim.rest();
+    const isShared = () => Object.values(ann.content()).includes(secret);
+    assert.equal([isShared(), bob.status().troubles.map(({ file }) => file)], [false, [waiting]]);
+    assert.ok(Object.values(bob.content()).includes(secret));
+    await sim.settle();
+    assert.ok(isShared(), 'the user has confirmed it');
+  });
+
 const LEFT_OUT = { ignored: { localRules: ['c'] }, 'not selected': { selection: { only: [], skip: ['s/c'] } } };
 for (const [why, settings] of Object.entries(LEFT_OUT)) {
   for (const change of ['write', 'remove']) {

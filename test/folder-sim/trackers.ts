@@ -276,7 +276,8 @@ export class Trackers {
       checkFolder: (id) => call(() => checkFolder(world.state, actor(), { ...G, id }).folder),
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
       revisionAt: (at) => call(() => this.#revisionAt(computer, at)),
-      checkPurged: (items) => call(() => checkPurged(world.state, actor(), { ...G, items }).verdicts),
+      checkPurged: (items, isByMark) =>
+        call(() => checkPurged(world.state, actor(), { ...G, items, by_mark: isByMark || undefined }).verdicts),
       listLinkIds: () => call(() => new Set(world.state.gateway.links.keys())),
       checkContents: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes })),
     };

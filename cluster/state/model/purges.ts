@@ -45,7 +45,7 @@ export class Purges {
     }
   }
 
-  /** Under any path. A mark alone is too short to tell. */
+  /** Under any path. @param hash a whole one does not match its mark, which is too short to be sure. */
   hasContent({ number, tree }: Group, hash: string): boolean {
     return (
       Boolean(tree?.purgeCount) && this.table.first('key', 'tree = ? AND hash = ? LIMIT 1', number, hash) !== undefined

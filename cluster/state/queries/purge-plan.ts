@@ -173,14 +173,19 @@ function requireInNoSnapshot({ id, tree }: Group, path: string, spans: readonly 
   );
 }
 
-export function checkPurged(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PurgeItem[] }) {
+export function checkPurged(
+  state: State,
+  actor: Actor,
+  params: OfGroup & { readonly items: readonly PurgeItem[]; readonly by_mark?: true | undefined },
+) {
   const group = membersGroup(state, actor, params.group_id);
   const directories = new FormerDirectories(state, group);
   const verdicts = params.items.map(({ path, hash: bytes }): PurgeVerdict => {
     const hash = toHex(bytes);
     const at_path = path !== null && state.purges.timeAt(group, hash, path) > 0;
     if (isUsed(state, group, hash)) return { purged: false, at_path, path_purged_at: 0 };
-    const purged = at_path || state.purges.hasContent(group, hash);
+    const names = params.by_mark ? [hash, pastMarkOf(hash)] : [hash];
+    const purged = at_path || names.some((name) => state.purges.hasContent(group, name));
     if (path === null) return { purged, at_path, path_purged_at: 0 };
     const origins = originsOf(state, directories.at(parentOf(path)), lastName(path), hash);
     const times = origins.map((origin) => purgeTimeOf(state, origin, path));

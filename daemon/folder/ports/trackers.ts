@@ -39,7 +39,7 @@ export interface FolderTrackers {
   /** The group's revision at a time of the trackers' clock; 0 if their history does not cover that time. */
   revisionAt(atMs: number): Promise<number>;
   /** Only for a group that has had a purge. */
-  checkPurged(items: readonly PurgeItem[]): Promise<readonly PurgeVerdict[]>;
+  checkPurged(items: readonly PurgeItem[], isByMark?: boolean): Promise<readonly PurgeVerdict[]>;
   /** Of the group's links that have not ended. */
   listLinkIds(): Promise<ReadonlySet<string>>;
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;

@@ -153,7 +153,7 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
       const resolved = client.read('resolve_moment', { group_id, moment: { at } }, call);
       return (await resolved.catch(nullOn('INVALID_ARGUMENT')))?.revision ?? 0;
     },
-    checkPurged: (items) => checkPurged(client, group_id, items, call),
+    checkPurged: (items, isByMark) => checkPurged(client, group_id, items, call, isByMark),
     listLinkIds: async () => {
       const ids = new Set<string>();
       for await (const { links } of pagesOf((from) => client.read('list_links', { group_id, from }, call)))

@@ -21,7 +21,7 @@ import { attempt } from '../apply/attempt.ts';
 import { adoptMove } from '../apply/rebase.ts';
 import { onUnpackingQueued, prepareUnpacking } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
-import { inPurgedBundles } from '../workspace/bundle-origins.ts';
+import { hasPurgedMember, inPurgedBundles } from '../workspace/bundle-origins.ts';
 import { noteIfReplaced, noteIfSucceeded } from '../workspace/replacements.ts';
 import { askAboutCopies } from './old-copies.ts';
 import type { Parts } from './parts.ts';
@@ -207,11 +207,12 @@ class Batch {
     const { confirmations, disk, trackers } = this.#parts.space;
     disk.release();
     const items = this.#suspects.map(({ path, local }) => ({ path, hash: hashBytesOf(local!.content) }));
-    const verdicts = await trackers.checkPurged(items);
-    const bundled = await inPurgedBundles(
-      this.#parts.space,
-      this.#suspects.map(({ local }) => local!.content),
-    );
+    const verdicts = await trackers.checkPurged(items, true);
+    const hashes = this.#suspects.map(({ local }) => local!.content);
+    const bundled = await inPurgedBundles(this.#parts.space, hashes);
+    for (const { local } of this.#suspects)
+      if (local!.kind === 'bundle' && (await hasPurgedMember(this.#parts.space, local!.content)))
+        bundled.add(local!.content);
     for (const [index, row] of this.#suspects.entries())
       confirmations.onChecked(row, { ...verdicts[index]!, ...(bundled.has(row.local!.content) && { purged: true }) });
   }

@@ -26,6 +26,13 @@ export async function inPurgedBundles(
   return new Set(members.filter((_, index) => verdicts[index]!.purged && retired_at[index] === 0 && !pinned[index]));
 }
 
+/** Whether one of the bundle's files may have been purged, after another member unpacked the bundle. @throws MtError */
+export async function hasPurgedMember({ contents, trackers }: Workspace, bundle: string): Promise<boolean> {
+  const files = contents.members(bundle).filter(([, kind, , size]) => kind === 'file' && size > 0);
+  const items = files.map(([, , hash]) => ({ path: null, hash: hashBytesOf(hash) }));
+  return (await trackers.checkPurged(items, true)).some(({ purged }) => purged);
+}
+
 /** Those of the contents that came from a bundle in a snapshot. @throws MtError */
 export async function inPinnedBundles(
   { contents, trackers }: Workspace,
