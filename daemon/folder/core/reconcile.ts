@@ -76,7 +76,7 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   if (marks.unverified && (isUnpackedOnBoth(row) || mayBeReverted(row))) return { op: 'ask' };
   if (local && remote && isSame(local, remote)) return agree(situation, local, remote);
   const installed = marks.incoming?.find((version) => isSame(version, local) && !isSame(local, base?.local));
-  if (local && installed) return { op: 'record', base: { local, remote: installed } };
+  if (local && installed) return { op: 'record', base: baseOfInstalled(local, installed) };
   if (local && marks.unverified) return recordFormer(row, local, view) ?? { op: 'ask' };
 
   const isLocalChanged = !isSame(local, base?.local) || followsUnpacking(situation);
@@ -113,6 +113,12 @@ export function baseAfterAsking(row: Row, isPast: boolean, listedRevision: numbe
   const known = Math.min(listedRevision, base.remote.fallbackTo ?? base.remote.revision);
   const written = (remote.id === base.remote.id && remote.fallbackTo) || remote.revision;
   return remote.kind === base.remote.kind && written <= known ? baseOfEdit(remote) : null;
+}
+
+/** Another mode is no part of what was agreed. The base then says nothing about attributes, and the group's win. */
+function baseOfInstalled(local: Local, remote: Remote): Base {
+  const isOtherMode = local.kind === 'file' && local.executable !== remote.executable;
+  return { local: isOtherMode ? { ...local, ctime: IMPORTED } : local, remote };
 }
 
 /** A crashed run has installed or renamed an entry that the group may have lost since. The row becomes what that run would have recorded. */
