@@ -87,8 +87,9 @@ export class Links {
     for (let above = parentOf(path); engine && above !== ''; above = parentOf(above)) {
       const [{ base }, directory] = [engine.view.rows.get(above.normalize()), fs.find(above)!];
       const isKnown = base?.local.kind === 'directory' && Number(base.local.ctime.slice(0, -6)) === directory.birthMs;
+      const { id } = this.#sim.trackers.entryAt(above.normalize()) ?? {};
       if (isKnown && base.remote.id !== 0)
-        ids.set(directory, Math.max(base.remote.id, this.#created.get(directory) ?? 0));
+        ids.set(directory, id !== undefined && id === this.#created.get(directory) ? id : base.remote.id);
     }
     this.#origins.set(hashOf(text), ids);
   }

@@ -167,6 +167,8 @@ const FOUND = {
   2651408: 'a new file takes the name that a refused rename has left, and its directory is renamed',
   9664095: 'a file that waits to be moved has reused the inode of a locked file that was deleted',
   8665018: 'a member rejoins twice, and a file from a deleted directory enters no link of the next one',
+  10668044: "two members bring back a removed directory, and the later one's ignored file enters no link",
+  1668071: 'a chmod is undone while another member moves the file',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))

@@ -50,7 +50,7 @@ export const UNCONFIRMED = -1;
 /** `began` of the base that a file got from the bundle that contained it. It stands for any version with that content. */
 export const BUNDLED = -2;
 
-/** `ctime` of a local entry that a single share described, and that no scan has seen yet. */
+/** `ctime` of a local entry that no scan has seen so, such as one that a single share described. As a base it says nothing about attributes. */
 export const IMPORTED = 'imported';
 
 /** `ctime` of a directory on a file system that has no birth times. */
@@ -110,6 +110,8 @@ export interface Marks {
   readonly lost?: LostEntry | undefined;
   /** The ids of the group's directories that the unpublished entry was in, before others took their place above it. Their links must not show it. */
   readonly wasIn?: readonly number[] | undefined;
+  /** A commit of this folder has made the removed directory again, unless another member's came first. */
+  readonly revived?: true | undefined;
   /** The file went back to the group's text in commits that a restore has lost. A new revision keeps the texts in between from replacing it. */
   readonly reverted?: true | undefined;
   /** The group's content that the local file is to replace only because no computer is known to have it. */

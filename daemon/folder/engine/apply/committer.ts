@@ -262,8 +262,10 @@ export class Committer {
     for (const { path, local } of effects.flatMap(({ parents = [] }) => parents)) {
       const base = { local, remote: { ...assumedRemote(local), began: revision } };
       // The base of a directory that the group had removed would make this one pass for another member's.
-      const before = trees.get(path).base;
-      if (!before || before.local.kind === 'directory') trees.update(path, { base, state: 'dirty' });
+      const { base: before, marks } = trees.get(path);
+      if (!before) trees.update(path, { base, state: 'dirty' });
+      else if (before.local.kind === 'directory')
+        trees.update(path, { base, marks: { ...marks, revived: true }, state: 'dirty' });
     }
   }
 

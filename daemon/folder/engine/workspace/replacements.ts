@@ -6,7 +6,7 @@
 import { lastName } from '../../../../codec/group-path.ts';
 import type { CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isSame, isSameFile, type Local, NO_BIRTH, type Remote, type Row, UNCONFIRMED } from '../../core/entries.ts';
+import { isSame, isSameFile, type Local, NO_BIRTH, type Remote, type Row } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Disk } from '../../ports/disk.ts';
@@ -43,8 +43,8 @@ export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep)
 /** Whether the disk still has a directory that the group has replaced by another one. */
 function isSucceeded({ base, local, remote, marks }: Row): boolean {
   if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return false;
-  // A directory that the trackers have called an old copy has lost its id, and one that this folder has just published has none yet.
-  if (base.remote.id === 0) return marks.outdated === true && base.remote.began === UNCONFIRMED;
+  // These bases have no id, but their directories had one. The group's directory is this folder's own if it began with that folder's commit.
+  if (base.remote.id === 0) return Boolean(marks.outdated || marks.revived) && base.remote.began !== remote.began;
   return base.remote.id !== remote.id;
 }
 
