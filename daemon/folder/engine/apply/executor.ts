@@ -362,6 +362,8 @@ export class Executor {
     } catch (error) {
       throw errnoOf(error) === 'ENOTEMPTY' || errnoOf(error) === 'EEXIST' ? new StaleScan(path) : error;
     }
+    // An entry that is missing but still unsettled may have come here with a rename. No scan of this directory will reach it now.
+    for (const child of this.#space.trees.children(path)) if (child.local) this.#parts.scanner.request(child.path);
   }
 
   #requireReplaceable(row: Row): Stat | null {
