@@ -7,9 +7,6 @@ import type { Api } from '../wire/rpc.ts';
 /** The items of one `check_purged`. With the longest paths they still fit a request. */
 export const PURGE_CHECKS_MAX = 180;
 
-/** The first protocol version in which `check_purged` takes `by_mark`. */
-export const PURGE_MARKS_PROTOCOL = 6;
-
 /** One step of a purge, of bounded size. Pass `next` as `from` until it is null. */
 export const purgeEntries = {
   group_id: idSchema,
@@ -57,7 +54,7 @@ export const purgeReads = {
       group_id: idSchema,
       items: v.pipe(v.array(itemSchema), v.maxLength(PURGE_CHECKS_MAX)),
       /**
-       * Since PURGE_MARKS_PROTOCOL. `purged` is also true if a purged content is known only by a prefix of its hash, as a file of a bundle is, and
+       * Since DETAILS_PROTOCOL. `purged` is also true if a purged content is known only by a prefix of its hash, as a file of a bundle is, and
        * this one has that prefix. That is enough to withhold a file, but not to delete it.
        */
       by_mark: v.optional(v.literal(true)),

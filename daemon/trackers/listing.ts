@@ -37,7 +37,7 @@ export function withShape<P extends object>(method: keyof typeof trackerApi, par
 /** The optional parameter of each method that a tracker before DETAILS_PROTOCOL would refuse. */
 const DETAILS: Partial<Record<keyof TrackerApi, string>> = {
   ...{ find_entry: 'detailed', list_directory: 'detailed', link_find_entry: 'detailed' },
-  ...{ link_list_directory: 'detailed', upload: 'as_of', link_upload: 'mtime_ms' },
+  ...{ link_list_directory: 'detailed', upload: 'as_of', link_upload: 'mtime_ms', check_purged: 'by_mark' },
 };
 
 export function withoutDetails<P extends object>(method: keyof TrackerApi, params: P, version: number): P {

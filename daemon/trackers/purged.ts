@@ -1,10 +1,5 @@
 // Asks the trackers which contents were purged.
-import {
-  PURGE_CHECKS_MAX,
-  PURGE_MARKS_PROTOCOL,
-  type PurgeItem,
-  type PurgeVerdict,
-} from '../../codec/tracker/purge-rpc.ts';
+import { PURGE_CHECKS_MAX, type PurgeItem, type PurgeVerdict } from '../../codec/tracker/purge-rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
 /** @param isByMark as `by_mark`, where the trackers know it. @returns a verdict for each item. @throws MtError */
@@ -18,8 +13,7 @@ export async function checkPurged(
   const verdicts: PurgeVerdict[] = [];
   for (let from = 0; from < all.length; from += PURGE_CHECKS_MAX) {
     const items = all.slice(from, from + PURGE_CHECKS_MAX);
-    const isKnown = (client.connection?.version ?? PURGE_MARKS_PROTOCOL) >= PURGE_MARKS_PROTOCOL;
-    const params = { group_id, items, ...(isByMark && isKnown && { by_mark: true as const }) };
+    const params = { group_id, items, ...(isByMark && { by_mark: true as const }) };
     verdicts.push(...(await client.read('check_purged', params, settings)).verdicts);
   }
   return verdicts;
