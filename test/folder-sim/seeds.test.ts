@@ -170,6 +170,7 @@ const FOUND = {
   10668044: "two members bring back a removed directory, and the later one's ignored file enters no link",
   1668071: 'a chmod is undone while another member moves the file',
   8671143: 'a deselected directory is renamed and removed while a missing file in it is unsettled',
+  10673142: "a file in an ignored directory enters no link of its parent's successor",
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))

@@ -60,9 +60,12 @@ export function noteRenameOverruled({ trees }: Workspace, path: string): void {
 
 /** Marks the local entries that differ from what the group has of them. Only the directories above `path` are still theirs. */
 function markBelow(trees: Trees, path: string, sharedOf: (row: Row) => Local | Remote | null | undefined): void {
-  const above = ancestorsOf(path, trees).flatMap(({ remote }) => remote?.id || []);
+  const above = trees.get(path).marks.wasIn ?? ancestorsOf(path, trees).flatMap(({ remote }) => remote?.id || []);
+  // The entries of an ignored directory may have no rows yet, and get its mark later.
+  const isUnshared = (row: Row): boolean =>
+    !isSame(row.local, sharedOf(row)) || (row.local!.kind === 'directory' && row.marks.rule !== undefined);
   for (const row of trees.below(path))
-    if (row.local && !row.marks.wasIn && !isSame(row.local, sharedOf(row)))
+    if (row.local && !row.marks.wasIn && isUnshared(row))
       trees.update(row.path, { marks: { ...row.marks, wasIn: above } });
 }
 
