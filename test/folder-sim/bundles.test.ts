@@ -305,11 +305,11 @@ play('a deleted file does not return from an item that a crashed run installed',
   assert.equal([group().includes('t/new'), group().includes('t/b')], [true, false]);
 });
 
-for (const [commands, waiting] of [
-  ['mv s/b z', 'z'],
-  ['mv s u', 'u'],
+for (const [commands, waiting, published] of [
+  ['mv s/b z', 'z', 's/a s/c/a'],
+  ['mv s u', 'u/b', 'u/a u/c/a'],
 ])
-  play(`a purged file of an item waits after an offline member's ${commands}`, async ({ sim, ann, bob }) => {
+  play(`a purged file of an item waits after an offline member's ${commands}`, async ({ sim, ann, bob, group }) => {
     const secret = bob.content()['s/b'];
     bob.computer.kill();
     sh(bob, commands);
@@ -320,10 +320,39 @@ for (const [commands, waiting] of [
     await sim.rest();
     const isShared = () => Object.values(ann.content()).includes(secret);
     assert.equal([isShared(), bob.status().troubles.map(({ file }) => file)], [false, [waiting]]);
-    assert.ok(Object.values(bob.content()).includes(secret));
+    assert.equal([bob.content()[waiting], group()], [secret, published]);
     await sim.settle();
     assert.ok(isShared(), 'the user has confirmed it');
   });
+
+play('a copy of a file waits once its unchanged item is purged', async ({ sim, ann, bob, group }) => {
+  bob.computer.kill();
+  bob.write({ x: bob.content()['s/b']! });
+  sh(ann, 'rm s');
+  await sim.rest();
+  assert.ok(sim.purges.purge('s'));
+  bob.computer.start();
+  await sim.rest();
+  assert.equal([group(), bob.status().troubles.map(({ file }) => file)], ['', ['x']]);
+});
+
+for (const to of ['s/d', 'x'])
+  for (const isStopped of [false, true])
+    play(
+      `an ignored file stays ignored when a directory of an item becomes ${to}${isStopped ? ', stopped' : ''}`,
+      async ({ sim, bob, group }) => {
+        await bob.configure({ localRules: ['s/c/env'] });
+        bob.write({ 's/c/env': 'secret' });
+        await sim.rest();
+        bob.computer.kill();
+        bob.computer.start();
+        await sim.rest();
+        if (isStopped) bob.computer.kill();
+        sh(bob, `mv s/c ${to}`);
+        await sim.settle();
+        assert.equal([group(), bob.content()[`${to}/env`]], [`s/a s/b ${to}/a`, 'secret']);
+      },
+    );
 
 const LEFT_OUT = { ignored: { localRules: ['c'] }, 'not selected': { selection: { only: [], skip: ['s/c'] } } };
 for (const [why, settings] of Object.entries(LEFT_OUT)) {

@@ -149,7 +149,9 @@ export interface Marks {
   /** The new entry waits until the user repairs those .gitignore files, or confirms. */
   readonly unapplied?: Unapplied | 'confirmed' | undefined;
   /** Whether this local content waits for the user's confirmation, as of the purge that the folder saw at that Unix ms. */
-  readonly purge?: { readonly content: string; readonly seenAtMs: number; readonly waits: boolean } | undefined;
+  readonly purge?:
+    | { readonly content: string; readonly seenAtMs: number; readonly waits: boolean; readonly isPart?: true }
+    | undefined;
   /** An office program had an earlier version open when this one arrived, so what it saves is a conflict. */
   readonly replacedWhileOpen?: true | undefined;
   /** An ignored part of a bundle that is being unpacked. It is published if it equals its base, which is the bundle's content. */

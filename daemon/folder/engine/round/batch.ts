@@ -210,11 +210,13 @@ class Batch {
     const verdicts = await trackers.checkPurged(items, true);
     const hashes = this.#suspects.map(({ local }) => local!.content);
     const bundled = await inPurgedBundles(this.#parts.space, hashes);
-    for (const { local } of this.#suspects)
-      if (local!.kind === 'bundle' && (await hasPurgedMember(this.#parts.space, local!.content)))
-        bundled.add(local!.content);
-    for (const [index, row] of this.#suspects.entries())
-      confirmations.onChecked(row, { ...verdicts[index]!, ...(bundled.has(row.local!.content) && { purged: true }) });
+    for (const [index, row] of this.#suspects.entries()) {
+      const { kind, content } = row.local!;
+      const isWhole = verdicts[index]!.purged || bundled.has(content);
+      const isPart = !isWhole && kind === 'bundle' && (await hasPurgedMember(this.#parts.space, content));
+      confirmations.onChecked(row, { ...verdicts[index]!, purged: isWhole || isPart }, isPart);
+      if (isPart) this.#parts.scanner.request(row.path, true);
+    }
   }
 
   /** A new entry is published only once the .gitignore files above it are fetched and read. @throws StaleScan */

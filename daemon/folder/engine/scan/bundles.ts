@@ -87,8 +87,12 @@ export class Bundles {
   /** Stores what has been read. */
   collect(): void {
     for (const [hash, members] of this.#jobs) {
-      if (members) this.#space.contents.setMembers(hash, members);
-      if (members) this.#jobs.delete(hash);
+      if (!members) continue;
+      this.#space.contents.setMembers(hash, members);
+      // A user may copy a file out of an unchanged bundle. The origin that a changed one has recorded stays.
+      const files = members.flatMap(([, kind, content]) => (kind === 'file' ? content : []));
+      this.#space.contents.setOrigin(files, hash, 'IGNORE');
+      this.#jobs.delete(hash);
     }
   }
 

@@ -160,10 +160,16 @@ function describeDirectory({ space, bundles, rescan }: ObserverParts, row: Row, 
 /** @returns its extras, or null if the bundle has changed. */
 function scanBundle(space: Workspace, root: string, bundle: Local): Extra[] | null {
   const { disk, exclusions } = space;
+  const directories: string[] = [];
   const extras = extrasIn(space, root, bundle, (directory) => {
+    if (directory !== root) directories.push(directory);
     disk.watch(directory);
     exclusions.refresh(directory.normalize());
   });
+  for (const directory of extras ? directories : []) {
+    const stat = disk.stat(directory);
+    if (stat) exclusions.departures.noteInBundle(directory.normalize(), directoryEntry(stat, ''));
+  }
   for (const { diskPath, isDirectory } of extras ?? []) exclusions.onIgnored(diskPath.normalize(), isDirectory, false);
   return extras;
 }

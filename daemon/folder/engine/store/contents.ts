@@ -84,9 +84,9 @@ export class Contents {
   }
 
   /** Records the bundle that had these contents. Like a purge, which may come at any time, that never expires. */
-  setOrigin(hashes: readonly string[], bundle: string): void {
+  setOrigin(hashes: readonly string[], bundle: string, onKnown: 'REPLACE' | 'IGNORE' = 'REPLACE'): void {
     this.#db.begin();
-    const insert = this.#db.sql.prepare(`INSERT OR REPLACE INTO path_records VALUES ('origin', ?, ?)`);
+    const insert = this.#db.sql.prepare(`INSERT OR ${onKnown} INTO path_records VALUES ('origin', ?, ?)`);
     for (const hash of hashes) insert.run(hash, JSON.stringify(bundle));
   }
 

@@ -59,9 +59,10 @@ export function extrasIn(
 
 /**
  * Whether an unchanged bundle that the group has unpacked, or replaced by a file, is to be taken for a directory. Its ignored files then stay where they
- * are, instead of moving to the archive with the whole.
+ * are, instead of moving to the archive with the whole. So is an unpublished one with a purged file, so that only that file waits.
  */
-export function mustDissolve(space: Workspace, { path, base, remote }: Row, extras: readonly Extra[]): boolean {
+export function mustDissolve(space: Workspace, { path, base, remote, marks }: Row, extras: readonly Extra[]): boolean {
+  if (!base && marks.purge?.isPart && marks.purge.waits) return true;
   if (base?.local.kind !== 'bundle' || !remote || remote.kind === 'bundle') return false;
   const isIgnored = ([inner, kind]: Member): boolean =>
     space.policy.ignoredBy(join(path, inner), kind === 'directory') !== null;

@@ -70,12 +70,17 @@ export class Confirmations {
     }
   }
 
-  /** @param asked the row for which `review` answered `ask`. */
-  onChecked(asked: Row, { purged, at_path }: PurgeVerdict): void {
+  /** @param asked the row for which `review` answered `ask`. @param isPart only some files of its bundle were purged. */
+  onChecked(asked: Row, { purged, at_path }: PurgeVerdict, isPart: boolean): void {
     const { trees, db } = this.#space;
     // The trackers would have called a lost copy an old one, unless the group had it after the purge, or the purge followed their answer.
     const waits = at_path ? !isLostCopy(asked) || db.progress.isPurgedSinceLoss === true : purged;
-    const purge = { content: asked.local!.content, seenAtMs: db.progress.purgeSeenAtMs!, waits };
+    const purge = {
+      content: asked.local!.content,
+      seenAtMs: db.progress.purgeSeenAtMs!,
+      waits,
+      ...(isPart && { isPart }),
+    };
     trees.update(asked.path, { marks: { ...trees.get(asked.path).marks, purge }, state: 'dirty' });
   }
 

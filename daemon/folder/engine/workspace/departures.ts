@@ -1,6 +1,7 @@
 // Entries that have left their paths while no base remembers them. The scanner may see the old name of a renamed entry gone before it finds
 // the new one, and what kept a file private, or has a keeper give it back, must still follow the rename.
 
+import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, type Marks, type Row, type Unapplied, withheldStamp } from '../../core/entries.ts';
 import { PathRecords } from '../store/path-records.ts';
 import type { FolderContext } from './folder-context.ts';
@@ -37,6 +38,11 @@ export class Departures {
     else if (local.kind === 'file' && this.of(local)?.stopped) this.records.delete(local.inode);
   }
 
+  /** A directory inside a bundle has no row, so only this record shows its rename. */
+  noteInBundle(path: string, local: Local): void {
+    if (this.of(local)?.path !== path) this.records.set(local.inode, { path, local });
+  }
+
   of(found: Local): Departure | undefined {
     const departure = this.records.all.get(found.inode);
     return departure && isSameFile(departure.local, found) ? departure : undefined;
@@ -67,6 +73,8 @@ export class Departures {
   onFullScan(): void {
     if (this.records.all.size === 0) return;
     if (!this.#space.trees.withProblem().some(({ local }) => local?.kind === 'problem'))
-      this.records.deleteIf(() => true);
+      this.records.deleteIf(
+        ({ path }) => !ancestorsOf(path, this.#space.trees).some(({ local }) => local?.kind === 'bundle'),
+      );
   }
 }
