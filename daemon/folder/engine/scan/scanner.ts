@@ -23,6 +23,7 @@ import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
 import { Debounce } from '../workspace/debounce.ts';
+import { keepMarkIfIgnored } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Bundles } from './bundles.ts';
 import { Bursts } from './bursts.ts';
@@ -295,6 +296,7 @@ export class Scanner {
     const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
     if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling) && !isBack) return;
     this.#space.exclusions.departures.note(row, local);
+    if (!local) keepMarkIfIgnored(this.#space, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
     // A removal may wait for this refused name (strays.ts), and no event may have told where it is now.
     const isStrayGone = row.local?.kind === 'problem' && !local && !this.#space.fullScan.isRunning;

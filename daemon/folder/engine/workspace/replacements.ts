@@ -50,7 +50,14 @@ function isSucceeded({ base, local, remote, marks }: Row): boolean {
 
 /** Call it before a directory's base changes. If the group has another directory there, what was left in the former one is not that one's. */
 export function noteIfSucceeded({ trees }: Workspace, row: Row): void {
-  if (isSucceeded(row)) markBelow(trees, row.path, ({ remote }) => remote);
+  const hasKeptMark = row.marks.wasIn !== undefined && row.local?.kind === 'directory';
+  if (isSucceeded(row) || hasKeptMark) markBelow(trees, row.path, ({ remote }) => remote);
+}
+
+/** Call it before a row loses its local entry. If that is only because a directory above is ignored now, that one keeps the mark `wasIn`. */
+export function keepMarkIfIgnored({ trees, policy }: Workspace, { path, marks: { wasIn } }: Row): void {
+  const ignored = wasIn && ancestorsOf(path, trees).find((above) => policy.ignoredBy(above.path, true) !== null);
+  if (ignored?.local && !ignored.marks.wasIn) trees.update(ignored.path, { marks: { ...ignored.marks, wasIn } });
 }
 
 /** The user has renamed this directory, and it is about to get the group's name instead. What the user has put there was not meant for that one. */
