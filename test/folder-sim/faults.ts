@@ -77,6 +77,13 @@ function onNamedAgain(sim: Sim, computer: Computer): void {
   for (const [, node] of filesOn(computer)) sim.deletions.onFileChanged(computer, node);
 }
 
+/** Whether the group has the text from a copy on this computer, which has kept it, and has another file at this path. */
+function isOnlyCopyListed({ trackers }: Sim, computer: Computer, path: string, text: string): boolean {
+  const hashAt = (diskPath: string) => trackers.entryAt(diskPath.normalize())?.hash;
+  const isListedCopy = ([other, node]: [string, Node]) => node.text === text && hashAt(other) === hashOf(text);
+  return hashAt(path) !== hashOf(text) && visibleEntries(computer).some(isListedCopy);
+}
+
 export const FAULTS = {
   kill: (_, computer) => computer.kill(),
   killSoon: (sim, computer) => {
@@ -91,7 +98,7 @@ export const FAULTS = {
     for (const [node, text] of computer.fs.cutPower(sim.prng)) {
       const path = visibleEntries(computer).find(([, other]) => other === node)?.[0];
       if (path === undefined) continue;
-      if (sim.trackers.received.has(hashOf(text))) {
+      if (sim.trackers.received.has(hashOf(text)) && !isOnlyCopyListed(sim, computer, path, text)) {
         sim.fail(`invariant 4: a power cut took ${text} from ${computer.name}'s ${path} after the group had it`);
       }
       // The user's own unflushed write is gone. What is left counts as that user's edit.

@@ -172,6 +172,7 @@ const FOUND = {
   8671143: 'a deselected directory is renamed and removed while a missing file in it is unsettled',
   10673142: "a file in an ignored directory enters no link of its parent's successor",
   12674142: 'a file from an earlier directory is ignored with its directory for a while, and enters no link',
+  10676399: 'a power cut empties an unpublished file whose copy was published',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
 };
 for (const [seed, name] of Object.entries(FOUND))
