@@ -18,6 +18,8 @@ import { isAccessible, visit } from '../../web/visit.ts';
 const test = suite('the viewer');
 const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;
 const PHONE = { viewport: { width: 390, height: 780 }, hasTouch: true, ignoreHTTPSErrors: true };
+/** A sandboxed frame otherwise moves to a process of its own, and a call into it at that moment can wait for ever. Its sandbox stays. */
+const IN_PROCESS_FRAMES = ['--disable-site-isolation-trials'];
 const ODD = 'Größe #1 + 50% & more?.txt';
 
 const world = new World({ trackerCount: 1 });
@@ -104,7 +106,7 @@ test.before(async () => {
   let b: Folder;
   [gateway, browser, [a, b]] = await Promise.all([
     Gateway.of(world),
-    openBrowser(findBrowser()!),
+    openBrowser(findBrowser()!, IN_PROCESS_FRAMES),
     scene.pair({ a: 'a' }),
   ]);
   const studio = await browser.newPage();
