@@ -209,6 +209,26 @@ runSideBySide('purge', [
     },
   },
   {
+    name: 'a purged file of an item waits when an offline member has renamed the item',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      const content = { 'conf/keys': secretOf(scene), 'conf/plan': 'stays' };
+      a.write(content);
+      await a.member.ok('upload_file', a.path('conf'), a.group);
+      await expectEverywhere([await a.sync(), await b.sync()], content);
+      await settle(a, b);
+      await b.ok('sync', '--pause');
+      b.rename('conf', 'mine');
+      a.remove('conf/keys');
+      await until('the item is unpacked', async () => (await a.listed()).includes('conf/plan'));
+      await a.ok('purge', 'conf/keys', '--yes');
+      await b.ok('sync', '--resume');
+      await b.untilTrouble('mine/keys', /purged/);
+      await a.untilHas('mine/plan', 'stays');
+      assert.equal([(await a.listed()).includes('mine/keys'), b.read('mine/keys')], [false, secretOf(scene)]);
+    },
+  },
+  {
     name: 'a daemon of 0.3.0 does not publish it again, and keeps it in its archive until its upgrade',
     async run(scene) {
       const [a] = await leak(scene, scene.bob);
