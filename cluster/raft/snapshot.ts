@@ -24,6 +24,8 @@ export function onSnapshotSent(s: RaftState, to: NodeId, index: Index, ok: boole
   const peer = s.peers.get(to);
   if (peer === undefined || peer.state !== 'snapshot' || index < peer.snapshotIndex) return;
   if (ok) {
+    // The logs meet at the snapshot that was sent. The index that was asked for may be purged by now.
+    peer.snapshotIndex = index;
     peer.snapshotTaken = true;
     return;
   }

@@ -238,6 +238,22 @@ test('a newer snapshot may be sent than was asked for', () => {
   );
 });
 
+test('a newer snapshot that was sent instead is not sent again while its acknowledgement is on the way', () => {
+  const c = laggard();
+  const request = requested(c);
+  c.propose(1, 'more');
+  c.settle();
+  c.compact(1);
+  c.node(1).outputs = [];
+  c.streamSnapshot(request);
+  c.drop();
+  c.run(4);
+  assert.equal(requests(c.node(1).outputs), []);
+  c.propose(1, 'after');
+  c.settle();
+  assert.equal(c.node(3).state, c.node(1).state);
+});
+
 test('a follower that does not answer is not sent a snapshot', () => {
   const c = laggard();
   c.run(30, [1, 2]);

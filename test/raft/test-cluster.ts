@@ -247,7 +247,7 @@ export class TestCluster {
     const { meta, snapshotState } = this.node(request.from).store;
     this.node(request.to).store.received.set(meta.index, snapshotState);
     this.deliver({ ...request, snapshot: meta });
-    this.step(request.from, { type: 'snapshot_sent', to: request.to, index: request.snapshot.index, ok: true });
+    this.step(request.from, { type: 'snapshot_sent', to: request.to, index: meta.index, ok: true });
   }
 
   leader(): TestNode | null {
