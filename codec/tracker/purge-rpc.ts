@@ -31,6 +31,8 @@ const verdictSchema = v.strictObject({
   at_path: v.boolean(),
   /** For a content that the trackers do not know: the Unix ms of the latest purge of its file, which may have moved with a directory. Else 0. */
   path_purged_at: countSchema,
+  /** Only with `by_mark`, for a content that the trackers do not know: a purged bundle or file had the path of a directory above. */
+  in_bundle: v.optional(v.literal(true)),
 });
 export type PurgeVerdict = v.InferOutput<typeof verdictSchema>;
 

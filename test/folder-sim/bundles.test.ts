@@ -2,9 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMIT_STEPS_USUAL } from '../../codec/tracker/tree-rpc.ts';
+import { ADD_ORIGINS } from '../../daemon/folder/engine/store/schema.ts';
 import { ok } from '../state/world.ts';
 import { uploadBundle } from './bundles.ts';
 import { hashOf } from './ledger.ts';
+import { makeLink, standing } from './links.ts';
 import { removePath } from './people.ts';
 import { takeSnapshot } from './rewinds.ts';
 import { type Desk, type Script, scripted } from './script.ts';
@@ -796,6 +798,134 @@ play('a purge reaches a file of an archived item that never was an entry of its 
   assert.ok(bob.archived().includes(secret) && sim.purges.purge('s/a'));
   await sim.rest();
   assert.not(bob.archived().includes(secret));
+});
+
+/** What happens in the group before and after the purge, and the purged path. Bob's copy is `p/s`. */
+const PURGES: Record<string, [before: string, path: string, after?: string]> = {
+  purged: ['', 'p/s'],
+  'purged with its parent': ['', 'p'],
+  'renamed and purged': ['mv p/s t', 't'],
+  'purged in a renamed parent': ['mv p q', 'q/s'],
+  'purged and succeeded': ['', 'p/s', 'put p/s/a'],
+};
+for (const [name, [before, path, after]] of Object.entries(PURGES))
+  for (const isForgotten of [false, true])
+    play(
+      `a first sync withholds an old copy of an item that was ${name} (forgotten: ${isForgotten})`,
+      async (script) => {
+        const { sim, ann, bob } = script;
+        sh(ann, 'mv s p/s');
+        await sim.rest();
+        const secrets = FILES.split(' ').map((file) => bob.content()[`p/${file}`]);
+        const shared = () => secrets.filter((text) => Object.values(ann.content()).includes(text));
+        bob.computer.reinstall();
+        sh(bob, 'put p/own');
+        if (before) sh(ann, before);
+        await sim.rest();
+        assert.ok(removePath(sim, path));
+        await sim.rest();
+        if (isForgotten) sim.trackers.forgetVersions();
+        assert.ok(sim.purges.purge(path));
+        if (after) sh(ann, after);
+        await sim.rest();
+        bob.computer.start();
+        await sim.rest();
+        assert.equal([shared(), ann.content()['p/own']], [[], 'bob p/own']);
+        assert.match(troubleOf(bob), /p\/s\/b: It may be an old copy.*--confirm/);
+        assert.ok(sim.purges.attend(bob.computer));
+        await sim.rest();
+        assert.equal([ann.content()['p/s/b'], bob.status().status], [secrets[1], 'up_to_date']);
+      },
+    );
+
+for (const isCopyAlready of [false, true])
+  play(`an old copy is withheld as a new item's conflict copy (already: ${isCopyAlready})`, async (script) => {
+    const { sim, bob, group } = script;
+    bob.computer.reinstall();
+    if (isCopyAlready) bob.computer.fs.rename('s', 's (bob 2023-11-14)');
+    assert.ok(removePath(sim, 's') && sim.purges.purge('s') && uploadBundle(sim, 's'));
+    await sim.rest();
+    bob.computer.start();
+    await sim.rest();
+    assert.is(group(), 's');
+    assert.match(troubleOf(bob), 's (bob 2023-11-14)/b: It may be an old copy');
+  });
+
+play('a first sync publishes new files where a directory of files was purged', async ({ sim, ann, bob, group }) => {
+  bob.computer.reinstall();
+  for (const commands of ['put d/a', 'rm d']) {
+    sh(ann, commands);
+    await sim.rest();
+  }
+  assert.ok(sim.purges.purge('d'));
+  sh(bob, 'rm s; put d/a; put d/b');
+  bob.computer.start();
+  await sim.rest();
+  assert.is(group(), 'd/a d/b s');
+});
+
+play("a folder that knows of an item's purge publishes new files under its name", async ({ sim, bob, group }) => {
+  assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
+  await sim.rest();
+  sh(bob, 'put s/a');
+  bob.computer.fs.modify(bob.computer.fs.find('s/a'), { mtimeMs: 1 });
+  await sim.rest();
+  assert.is(group(), 's/a');
+});
+
+for (const edit of ['put s/b', 'put s/c/new', 'mv s/a s/moved']) {
+  for (const isForgotten of [false, true])
+    play(`"${edit}" in a removed item enters no later directory's link (forgotten: ${isForgotten})`, async (script) => {
+      const { sim, ann, bob } = script;
+      bob.computer.kill();
+      sh(bob, edit);
+      for (const commands of ['rm s', 'put s/c/public']) {
+        sh(ann, commands);
+        await sim.rest();
+      }
+      if (isForgotten) sim.trackers.forgetVersions();
+      const id = makeLink(sim, 's', 'newest');
+      bob.computer.start();
+      await sim.rest();
+      assert.equal([edit.split(' ').at(-1) in ann.content(), standing(sim, id)], [true, 'ended']);
+    });
+
+  play(`"${edit}" in an item keeps the link of the directory that it was unpacked to`, async ({ sim, ann, bob }) => {
+    bob.computer.kill();
+    sh(bob, edit);
+    sh(ann, 'put s/c/public');
+    await sim.rest();
+    const id = makeLink(sim, 's', 'newest');
+    bob.computer.start();
+    await sim.rest();
+    assert.equal([edit.split(' ').at(-1) in ann.content(), standing(sim, id)], [true, 's']);
+  });
+}
+
+for (const edit of ['', 'rm s/a'])
+  play(`a removed item with "${edit}" has nothing for a later directory, whose link stays`, async (script) => {
+    const { sim, ann, bob, group } = script;
+    bob.computer.kill();
+    if (edit) sh(bob, edit);
+    for (const commands of ['rm s', 'put s/public']) {
+      sh(ann, commands);
+      await sim.rest();
+    }
+    const id = makeLink(sim, 's', 'newest');
+    bob.computer.start();
+    await sim.rest();
+    assert.equal([group(), standing(sim, id)], ['s/public', 's']);
+  });
+
+play('a copy out of an item that release 0.4.0 has hashed waits after its purge', async ({ sim, bob, group }) => {
+  bob.computer.kill();
+  bob.computer.database.exec(`DELETE FROM path_records WHERE kind = 'origin'; ${ADD_ORIGINS}`);
+  bob.write({ copy: bob.content()['s/a']! });
+  assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
+  bob.computer.start();
+  await sim.rest();
+  assert.is(group(), '');
+  assert.match(troubleOf(bob), /^copy: .*purged/);
 });
 
 test.run();

@@ -140,9 +140,10 @@ export class Purges {
   /** The user publishes the files that the status names as purged. @returns whether there are any. */
   attend(computer: Computer): boolean {
     const { engine } = computer;
-    const waiting = visibleEntries(computer).filter(([path]) =>
-      engine?.view.rows.get(path.normalize()).problem?.message.startsWith(MESSAGES.purged),
-    );
+    const waiting = visibleEntries(computer).filter(([path]) => {
+      const message = engine?.view.rows.get(path.normalize()).problem?.message;
+      return [MESSAGES.purged, MESSAGES.inPurgedBundle].some((text) => message?.startsWith(text));
+    });
     if (waiting.length === 0 || computer.isCommanded) return false;
     // The engine of a watch takes the same answer, for which its user has `mt upload_file`.
     return computer.command(async (own) => {

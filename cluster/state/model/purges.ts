@@ -9,7 +9,7 @@ const PURGES = {
   name: 'purges',
   columns: {
     tree: 'count',
-    /** A manifest hash in hex, or only its mark (past-contents.ts) if no more of it was known. '' for the path that the owner named. */
+    /** A manifest hash in hex, or only its mark (past-contents.ts) if no more of it was known. '' for the path that the owner named. Or ANY_CONTENT. */
     hash: 'text',
     path: 'text',
     /** Unix ms. */
@@ -18,6 +18,12 @@ const PURGES = {
   local: {},
   indexes: { key: 'tree, hash, path' },
 } as const;
+
+/**
+ * In place of a hash, since rules 5: some content was purged at the path. A bundle's files are known only by that. Plain files get this row
+ * too, because whether a content is a bundle is not replicated.
+ */
+export const ANY_CONTENT = '*';
 
 export class Purges {
   readonly table: Table<typeof PURGES>;

@@ -11,6 +11,7 @@ import { quotedName } from '../base/quoting.ts';
 import type { Actor, Payloads } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
 import { ENTRY_KINDS, type Entry, type File } from '../model/entry.ts';
+import { ANY_CONTENT } from '../model/purges.ts';
 import type { Group, User } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
@@ -24,6 +25,9 @@ import { deletedAt } from './trash.ts';
 const TWINS_EXAMINED_MAX = 50;
 /** The paths of one step, which its preview may name twice each. */
 const PATHS_LENGTH_MAX = 48 * 1024;
+
+/** Since these rules, a purge also stores the rows ANY_CONTENT. */
+const ANY_CONTENT_SINCE = 5;
 
 /** What is known of one deleted path. */
 export interface PurgedPlace {
@@ -142,6 +146,8 @@ function describe(state: State, place: Place, root: string): PurgedPlace {
   const knownMarks = new Set(known.flatMap((one) => (one.path === path ? pastMarkOf(one.hash) : [])));
   const marks = marksOf(state.entries.current(place)?.past ?? '').filter((mark) => !knownMarks.has(mark));
   const all = [...known, ...marks.map((hash) => ({ hash, path }))];
+  if (state.version >= ANY_CONTENT_SINCE)
+    all.push(...all.flatMap((one) => (one.hash === NO_CONTENT ? [] : { hash: ANY_CONTENT, path: one.path })));
   const contents = [...new Map(all.map((one) => [`${one.hash} ${one.path}`, one])).values()];
   return { path, versions, spans, contents, isFile: ids.size > 0 || contents.some(({ hash }) => hash !== NO_CONTENT) };
 }
@@ -193,9 +199,19 @@ export function checkPurged(
       purged: purged || origins.some(({ entry }) => isPurgedFrom(state, entry, hash)),
       at_path,
       path_purged_at: origins.length > 0 ? Math.min(...times) : state.purges.timeOf(group, path),
+      ...(params.by_mark && isInPurgedBundle(state, group, directories, path) && { in_bundle: true as const }),
     };
   });
   return { verdicts };
+}
+
+/** Whether a purged content, which may be a bundle, had the path of a directory above, also before one of its own parents was renamed. */
+function isInPurgedBundle(state: State, group: Group, directories: FormerDirectories, path: string): boolean {
+  for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
+    const later = directories.at(parentOf(above)).map(({ dir }) => dir.prefix + lastName(above));
+    if ([...new Set([above, ...later])].some((one) => state.purges.timeAt(group, ANY_CONTENT, one) > 0)) return true;
+  }
+  return false;
 }
 
 /** A lost content may have been purged under its file's later name, when only its mark was left. */

@@ -93,6 +93,17 @@ interface LostEntry extends Pick<Remote, 'kind' | 'content' | 'publisher'> {
   readonly above?: readonly number[] | undefined;
 }
 
+/** Whether a local content waits for the user's confirmation, as of the purge that the folder saw at that Unix ms. */
+interface PurgeCheck {
+  readonly content: string;
+  readonly seenAtMs: number;
+  readonly waits: boolean;
+  /** It is a bundle, and only some of its files were purged. */
+  readonly isPart?: true;
+  /** Only its path suggests that it was purged. */
+  readonly isGuess?: true;
+}
+
 export interface Marks {
   /** The last name as the disk spells it, if that is not NFC. */
   readonly spelling?: string | undefined;
@@ -148,10 +159,7 @@ export interface Marks {
   readonly confirmed?: string | undefined;
   /** The new entry waits until the user repairs those .gitignore files, or confirms. */
   readonly unapplied?: Unapplied | 'confirmed' | undefined;
-  /** Whether this local content waits for the user's confirmation, as of the purge that the folder saw at that Unix ms. */
-  readonly purge?:
-    | { readonly content: string; readonly seenAtMs: number; readonly waits: boolean; readonly isPart?: true }
-    | undefined;
+  readonly purge?: PurgeCheck | undefined;
   /** An office program had an earlier version open when this one arrived, so what it saves is a conflict. */
   readonly replacedWhileOpen?: true | undefined;
   /** An ignored part of a bundle that is being unpacked. It is published if it equals its base, which is the bundle's content. */

@@ -229,6 +229,26 @@ runSideBySide('purge', [
     },
   },
   {
+    name: 'a first sync on an old copy of a purged item publishes its files only when the user confirms',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      const content = { 'conf/keys': secretOf(scene), 'conf/plan': 'old' };
+      a.write(content);
+      await a.member.ok('upload_file', a.path('conf'), a.group);
+      await expectEverywhere([await a.sync()], content);
+      await removeAndPurge(a, 'conf');
+      b.write({ ...content, own: 'new' });
+      await b.sync();
+      await b.untilTrouble('conf/keys', /old copy.*purged.*--confirm/);
+      await a.untilHas('own', 'new');
+      assert.equal([a.read('conf/keys'), b.read('conf/keys')], [null, secretOf(scene)]);
+      b.remove('conf/keys');
+      await until('only the plan waits', async () => !JSON.stringify(await b.status()).includes('conf/keys'));
+      await b.ok('sync', '--confirm');
+      await expectEverywhere([a, b], { 'conf/plan': 'old', own: 'new' });
+    },
+  },
+  {
     name: 'a daemon of 0.3.0 does not publish it again, and keeps it in its archive until its upgrade',
     async run(scene) {
       const [a] = await leak(scene, scene.bob);

@@ -23,6 +23,7 @@ import { onUnpackingQueued, prepareUnpacking } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
 import { hasPurgedMember, inPurgedBundles } from '../workspace/bundle-origins.ts';
 import { noteIfReplaced, noteIfSucceeded } from '../workspace/replacements.ts';
+import { noteSucceededBundles } from './bundle-successors.ts';
 import { askAboutCopies } from './old-copies.ts';
 import type { Parts } from './parts.ts';
 
@@ -72,6 +73,7 @@ class Batch {
     const { space, publisher } = this.#parts;
     const state = this.#removals ? 'removing' : 'dirty';
     const rows = space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC');
+    await noteSucceededBundles(space, rows);
     await this.#reconcileEach(
       rows.map(({ path }) => path),
       state,

@@ -1,7 +1,9 @@
 // Asks the trackers whether unverified local entries are old copies, and gives each the base that follows from the answer. Entries are
 // unverified in a safe first sync, after a rejoin and after a restore of the trackers.
 
+import { pathProblem } from '../../../../codec/group-path.ts';
 import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
+import { originalOf } from '../../../system/conflict-name.ts';
 import {
   BUNDLED,
   hasContent,
@@ -17,6 +19,7 @@ import { baseAfterAsking } from '../../core/reconcile.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
+import { bundleSuccessorsOf } from './bundle-successors.ts';
 import type { Parts } from './parts.ts';
 
 interface Question {
@@ -35,7 +38,9 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
   await askAboutMembers(space, asked, questions, past);
   if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(space, questions, past);
   const revisions = await revisionsWhenListed(space, asked);
-  const unpacked = await unpackedInGroup(space, asked.filter(isUnpackedOnBoth));
+  const successors = await bundleSuccessorsOf(space, asked);
+  const mayBeUnpacked = (path: string): boolean => (successors.get(path) ?? 'other') !== 'other';
+  const doubtful = await inPurgedBundlePaths(space, asked);
   for (const [index, { path }] of asked.entries()) {
     const row = trees.get(path);
     const listedRevision = revisions.get(row.marks.listedAtMs) ?? 0;
@@ -48,18 +53,19 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
     const isPast = (past[index]! && !isChosen && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
     if (isPast) space.relyOn(space.diskPath(path), row.local?.kind === 'file');
     // The directory that succeeds a bundle may still have lost some of its files.
-    const lost = isPast && !unpacked.has(path) ? undefined : row.marks.lost;
+    const lost = isPast && !mayBeUnpacked(path) ? undefined : row.marks.lost;
     const answered = { unverified: undefined, listedAtMs: lost && row.marks.listedAtMs, formerIncoming: undefined };
     // A change has ended stop_share, and the new base would hide that change.
     const stopped = row.base && !isSame(row.local, row.base.local) ? undefined : row.marks.stopped;
     const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped, wasMissing: undefined };
     const base = baseAfterAsking(row, isPast, listedRevision);
     trees.update(path, { base, marks, state: 'dirty' });
+    if (!base && doubtful.has(path)) space.confirmations.onInPurgedBundle(asked[index]!);
   }
   // After the answers for the files below it, which would drop their new bases.
   for (const row of asked.map(({ path }) => trees.get(path)).filter(isUnpackedOnBoth)) {
     noteIfReplaced(space, row);
-    bundles.unbundle(row, unpacked.has(row.path));
+    bundles.unbundle(row, mayBeUnpacked(row.path));
   }
   if (asked.some(({ local }) => !local)) trees.wake(['moving']);
   guard.invalidate();
@@ -112,16 +118,25 @@ async function revisionsWhenListed(
   return revisions;
 }
 
-/** The paths at which the group's directory may have come from unpacking the base's bundle. One that began after the bundle's end has not. */
-async function unpackedInGroup({ trackers }: Workspace, rows: readonly Row[]): Promise<Set<string>> {
-  const paths = new Set<string>();
-  if (rows.length === 0) return paths;
-  const { retired_at } = await trackers.checkContents(rows.map(({ base }) => hashBytesOf(base!.local.content)));
-  for (const [index, { path, remote }] of rows.entries()) {
-    const ended = retired_at[index] && (await trackers.revisionAt(retired_at[index]));
-    if (!ended || remote!.began <= ended) paths.add(path);
-  }
-  return paths;
+/** The new files that lie where a purged bundle was. The trackers never knew its files, so any of these may be one. */
+async function inPurgedBundlePaths({ db, trackers }: Workspace, asked: readonly Row[]): Promise<Set<string>> {
+  // An empty file tells nothing.
+  const files = asked.filter(
+    ({ base, local, marks }) => local?.kind === 'file' && local.size > 0 && !base && !marks.lost,
+  );
+  if (db.progress.purged === undefined || files.length === 0) return new Set();
+  // A directory may become a conflict copy before all of its files were asked about.
+  const originalPathOf = (path: string): string => path.replace(/[^/]+(?=\/)/g, (name) => originalOf(name) ?? name);
+  const items = files.flatMap(({ path: own, local }) =>
+    [...new Set([own, originalPathOf(own)])]
+      .filter((path) => pathProblem(path) === null)
+      .map((path) => ({ own, item: { path, hash: hashBytesOf(local!.content) } })),
+  );
+  const verdicts = await trackers.checkPurged(
+    items.map(({ item }) => item),
+    true,
+  );
+  return new Set(items.flatMap(({ own }, index) => (verdicts[index]!.in_bundle ? own : [])));
 }
 
 /** For a watch, a file without a base is an old copy only if it was purged. */

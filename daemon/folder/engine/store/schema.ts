@@ -125,6 +125,13 @@ export const END_DEFERRED_MOVE = `
     WHERE value -> 'deferredMove' IS NOT NULL;
 `;
 
+/** Version 2 knew the files of a bundle, but did not record that bundle as their origin (contents.ts). */
+export const ADD_ORIGINS = `
+  INSERT OR IGNORE INTO path_records
+    SELECT 'origin', member.value ->> 2, json_quote(lower(hex(hash))) FROM manifests, json_each(members) AS member
+    WHERE member.value ->> 1 = 'file';
+`;
+
 /** Each takes the database from the version that is its index to the next. */
 const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_1),
@@ -134,6 +141,7 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   },
   (sql) => {
     sql.exec(END_DEFERRED_MOVE);
+    sql.exec(ADD_ORIGINS);
     sql.exec(`CREATE INDEX entries_stalled ON entries (local ->> 1) WHERE ${STALLED}`);
   },
 ];

@@ -2,7 +2,8 @@
 //
 //   uncovered   another member has changed the .gitignore that covered it. It stays ignored (exclusions.ts)
 //   unapplied   it is new, and a .gitignore above it cannot be applied whole
-//   purged      the owner has purged its content, and it was here before the folder learned of that
+//   purged      the owner has purged its content, and it was here before the folder learned of that. Or it may be an old copy,
+//               and lies where a purged bundle was
 //
 // The last two are problems of their rows, and marks remember them, so that they follow the renames of other members.
 
@@ -84,6 +85,16 @@ export class Confirmations {
     trees.update(asked.path, { marks: { ...trees.get(asked.path).marks, purge }, state: 'dirty' });
   }
 
+  /** @param asked the row of a file that may be an old copy, and lies where a purged bundle was. */
+  onInPurgedBundle({ path, local }: Row): void {
+    const { trees, db } = this.#space;
+    const { marks } = trees.get(path);
+    const seenAtMs = db.progress.purgeSeenAtMs ?? 0;
+    trees.update(path, {
+      marks: { ...marks, purge: { content: local!.content, seenAtMs, waits: true, isGuess: true } },
+    });
+  }
+
   /** What the status names, apart from the rows' problems. */
   *troubles(): Generator<{ file: string; message: string }> {
     for (const { path, rule } of this.#exclusions.uncovered())
@@ -122,7 +133,8 @@ export class Confirmations {
     const isNew = !row.remote && !isLostCopy(row);
     if (typeof unapplied === 'object' && isNew && this.#exclusions.usesGitignore)
       return { cause: 'unapplied', text: MESSAGES.unapplied(this.#exclusions.flawAbove(row.path) ?? unapplied) };
-    return purge?.waits && purge.content === row.local?.content ? { cause: 'purged', text: MESSAGES.purged } : null;
+    if (!purge?.waits || purge.content !== row.local?.content) return null;
+    return { cause: 'purged', text: purge.isGuess ? MESSAGES.inPurgedBundle : MESSAGES.purged };
   }
 
   #needsCheck({ local, marks }: Row): boolean {

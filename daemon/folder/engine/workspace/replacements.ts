@@ -54,6 +54,11 @@ export function noteIfSucceeded({ trees }: Workspace, row: Row): void {
   if (isSucceeded(row) || hasKeptMark) markBelow(trees, row.path, ({ remote }) => remote);
 }
 
+/** The group's directory at this path did not come from the base's bundle. */
+export function noteBundleSucceeded({ trees }: Workspace, path: string): void {
+  markBelow(trees, path, ({ remote }) => remote);
+}
+
 /** Call it before a row loses its local entry. If that is only because a directory above is ignored now, that one keeps the mark `wasIn`. */
 export function keepMarkIfIgnored({ trees, policy }: Workspace, { path, marks: { wasIn } }: Row): void {
   const ignored = wasIn && ancestorsOf(path, trees).find((above) => policy.ignoredBy(above.path, true) !== null);

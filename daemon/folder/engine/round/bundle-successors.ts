@@ -1,0 +1,32 @@
+// Tells a directory that a member has unpacked from a bundle from one that only has a removed bundle's name. The feed shows both as a new
+// entry, so the trackers are asked when the bundle ended.
+import { isUnpackedOnBoth, type Row } from '../../core/entries.ts';
+import { hashBytesOf } from '../../ports/trackers.ts';
+import { noteBundleSucceeded } from '../workspace/replacements.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** `unknown`: the trackers have forgotten the bundle, or another path still has it. */
+type Successor = 'unpacked' | 'other' | 'unknown';
+
+/** By path, for the rows whose bundle is a directory both here and in the group. @throws MtError */
+export async function bundleSuccessorsOf(
+  { disk, trackers }: Workspace,
+  all: readonly Row[],
+): Promise<Map<string, Successor>> {
+  const rows = all.filter(isUnpackedOnBoth);
+  const successors = new Map<string, Successor>();
+  if (rows.length === 0) return successors;
+  disk.release();
+  const { retired_at } = await trackers.checkContents(rows.map(({ base }) => hashBytesOf(base!.local.content)));
+  for (const [index, { path, remote }] of rows.entries()) {
+    const ended = retired_at[index] && (await trackers.revisionAt(retired_at[index]));
+    successors.set(path, !ended ? 'unknown' : remote!.began <= ended ? 'unpacked' : 'other');
+  }
+  return successors;
+}
+
+/** Call it before the rows are reconciled. What the user has changed in a bundle must not enter a link to another directory. @throws MtError */
+export async function noteSucceededBundles(space: Workspace, rows: readonly Row[]): Promise<void> {
+  for (const [path, successor] of await bundleSuccessorsOf(space, rows))
+    if (successor !== 'unpacked') noteBundleSucceeded(space, path);
+}
