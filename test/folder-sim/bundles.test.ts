@@ -2,7 +2,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMIT_STEPS_USUAL } from '../../codec/tracker/tree-rpc.ts';
-import { ADD_ORIGINS } from '../../daemon/folder/engine/store/schema.ts';
 import { ok } from '../state/world.ts';
 import { uploadBundle } from './bundles.ts';
 import { hashOf } from './ledger.ts';
@@ -851,6 +850,37 @@ for (const isCopyAlready of [false, true])
     assert.match(troubleOf(bob), 's (bob 2023-11-14)/b: It may be an old copy');
   });
 
+const DETOURS: Record<string, (bob: Desk) => Promise<void>> = {
+  'a rename': async (bob) => sh(bob, 'mv s/a z'),
+  'a rule for its directory': (bob) =>
+    bob.configure({ localRules: ['s'] }).then(() => bob.configure({ localRules: [] })),
+  'a rule for a file': (bob) => bob.configure({ localRules: ['a'] }).then(() => bob.configure({ localRules: [] })),
+  'another mode': (bob) => bob.configure({ mode: 'receive' }).then(() => bob.configure({ mode: 'two-way' })),
+};
+for (const [name, detour] of Object.entries(DETOURS))
+  play(`an old copy of a purged item still waits after ${name}`, async ({ sim, bob, group }) => {
+    bob.computer.reinstall();
+    assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
+    bob.computer.start();
+    await sim.rest();
+    await detour(bob);
+    await sim.rest();
+    assert.equal([group(), bob.status().troubles.length], ['', 3]);
+  });
+
+play('a copy of such a file is published once the group has that content', async ({ sim, bob, group }) => {
+  bob.computer.reinstall();
+  assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
+  bob.computer.start();
+  await sim.rest();
+  assert.ok(sim.purges.attend(bob.computer));
+  await sim.rest();
+  bob.write({ copy: bob.content()['s/a']! });
+  bob.computer.fs.modify(bob.computer.fs.find('copy'), { mtimeMs: 1 });
+  await sim.rest();
+  assert.is(group(), `copy ${FILES}`);
+});
+
 play('a first sync publishes new files where a directory of files was purged', async ({ sim, ann, bob, group }) => {
   bob.computer.reinstall();
   for (const commands of ['put d/a', 'rm d']) {
@@ -902,6 +932,42 @@ for (const edit of ['put s/b', 'put s/c/new', 'mv s/a s/moved']) {
   });
 }
 
+/** Ways for another directory to get the item's name, although it began before the item ended. */
+for (const steps of [
+  ['put t/public', 'rm s', 'mv t s'],
+  ['mv s t', 'put s/public', 'rm t'],
+  ['mv s t', 'put s/public', 'put t/a'],
+])
+  play(`a new file in an item enters no link after "${steps.join('; ')}"`, async ({ sim, ann, bob }) => {
+    bob.computer.kill();
+    sh(bob, 'put s/new');
+    for (const commands of steps) {
+      sh(ann, commands);
+      await sim.rest();
+    }
+    const id = makeLink(sim, 's', 'newest');
+    bob.computer.start();
+    await sim.rest();
+    assert.ok(Object.values(ann.content()).includes('bob s/new'));
+    assert.is(standing(sim, id), 's/new' in ann.content() ? 'ended' : 's');
+  });
+
+play("a former keeper's own file enters no link of a later directory", async ({ sim, ann, bob }) => {
+  await bob.configure({ mode: 'receive' });
+  bob.computer.kill();
+  sh(bob, 'put s/new');
+  for (const commands of ['rm s', 'put s/public']) {
+    sh(ann, commands);
+    await sim.rest();
+  }
+  const id = makeLink(sim, 's', 'newest');
+  bob.computer.start();
+  await sim.rest();
+  assert.is(standing(sim, id), 's');
+  await bob.configure({ mode: 'two-way' });
+  assert.equal(['s/new' in ann.content(), standing(sim, id)], [true, 'ended']);
+});
+
 for (const edit of ['', 'rm s/a'])
   play(`a removed item with "${edit}" has nothing for a later directory, whose link stays`, async (script) => {
     const { sim, ann, bob, group } = script;
@@ -919,7 +985,9 @@ for (const edit of ['', 'rm s/a'])
 
 play('a copy out of an item that release 0.4.0 has hashed waits after its purge', async ({ sim, bob, group }) => {
   bob.computer.kill();
-  bob.computer.database.exec(`DELETE FROM path_records WHERE kind = 'origin'; ${ADD_ORIGINS}`);
+  bob.computer.database.exec(
+    `DELETE FROM path_records WHERE kind = 'origin'; DROP INDEX entries_stalled; PRAGMA user_version = 2`,
+  );
   bob.write({ copy: bob.content()['s/a']! });
   assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
   bob.computer.start();

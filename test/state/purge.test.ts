@@ -257,4 +257,18 @@ test('after any history, a purge takes every version of the path and changes no 
   assert.ok(purgedCount > 20, `${purgedCount} versions`);
 });
 
+for (const rules of [4, 5])
+  test(`only rules 5 remember that a path below a purged content may be its file (${rules})`, () => {
+    const { world, had, purge, verdictOf } = team(rules);
+    had('d/item', 'whole');
+    ok(purge('d/item'));
+    const items = ['d/item/a', 'd/item/sub/a', 'd/other/a'].map((path) => ({ path, hash: hashOf('part') }));
+    const { verdicts } = checkPurged(world.state, world.actor('bob'), { ...G, items, by_mark: true });
+    assert.equal(
+      verdicts.map(({ in_bundle }) => in_bundle === true),
+      [rules === 5, rules === 5, false],
+    );
+    assert.not('in_bundle' in verdictOf('d/item/a', 'part'), 'a daemon of 0.4.0 would refuse the field');
+  });
+
 test.run();

@@ -94,13 +94,13 @@ interface LostEntry extends Pick<Remote, 'kind' | 'content' | 'publisher'> {
 }
 
 /** Whether a local content waits for the user's confirmation, as of the purge that the folder saw at that Unix ms. */
-interface PurgeCheck {
+export interface PurgeCheck {
   readonly content: string;
   readonly seenAtMs: number;
   readonly waits: boolean;
   /** It is a bundle, and only some of its files were purged. */
   readonly isPart?: true;
-  /** Only its path suggests that it was purged. */
+  /** Only the path at which it was found suggests that it was purged. */
   readonly isGuess?: true;
 }
 

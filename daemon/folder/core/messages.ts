@@ -72,8 +72,7 @@ export const MESSAGES = {
   unapplied: ({ flaw }: { readonly flaw: string }): string =>
     `The group does not have it, and it may be meant to be ignored: ${flaw}. It is judged again when you save that file as readable UTF-8 text`,
   purged: 'Its content was purged from the group',
-  inPurgedBundle:
-    'It may be an old copy, because a directory above it has the name of an item or a file that was purged',
+  inPurgedBundle: 'It may be an old copy, because it was found in a directory with the name of a purged item or file',
   waitsForConfirm: (groupId: string): string =>
     `To publish it: mt sync ${groupId} --confirm. To keep it here, add a rule with mt ignore --local`,
   waitsInWatch: 'To publish it, name it with mt upload_file. To keep it here, add a rule with mt ignore --local',

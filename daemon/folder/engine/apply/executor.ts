@@ -292,7 +292,7 @@ export class Executor {
   #makeConflictCopy(row: Row, isUnshared: boolean): void {
     const { trees } = this.#space;
     const path = freeConflictName(this.#space, row.path);
-    const { deselected, lost, preexisting, purge, unapplied, wasIn, withheld } = row.marks;
+    const { deselected, lost, preexisting, unapplied, wasIn, withheld } = row.marks;
     const stopped = hasContent(row.local) && isAsStopped(row) ? stopStamp(row.local!) : undefined;
     // With the base of a removed bundle, only the edited files stay in the copy.
     this.#move(row, path, row.local!.kind === 'directory' && isBundleSupplanted(row));
@@ -301,7 +301,6 @@ export class Executor {
         deselected,
         lost,
         preexisting,
-        purge: purge?.isGuess && purge,
         stopped,
         unapplied,
         wasIn,

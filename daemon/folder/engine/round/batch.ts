@@ -21,7 +21,7 @@ import { attempt } from '../apply/attempt.ts';
 import { adoptMove } from '../apply/rebase.ts';
 import { onUnpackingQueued, prepareUnpacking } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
-import { hasPurgedMember, inPurgedBundles } from '../workspace/bundle-origins.ts';
+import { hasPurgedMember, inPurgedBundles, suspectedOf } from '../workspace/bundle-origins.ts';
 import { noteIfReplaced, noteIfSucceeded } from '../workspace/replacements.ts';
 import { noteSucceededBundles } from './bundle-successors.ts';
 import { askAboutCopies } from './old-copies.ts';
@@ -212,11 +212,14 @@ class Batch {
     const verdicts = await trackers.checkPurged(items, true);
     const hashes = this.#suspects.map(({ local }) => local!.content);
     const bundled = await inPurgedBundles(this.#parts.space, hashes);
+    const suspected = await suspectedOf(this.#parts.space, hashes);
     for (const [index, row] of this.#suspects.entries()) {
       const { kind, content } = row.local!;
       const isWhole = verdicts[index]!.purged || bundled.has(content);
       const isPart = !isWhole && kind === 'bundle' && (await hasPurgedMember(this.#parts.space, content));
-      confirmations.onChecked(row, { ...verdicts[index]!, purged: isWhole || isPart }, isPart);
+      const isGuess = !isWhole && suspected.has(content);
+      const verdict = { ...verdicts[index]!, purged: isWhole || isPart || isGuess };
+      confirmations.onChecked(row, verdict, { ...(isPart && { isPart }), ...(isGuess && { isGuess }) });
       if (isPart) this.#parts.scanner.request(row.path, true);
     }
   }
@@ -248,7 +251,9 @@ class Batch {
 
   #rest(row: Row, { state, forget, rule }: Extract<Step, { op: 'rest' }>): void {
     const isAgreed = state === 'synced' && isSame(row.local, row.remote);
-    const marks = forget ? { spelling: row.marks.spelling, rule } : { ...row.marks, rule, ...(isAgreed && NO_DOUBT) };
+    // A keeper's own file has no base either, and may be published after a change of the mode.
+    const kept = { spelling: row.marks.spelling, wasIn: row.local ? row.marks.wasIn : undefined, rule };
+    const marks = forget ? kept : { ...row.marks, rule, ...(isAgreed && NO_DOUBT) };
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
     this.#parts.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });

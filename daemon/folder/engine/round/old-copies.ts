@@ -1,9 +1,7 @@
 // Asks the trackers whether unverified local entries are old copies, and gives each the base that follows from the answer. Entries are
 // unverified in a safe first sync, after a rejoin and after a restore of the trackers.
 
-import { pathProblem } from '../../../../codec/group-path.ts';
 import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
-import { originalOf } from '../../../system/conflict-name.ts';
 import {
   BUNDLED,
   hasContent,
@@ -17,6 +15,7 @@ import {
 import { isCurrentElsewhere } from '../../core/moves.ts';
 import { baseAfterAsking } from '../../core/reconcile.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
+import { suspectOldMembers } from '../workspace/bundle-origins.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { bundleSuccessorsOf } from './bundle-successors.ts';
@@ -40,7 +39,10 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
   const revisions = await revisionsWhenListed(space, asked);
   const successors = await bundleSuccessorsOf(space, asked);
   const mayBeUnpacked = (path: string): boolean => (successors.get(path) ?? 'other') !== 'other';
-  const doubtful = await inPurgedBundlePaths(space, asked);
+  await suspectOldMembers(
+    space,
+    asked.filter((_, index) => !past[index]),
+  );
   for (const [index, { path }] of asked.entries()) {
     const row = trees.get(path);
     const listedRevision = revisions.get(row.marks.listedAtMs) ?? 0;
@@ -60,7 +62,6 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
     const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped, wasMissing: undefined };
     const base = baseAfterAsking(row, isPast, listedRevision);
     trees.update(path, { base, marks, state: 'dirty' });
-    if (!base && doubtful.has(path)) space.confirmations.onInPurgedBundle(asked[index]!);
   }
   // After the answers for the files below it, which would drop their new bases.
   for (const row of asked.map(({ path }) => trees.get(path)).filter(isUnpackedOnBoth)) {
@@ -116,27 +117,6 @@ async function revisionsWhenListed(
       revisions.set(marks.listedAtMs, await trackers.revisionAt(marks.listedAtMs - 1));
   }
   return revisions;
-}
-
-/** The new files that lie where a purged bundle was. The trackers never knew its files, so any of these may be one. */
-async function inPurgedBundlePaths({ db, trackers }: Workspace, asked: readonly Row[]): Promise<Set<string>> {
-  // An empty file tells nothing.
-  const files = asked.filter(
-    ({ base, local, marks }) => local?.kind === 'file' && local.size > 0 && !base && !marks.lost,
-  );
-  if (db.progress.purged === undefined || files.length === 0) return new Set();
-  // A directory may become a conflict copy before all of its files were asked about.
-  const originalPathOf = (path: string): string => path.replace(/[^/]+(?=\/)/g, (name) => originalOf(name) ?? name);
-  const items = files.flatMap(({ path: own, local }) =>
-    [...new Set([own, originalPathOf(own)])]
-      .filter((path) => pathProblem(path) === null)
-      .map((path) => ({ own, item: { path, hash: hashBytesOf(local!.content) } })),
-  );
-  const verdicts = await trackers.checkPurged(
-    items.map(({ item }) => item),
-    true,
-  );
-  return new Set(items.flatMap(({ own }, index) => (verdicts[index]!.in_bundle ? own : [])));
 }
 
 /** For a watch, a file without a base is an old copy only if it was purged. */

@@ -25,6 +25,7 @@ export class Contents {
   readonly #claims: Statement<unknown[]>;
   readonly #unclaim: Statement<unknown[]>;
   readonly #originOf: Statement<unknown[]>;
+  readonly #isSuspected: Statement<unknown[]>;
   /** Read once, since it takes a scan of the table. */
   #bundles: Set<string> | null = null;
 
@@ -42,6 +43,7 @@ export class Contents {
     this.#claim = sql.prepare('INSERT OR IGNORE INTO claims VALUES (?)');
     this.#claims = sql.prepare('SELECT hash FROM claims LIMIT ? + 0').pluck();
     this.#originOf = sql.prepare(`SELECT value ->> '$' FROM path_records WHERE kind = 'origin' AND path = ?`).pluck();
+    this.#isSuspected = sql.prepare(`SELECT 1 FROM path_records WHERE kind = 'suspect' AND path = ?`);
     this.#unclaim = sql.prepare('DELETE FROM claims WHERE hash = ?');
   }
 
@@ -92,6 +94,16 @@ export class Contents {
 
   originOf(hash: string): string | null {
     return (this.#originOf.get(hash) as string | undefined) ?? null;
+  }
+
+  /** Records that the content may come from a purged bundle. That is enough to withhold a file, but not to delete it. */
+  suspect(hash: string): void {
+    this.#db.begin();
+    this.#db.sql.prepare(`INSERT OR IGNORE INTO path_records VALUES ('suspect', ?, 'true')`).run(hash);
+  }
+
+  isSuspected(hash: string): boolean {
+    return this.#isSuspected.get(hash) !== undefined;
   }
 
   lacksMembers(hash: string): boolean {

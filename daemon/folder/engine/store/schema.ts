@@ -126,7 +126,7 @@ export const END_DEFERRED_MOVE = `
 `;
 
 /** Version 2 knew the files of a bundle, but did not record that bundle as their origin (contents.ts). */
-export const ADD_ORIGINS = `
+const ADD_ORIGINS = `
   INSERT OR IGNORE INTO path_records
     SELECT 'origin', member.value ->> 2, json_quote(lower(hex(hash))) FROM manifests, json_each(members) AS member
     WHERE member.value ->> 1 = 'file';

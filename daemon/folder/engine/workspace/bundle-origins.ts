@@ -1,6 +1,9 @@
 // Which bundle a file's content came from. The trackers know only the bundle's hash, so a purge of it would otherwise miss the files of a
 // bundle that was edited here: they would stay in the archive, or be published one by one.
 
+import { pathProblem } from '../../../../codec/group-path.ts';
+import { originalOf } from '../../../system/conflict-name.ts';
+import type { Row } from '../../core/entries.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -13,17 +16,50 @@ export function noteBundleOrigins({ contents }: Workspace, bundle: string): void
 }
 
 /** Those of the contents that came from a purged bundle, and that the group does not know by themselves. @throws MtError */
-export async function inPurgedBundles(
-  { contents, trackers }: Workspace,
-  hashes: readonly string[],
-): Promise<Set<string>> {
+export async function inPurgedBundles(space: Workspace, hashes: readonly string[]): Promise<Set<string>> {
+  const { contents, trackers } = space;
   const members = hashes.filter((hash) => contents.originOf(hash) !== null);
   if (members.length === 0) return new Set();
   const verdicts = await trackers.checkPurged(
     members.map((hash) => ({ path: null, hash: hashBytesOf(contents.originOf(hash)!) })),
   );
-  const { retired_at, pinned } = await trackers.checkContents(members.map(hashBytesOf));
-  return new Set(members.filter((_, index) => verdicts[index]!.purged && retired_at[index] === 0 && !pinned[index]));
+  return unknownOf(
+    space,
+    members.filter((_, index) => verdicts[index]!.purged),
+  );
+}
+
+/**
+ * For files that may be old copies, and whose bundle this folder never had. A new one that lies where a purged bundle was may be its file.
+ * That is recorded by content, so it outlasts renames, rules and modes. @throws MtError
+ */
+export async function suspectOldMembers({ contents, db, trackers }: Workspace, rows: readonly Row[]): Promise<void> {
+  if (db.progress.purged === undefined) return;
+  const files = rows.filter(({ base, local, marks }) => local?.kind === 'file' && !base && !marks.lost);
+  const asked = files.flatMap(({ path, local }) => pathsOf(path).map((one) => ({ path: one, hash: local!.content })));
+  const items = asked.map(({ path, hash }) => ({ path, hash: hashBytesOf(hash) }));
+  const verdicts = items.length > 0 ? await trackers.checkPurged(items, true) : [];
+  for (const [index, { hash }] of asked.entries()) if (verdicts[index]!.in_bundle) contents.suspect(hash);
+}
+
+/** A directory may become a conflict copy before all of its files were asked about. */
+function pathsOf(path: string): string[] {
+  const original = path.replace(/[^/]+(?=\/)/g, (name) => originalOf(name) ?? name);
+  return [...new Set([path, original])].filter((one) => pathProblem(one) === null);
+}
+
+/** Those of the contents that `suspectOldMembers` has recorded, and that the group does not know. @throws MtError */
+export function suspectedOf(space: Workspace, hashes: readonly string[]): Promise<Set<string>> {
+  return unknownOf(
+    space,
+    hashes.filter((hash) => space.contents.isSuspected(hash)),
+  );
+}
+
+async function unknownOf({ trackers }: Workspace, hashes: readonly string[]): Promise<Set<string>> {
+  if (hashes.length === 0) return new Set();
+  const { retired_at, pinned } = await trackers.checkContents(hashes.map(hashBytesOf));
+  return new Set(hashes.filter((_, index) => retired_at[index] === 0 && !pinned[index]));
 }
 
 /** Whether one of the bundle's files may have been purged, after another member unpacked the bundle. @throws MtError */

@@ -15,6 +15,7 @@ import {
   type Marks,
   mtimeMsOf,
   type Problem,
+  type PurgeCheck,
   type Row,
   type Unapplied,
 } from '../../core/entries.ts';
@@ -71,8 +72,8 @@ export class Confirmations {
     }
   }
 
-  /** @param asked the row for which `review` answered `ask`. @param isPart only some files of its bundle were purged. */
-  onChecked(asked: Row, { purged, at_path }: PurgeVerdict, isPart: boolean): void {
+  /** @param asked the row for which `review` answered `ask`. */
+  onChecked(asked: Row, { purged, at_path }: PurgeVerdict, how: Pick<PurgeCheck, 'isPart' | 'isGuess'>): void {
     const { trees, db } = this.#space;
     // The trackers would have called a lost copy an old one, unless the group had it after the purge, or the purge followed their answer.
     const waits = at_path ? !isLostCopy(asked) || db.progress.isPurgedSinceLoss === true : purged;
@@ -80,19 +81,9 @@ export class Confirmations {
       content: asked.local!.content,
       seenAtMs: db.progress.purgeSeenAtMs!,
       waits,
-      ...(isPart && { isPart }),
+      ...how,
     };
     trees.update(asked.path, { marks: { ...trees.get(asked.path).marks, purge }, state: 'dirty' });
-  }
-
-  /** @param asked the row of a file that may be an old copy, and lies where a purged bundle was. */
-  onInPurgedBundle({ path, local }: Row): void {
-    const { trees, db } = this.#space;
-    const { marks } = trees.get(path);
-    const seenAtMs = db.progress.purgeSeenAtMs ?? 0;
-    trees.update(path, {
-      marks: { ...marks, purge: { content: local!.content, seenAtMs, waits: true, isGuess: true } },
-    });
   }
 
   /** What the status names, apart from the rows' problems. */
