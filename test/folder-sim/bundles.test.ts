@@ -881,6 +881,22 @@ play('a copy of such a file is published once the group has that content', async
   assert.is(group(), `copy ${FILES}`);
 });
 
+for (const mode of ['two-way', 'receive'] as const)
+  play(`a confirmed old copy that a restore has lost returns from a ${mode} folder`, async ({ sim, bob, group }) => {
+    bob.computer.reinstall();
+    assert.ok(removePath(sim, 's') && sim.purges.purge('s'));
+    bob.computer.start();
+    await sim.rest();
+    sim.trackers.takeBackup();
+    assert.ok(sim.purges.attend(bob.computer));
+    await sim.rest();
+    await bob.configure({ mode });
+    sim.nowMs += 1_000;
+    assert.ok(sim.trackers.recover(true));
+    await sim.rest();
+    assert.is(group(), FILES);
+  });
+
 play('a first sync publishes new files where a directory of files was purged', async ({ sim, ann, bob, group }) => {
   bob.computer.reinstall();
   for (const commands of ['put d/a', 'rm d']) {

@@ -7,6 +7,7 @@ import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
 import {
   isAsBundled,
   isDelayedEviction,
+  isLostCopy,
   isSame,
   isUnpacking,
   lastingMarks,
@@ -217,7 +218,8 @@ class Batch {
       const { kind, content } = row.local!;
       const isWhole = verdicts[index]!.purged || bundled.has(content);
       const isPart = !isWhole && kind === 'bundle' && (await hasPurgedMember(this.#parts.space, content));
-      const isGuess = !isWhole && suspected.has(content);
+      // The group had a lost copy, so somebody has confirmed it.
+      const isGuess = !isWhole && !isLostCopy(row) && suspected.has(content);
       const verdict = { ...verdicts[index]!, purged: isWhole || isPart || isGuess };
       confirmations.onChecked(row, verdict, { ...(isPart && { isPart }), ...(isGuess && { isGuess }) });
       if (isPart) this.#parts.scanner.request(row.path, true);
