@@ -23,7 +23,7 @@ import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
 import { Debounce } from '../workspace/debounce.ts';
-import { keepMarkIfIgnored } from '../workspace/replacements.ts';
+import { keepMarkIfIgnored, renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Bundles } from './bundles.ts';
 import { Bursts } from './bursts.ts';
@@ -325,7 +325,8 @@ export class Scanner {
           ...this.#space.confirmations.markOfNew({ ...row, local }),
         }
       : marksOfMissing(row);
-    trees.update(row.path, { local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
+    const base = renumberedBase(this.#space, { ...row, local });
+    trees.update(row.path, { base, local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
   }
 
   /** Birth times advance in ticks of some milliseconds, so the directories of one copy or download share theirs. */

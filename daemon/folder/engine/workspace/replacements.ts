@@ -132,6 +132,17 @@ export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Wor
   db.progress.diskIdentity = now;
 }
 
+/**
+ * The base, with its new inode if it is a renumbered directory that has left this path in the group. The reconciler gives that only to
+ * entries that stay. Without it, a run that crashes after it has followed the group's move would not find the directory again.
+ */
+export function renumberedBase({ db }: Workspace, { base, local, remote }: Row): Row['base'] {
+  if (!db.progress.staleIdentities || remote || base?.local.kind !== 'directory' || local?.kind !== 'directory')
+    return base;
+  const isSameBirth = base.local.ctime === local.ctime && local.ctime !== NO_BIRTH;
+  return isSameBirth ? { ...base, local: { ...base.local, inode: local.inode } } : base;
+}
+
 /** Some systems report the change time in place of the birth time. */
 export function hasBirths(disk: Disk): boolean {
   const root = disk.stat('');
