@@ -165,10 +165,13 @@ export const FAULTS = {
     if (localRules.length === 0) sim.privacy.release();
     return JSON.stringify(localRules);
   }),
-  ignoreInGroup: ofPolicy(({ trackers, ledger }) => {
+  ignoreInGroup: ofPolicy(({ trackers, ledger, computers, ruleRenewedAt }) => {
     const had = trackers.hasRules;
     trackers.setRules(had ? [] : [RULED_NAME], had ? [RULED_NAME] : []);
     if (had) ledger.secrets.clear();
+    for (const computer of had ? [] : computers)
+      if (computer.engine?.view.progress.settings?.rules.includes(RULED_NAME))
+        ruleRenewedAt.set(computer, trackers.revision);
     return String(!had);
   }),
   keepPrivate: ofPolicy((sim, computer) => sim.privacy.keepPrivate(computer)),

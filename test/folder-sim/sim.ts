@@ -38,6 +38,11 @@ export class Sim {
   readonly links = new Links(this);
   /** By hash. */
   readonly bundles = new Map<string, Bundle>();
+  /**
+   * The revision that added the group's rule again, for a computer that had not yet seen its removal. That removal may be the last that it
+   * learns before a restore.
+   */
+  readonly ruleRenewedAt = new Map<Computer, number>();
   /** Computers whose users have changed nothing since everything was last in sync. */
   readonly passive = new Set<Computer>();
   /** Likewise, but the group may have lost files that they have. They publish those, and nothing else. */
@@ -78,8 +83,10 @@ export class Sim {
   }
 
   /** Whether a rule of its own or of the group ignores RULED_NAME, and no command is changing that. */
-  isRuled({ record, isCommanded }: Computer): boolean {
-    return !isCommanded && (record.localRules.includes(RULED_NAME) || this.trackers.hasRules);
+  isRuled(computer: Computer): boolean {
+    const { record, isCommanded, engine } = computer;
+    const isBehind = (engine?.view.progress.revision ?? 0) < (this.ruleRenewedAt.get(computer) ?? 0);
+    return !isCommanded && (record.localRules.includes(RULED_NAME) || (this.trackers.hasRules && !isBehind));
   }
 
   trace(line: string): void {
