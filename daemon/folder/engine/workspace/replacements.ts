@@ -48,10 +48,17 @@ function isSucceeded({ base, local, remote, marks }: Row): boolean {
   return base.remote.id !== remote.id;
 }
 
+/** Whether a new directory has the path of a group's directory that this disk has under another name, as when a rename was refused. */
+function isInPlaceOfOther(trees: Trees, { base, local, remote }: Row): boolean {
+  if (base || local?.kind !== 'directory' || remote?.kind !== 'directory' || !remote.id) return false;
+  return trees.withBaseId(remote.id).some((other) => !isSameFile(other.base!.local, local));
+}
+
 /** Call it before a directory's base changes. If the group has another directory there, what was left in the former one is not that one's. */
 export function noteIfSucceeded({ trees }: Workspace, row: Row): void {
   const hasKeptMark = row.marks.wasIn !== undefined && row.local?.kind === 'directory';
-  if (isSucceeded(row) || hasKeptMark) markBelow(trees, row.path, ({ remote }) => remote);
+  if (isSucceeded(row) || hasKeptMark || isInPlaceOfOther(trees, row))
+    markBelow(trees, row.path, ({ remote }) => remote);
 }
 
 /** The group's directory at this path did not come from the base's bundle. */
