@@ -175,6 +175,7 @@ const FOUND = {
   10676399: 'a power cut empties an unpublished file whose copy was published',
   1565106: "the user puts a copy at an ignored path from which the group's file then moves",
   2721407: 'another directory takes the name of one whose rename is being taken back, and enters no link',
+  9730128: 'a file is freed after the group has deleted it, and before it leaves the disk',
   1711200: "a power cut follows the group's move of a directory whose inodes were renumbered",
 };
 for (const [seed, name] of Object.entries(FOUND))

@@ -40,8 +40,8 @@ export class Loop {
   #needsRestart = true;
   #wokenAt = -1;
   #probeCount = 0;
-  /** A freed file may have been renamed or deleted between the user's command and its turn. */
-  #hasUncheckedFreed = false;
+  /** A freed file may have been renamed or deleted between the user's command and its turn, also in an earlier run. */
+  #hasUncheckedFreed = true;
 
   constructor(parts: Parts) {
     this.parts = parts;
@@ -424,10 +424,11 @@ export class Loop {
       if (this.#wokenAt === trees.changeCount && !space.fullScan.isRunning) this.parts.guard.releaseIfEmpty();
       this.parts.holdings.dropAbandoned();
       space.stale.clear();
-      if (this.#hasUncheckedFreed && !space.db.progress.anchors) {
-        this.#hasUncheckedFreed = false;
+      if (this.#hasUncheckedFreed && space.record.selection.freed && !space.db.progress.anchors) {
         anchorSelection(space);
         followAnchors(space);
+        // One that the group lacks may still be published, or be about to leave this disk.
+        this.#hasUncheckedFreed = space.record.selection.freed?.some((path) => !trees.get(path).remote) ?? false;
       }
       if (space.db.progress.staleIdentities && this.isSettled && !trees.has('unsettled'))
         delete space.db.progress.staleIdentities;
