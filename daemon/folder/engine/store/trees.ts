@@ -201,7 +201,9 @@ export class Trees implements TreeView {
       this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
     return (
       has(`${CHANGED_HERE} AND blocked IS NOT NULL`) ||
-      has(`blocked IS NOT NULL AND base ->> '$[0][0]' = 'link' AND remote IS NOT NULL AND local IS NOT '='`) ||
+      has(
+        `blocked IS NOT NULL AND base ->> '$[0][0]' IN ('link', 'directory') AND remote IS NOT NULL AND local IS NOT '='`,
+      ) ||
       has(`state = 'waiting' AND state <> 'synced' AND base IS NOT NULL AND local IS NULL`)
     );
   }
