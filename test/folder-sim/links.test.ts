@@ -411,6 +411,64 @@ for (const [absence, [away, back]] of Object.entries(ABSENCES))
         assert.ok(Object.values(ann.content()).includes('secret'));
       });
 
+/** Bob is offline, and writes a file that no event reports. Ann replaces `out`. @returns the id of a live link to the new one. */
+async function replaceBesideUnscanned({ sim, ann, bob }: Script, path: string): Promise<string> {
+  bob.computer.isOnline = false;
+  bob.write({ [path]: 'secret' });
+  bob.computer.running!.events.length = 0;
+  for (const command of ['rm out', 'put out/a; put out/sub/b']) {
+    sh(ann, command);
+    await sim.rest();
+  }
+  return makeLink(sim, 'out', 'newest', true);
+}
+
+/** Connects Bob, and kills his daemon between the round that marks this directory and the scan that follows. */
+async function killOnceMarked({ sim, bob }: Script, name: string): Promise<void> {
+  const listener = () => {
+    const marks = bob.computer.database.prepare('SELECT marks FROM entries WHERE name = ?').pluck().get(name);
+    if (!String(marks).includes('wasIn') || bob.computer.database.inTransaction) return;
+    sim.onStep.delete(listener);
+    bob.computer.kill();
+  };
+  sim.onStep.add(listener);
+  sim.reconnect();
+  await sim.rest();
+  assert.not(sim.onStep.has(listener));
+}
+
+for (const path of ['out/new', 'out/sub/new', 'out/new/deep'])
+  play(`nor does ${path} that is scanned only after its directory has become the later one`, async (script) => {
+    const { sim, bob } = script;
+    const id = await replaceBesideUnscanned(script, path);
+    await sim.settle();
+    await Promise.all([bob.computer.engine!.rescan(), sim.rest()]);
+    assert.equal([isPublished(sim, path), standing(sim, id)], [true, 'suspended']);
+  });
+
+play('nor does such a file if the daemon dies before that scan, and the directory is renamed', async (script) => {
+  const { sim, bob } = script;
+  const id = await replaceBesideUnscanned(script, 'out/new');
+  await killOnceMarked(script, 'out');
+  sh(bob, 'mv out web');
+  await sim.settle();
+  assert.equal([isPublished(sim, 'web/new'), standing(sim, id)], [true, 'suspended']);
+});
+
+for (const [name, away, back] of [
+  ['the folder is ended', { isActive: false }, { isActive: true }],
+  ['the directory is ignored', { localRules: ['out'] }, { localRules: [] }],
+] as [string, Partial<FolderRecord>, Partial<FolderRecord>][])
+  play(`nor does such a file if ${name} during that scan`, async (script) => {
+    const { sim, bob } = script;
+    const id = await replaceBesideUnscanned(script, 'out/new');
+    await killOnceMarked(script, 'out');
+    Object.assign(bob.computer.record, away);
+    await sim.settle();
+    await bob.configure(back);
+    assert.equal([isPublished(sim, 'out/new'), standing(sim, id)], [true, 'suspended']);
+  });
+
 play('nor does its conflict copy', async ({ sim, ann, bob }) => {
   await bob.configure({ isPaused: true });
   bob.write({ 'out/a': 'secret' });
@@ -506,6 +564,20 @@ play('a file enters no link because a lock takes the rename of its directory bac
   bob.write({ 'mine/pay': 'secret' });
   await sim.rest();
   assert.ok(isPublished(sim, 'out/pay'));
+});
+
+play('a rename that a lock takes back ends no link if nothing was changed below it', async (script) => {
+  const { sim, bob } = script;
+  const id = makeLink(sim, 'out', 'newest');
+  ok(sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'out/a', life_ms: 86_400_000, automatic: false }));
+  sim.trackers.onChanged();
+  await sim.rest();
+  sh(bob, 'mv out mine');
+  await killOnceMarked(script, 'mine');
+  await sim.settle();
+  bob.write({ 'out/sub/b': 'secret' });
+  await sim.rest();
+  assert.equal([isPublished(sim, 'out/sub/b'), standing(sim, id)], [true, 'out']);
 });
 
 play("a file enters no link because another member's rename of its directory wins", async ({ sim, ann, bob }) => {

@@ -177,6 +177,10 @@ const FOUND = {
   2721407: 'another directory takes the name of one whose rename is being taken back, and enters no link',
   9730128: 'a file is freed after the group has deleted it, and before it leaves the disk',
   1711200: "a power cut follows the group's move of a directory whose inodes were renumbered",
+  10740013: 'a file that is scanned just after its directory was removed and revived enters no link',
+  12741105: 'a file that is written just as an ended folder resumes enters no link to a later directory',
+  2741152: "a wait does not return while an unreadable file has a directory's name",
+  8751020: 'a file that was deleted from a bundle stays deleted after a crash in its installation on a renumbered disk',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

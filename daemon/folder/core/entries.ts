@@ -119,7 +119,10 @@ export interface Marks {
   readonly listedAtMs?: number | undefined;
   /** The base's entry when the group may have lost it, in a restore or with a member. While the local entry equals it, even a keeper publishes it. */
   readonly lost?: LostEntry | undefined;
-  /** The ids of the group's directories that the unpublished entry was in, before others took their place above it. Their links must not show it. */
+  /**
+   * The ids of the group's directories that the unpublished entry was in, before others took their place above it. The links of those others
+   * must not show it. A directory's mark covers all that is below it.
+   */
   readonly wasIn?: readonly number[] | undefined;
   /** A commit of this folder has made the removed directory again, unless another member's came first. */
   readonly revived?: true | undefined;
@@ -209,13 +212,14 @@ export function lastingMarks({ spelling, deselected, replacedWhileOpen }: Marks)
 }
 
 /** The marks that describe the entry and not its path. They stay with its base while it is missing, and follow it to a new path. */
-export function entryMarks({ stopped, deselected, replacedWhileOpen, unpacked, outdated }: Marks): Marks {
+export function entryMarks({ stopped, deselected, replacedWhileOpen, unpacked, outdated, wasIn }: Marks): Marks {
   return {
     ...(stopped && { stopped }),
     ...(deselected === 'stays' && { deselected }),
     ...(replacedWhileOpen && { replacedWhileOpen }),
     ...(unpacked && { unpacked }),
     ...(outdated && { outdated }),
+    ...(wasIn && { wasIn }),
   };
 }
 

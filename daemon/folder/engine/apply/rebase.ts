@@ -4,8 +4,9 @@ import { entryMarks, isSame, isSameFile, type Marks, type Row } from '../../core
 import { hasLeftGroup } from '../../core/moves.ts';
 import { isSelected, isSelectedWhole } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
+import { markAsFormer } from '../workspace/former-directories.ts';
 import { setRemote } from '../workspace/remote-tree.ts';
-import { noteIfReplaced, noteRenameOverruled } from '../workspace/replacements.ts';
+import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /**
@@ -19,7 +20,8 @@ export function adoptMove(space: Workspace, from: string, to: string): void {
   for (const path of [to, from]) space.relyOn(space.diskPath(path));
   rebase(space, from, to);
   const moved = space.trees.get(to);
-  if (moved.local?.kind === 'directory' && hasLeftGroup(moved)) noteRenameOverruled(space, to);
+  // What the user has put there was not meant for the group's name. The rename back has the directory scanned.
+  if (moved.local?.kind === 'directory' && hasLeftGroup(moved)) markAsFormer(space, to);
 }
 
 /**

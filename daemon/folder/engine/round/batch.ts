@@ -23,7 +23,8 @@ import { adoptMove } from '../apply/rebase.ts';
 import { onUnpackingQueued, prepareUnpacking } from '../apply/unpacking.ts';
 import { Strays } from '../scan/strays.ts';
 import { hasPurgedMember, inPurgedBundles, suspectedOf } from '../workspace/bundle-origins.ts';
-import { noteIfReplaced, noteIfSucceeded } from '../workspace/replacements.ts';
+import { isFormerDirectory, markOfFormer } from '../workspace/former-directories.ts';
+import { noteIfReplaced } from '../workspace/replacements.ts';
 import { noteSucceededBundles } from './bundle-successors.ts';
 import { askAboutCopies } from './old-copies.ts';
 import type { Parts } from './parts.ts';
@@ -255,7 +256,9 @@ class Batch {
     const isAgreed = state === 'synced' && isSame(row.local, row.remote);
     // A keeper's own file has no base either, and may be published after a change of the mode.
     const kept = { spelling: row.marks.spelling, wasIn: row.local ? row.marks.wasIn : undefined, rule };
-    const marks = forget ? kept : { ...row.marks, rule, ...(isAgreed && NO_DOUBT) };
+    // A directory's mark `wasIn` ends with its scan.
+    const agreed = isAgreed && { ...NO_DOUBT, ...(row.local?.kind !== 'directory' && { wasIn: undefined }) };
+    const marks = forget ? kept : { ...row.marks, rule, ...agreed };
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
     this.#parts.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
@@ -279,13 +282,14 @@ class Batch {
   }
 
   #record(row: Row, { base, marks = lastingMarks(row.marks) }: Extract<Step, { op: 'record' }>): void {
-    const { space } = this.#parts;
+    const { space, scanner } = this.#parts;
     noteIfReplaced(space, row);
-    noteIfSucceeded(space, row);
+    const former = isFormerDirectory(space, row) && { wasIn: markOfFormer(space.trees, row) };
+    if (former) scanner.request(row.path, true);
     // The user's file becomes the base, so it must survive a power cut as it is.
     const isKnown = base && row.base && isSame(row.base.local, base.local) && row.base.local.inode === base.local.inode;
     if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');
-    space.trees.update(row.path, { base, marks });
+    space.trees.update(row.path, { base, marks: { ...marks, ...former } });
   }
 }
 

@@ -2,7 +2,7 @@
 // entry, so the trackers are asked when the bundle ended.
 import { isUnpackedOnBoth, type Row } from '../../core/entries.ts';
 import { type FolderTrackers, hashBytesOf } from '../../ports/trackers.ts';
-import { noteBundleSucceeded } from '../workspace/replacements.ts';
+import { markAsFormer } from '../workspace/former-directories.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** `unknown`: the trackers have forgotten the bundle, or another path has kept it for longer. */
@@ -35,5 +35,5 @@ async function successorOf(trackers: FolderTrackers, began: number, endedAtMs: n
 /** Call it before the rows are reconciled. What the user has changed in a bundle must not enter a link to another directory. @throws MtError */
 export async function noteSucceededBundles(space: Workspace, rows: readonly Row[]): Promise<void> {
   for (const [path, successor] of await bundleSuccessorsOf(space, rows))
-    if (successor !== 'unpacked') noteBundleSucceeded(space, path);
+    if (successor !== 'unpacked') markAsFormer(space, path);
 }

@@ -23,7 +23,8 @@ import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
 import { Debounce } from '../workspace/debounce.ts';
-import { keepMarkIfIgnored, renumberedBase } from '../workspace/replacements.ts';
+import { keepMarkIfIgnored, passMarkDown } from '../workspace/former-directories.ts';
+import { renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Bundles } from './bundles.ts';
 import { Bursts } from './bursts.ts';
@@ -237,6 +238,7 @@ export class Scanner {
       if (clock.isSliceOver()) await this.#pause();
     }
     for (const row of known.values()) this.#visit(row, undefined, true);
+    if (path !== '') passMarkDown(this.#space, path);
     return directories;
   }
 
@@ -396,7 +398,9 @@ export class Scanner {
     const parent = parentOf(row.path);
     if (parent === '') return false;
     const { local, marks } = trees.get(parent);
-    return marks.unverified === true || (marks.staged !== undefined && marks.staged.inode === local?.inode);
+    if (marks.unverified) return true;
+    // On a disk that was renumbered or copied since, the inode does not rule that bundle out.
+    return marks.staged !== undefined && (marks.staged.inode === local?.inode || Boolean(db.progress.staleIdentities));
   }
 
   /** The path is no directory now. While it is unsettled or unreadable, its descendants keep their last known state. */

@@ -6,12 +6,11 @@
 import { lastName } from '../../../../codec/group-path.ts';
 import type { CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isSame, isSameFile, type Local, NO_BIRTH, type Remote, type Row } from '../../core/entries.ts';
+import { isSameFile, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
-import type { Trees } from '../store/trees.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Call it before the row's local entry becomes its base. */
@@ -38,70 +37,6 @@ export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep)
   // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would follow it.
   const isDoubtful = step.op === 'move' && row.local!.kind === 'directory' && row.local!.ctime === NO_BIRTH;
   if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
-}
-
-/** Whether the disk still has a directory that the group has replaced by another one. */
-function isSucceeded({ base, local, remote, marks }: Row): boolean {
-  if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return false;
-  // These bases have no id, but their directories had one. The group's directory is this folder's own if it began with that folder's commit.
-  if (base.remote.id === 0) return Boolean(marks.outdated || marks.revived) && base.remote.began !== remote.began;
-  return base.remote.id !== remote.id;
-}
-
-/** Whether a new directory has the path of a group's directory that this disk has under another name, as when a rename was refused. */
-function isInPlaceOfOther(trees: Trees, { base, local, remote }: Row): boolean {
-  if (base || local?.kind !== 'directory' || remote?.kind !== 'directory' || !remote.id) return false;
-  return trees.withBaseId(remote.id).some((other) => !isSameFile(other.base!.local, local));
-}
-
-/** Call it before a directory's base changes. If the group has another directory there, what was left in the former one is not that one's. */
-export function noteIfSucceeded({ trees }: Workspace, row: Row): void {
-  const hasKeptMark = row.marks.wasIn !== undefined && row.local?.kind === 'directory';
-  if (isSucceeded(row) || hasKeptMark || isInPlaceOfOther(trees, row))
-    markBelow(trees, row.path, ({ remote }) => remote);
-}
-
-/** The group's directory at this path did not come from the base's bundle. */
-export function noteBundleSucceeded({ trees }: Workspace, path: string): void {
-  markBelow(trees, path, ({ remote }) => remote);
-}
-
-/** Call it before a row loses its local entry. If that is only because a directory above is ignored now, that one keeps the mark `wasIn`. */
-export function keepMarkIfIgnored({ trees, policy }: Workspace, { path, marks: { wasIn } }: Row): void {
-  const ignored = wasIn && ancestorsOf(path, trees).find((above) => policy.ignoredBy(above.path, true) !== null);
-  if (ignored?.local && !ignored.marks.wasIn) trees.update(ignored.path, { marks: { ...ignored.marks, wasIn } });
-}
-
-/** The user has renamed this directory, and it is about to get the group's name instead. What the user has put there was not meant for that one. */
-export function noteRenameOverruled({ trees }: Workspace, path: string): void {
-  markBelow(trees, path, ({ base }) => base?.local);
-}
-
-/** Marks the local entries that differ from what the group has of them. Only the directories above `path` are still theirs. */
-function markBelow(trees: Trees, path: string, sharedOf: (row: Row) => Local | Remote | null | undefined): void {
-  const above = trees.get(path).marks.wasIn ?? ancestorsOf(path, trees).flatMap(({ remote }) => remote?.id || []);
-  // The entries of an ignored directory may have no rows yet, and get its mark later.
-  const isUnshared = (row: Row): boolean =>
-    !isSame(row.local, sharedOf(row)) || (row.local!.kind === 'directory' && row.marks.rule !== undefined);
-  for (const row of trees.below(path))
-    if (row.local && !row.marks.wasIn && isUnshared(row))
-      trees.update(row.path, { marks: { ...row.marks, wasIn: above } });
-}
-
-/** The directories that an entry would enter, although it was changed or lost in others. Their links must not show it. */
-export function otherDirectoriesAbove(
-  { trees }: Workspace,
-  { path, remote, marks }: Row,
-  { op }: PublishStep,
-): number[] {
-  if (op === 'remove') return [];
-  const ancestors = ancestorsOf(path, trees).filter((above) => above.remote?.id);
-  const own = marks.wasIn ?? (remote || op === 'move' ? undefined : marks.lost?.above);
-  // A directory's move comes before the step that marks the rows.
-  const first = own
-    ? ancestors.findLastIndex((above) => own.includes(above.remote!.id)) + 1
-    : ancestors.findIndex(isSucceeded);
-  return first < 0 ? [] : ancestors.slice(first).map((above) => above.remote!.id);
 }
 
 /** Reports these entries as replaced with one commit. If that is refused, nothing has entered them, and their links stay. */

@@ -1,0 +1,78 @@
+// Keeps what a user wrote in one directory of the group out of the links of another. When the group replaces a directory, the one on this disk
+// continues as the new one, with all that is still unpublished in it. The directory gets the mark `wasIn`, which covers everything below it,
+// scanned or not. Each scan of a marked directory passes the mark to its entries, and ends it once the directory has been read whole.
+
+import { ancestorsOf } from '../../core/ancestors.ts';
+import { isSame, isSameFile, type Row } from '../../core/entries.ts';
+import type { PublishStep } from '../../core/steps.ts';
+import type { Trees } from '../store/trees.ts';
+import type { Workspace } from './workspace.ts';
+
+/** Whether the disk still has a directory that the group has replaced by another one. */
+function isSucceeded({ base, local, remote, marks }: Row): boolean {
+  if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return false;
+  // These bases have no id, but their directories had one. The group's directory is this folder's own if it began with that folder's commit.
+  if (base.remote.id === 0) return Boolean(marks.outdated || marks.revived) && base.remote.began !== remote.began;
+  return base.remote.id !== remote.id;
+}
+
+/** Whether a new directory has the path of a group's directory that this disk has under another name, as when a rename was refused. */
+function isInPlaceOfOther(trees: Trees, { base, local, remote }: Row): boolean {
+  if (base || local?.kind !== 'directory' || remote?.kind !== 'directory' || !remote.id) return false;
+  return trees.withBaseId(remote.id).some((other) => !isSameFile(other.base!.local, local));
+}
+
+/** Whether the local directory is marked, or needs the mark once the group's directory at its path becomes its base. */
+export function isFormerDirectory({ trees }: Workspace, row: Row): boolean {
+  const isMarked = row.marks.wasIn !== undefined && row.local?.kind === 'directory';
+  return isMarked || isSucceeded(row) || isInPlaceOfOther(trees, row);
+}
+
+/** The mark for an entry whose content was not meant for the group's directory at its path. Only the directories above it are still its own. */
+export function markOfFormer(trees: Trees, row: Row): readonly number[] {
+  const ancestors = ancestorsOf(row.path, trees);
+  return nearestMark([...ancestors, row]) ?? ancestors.flatMap(({ remote }) => remote?.id || []);
+}
+
+/** The caller has the directory scanned, or the mark also covers what the user writes there later. */
+export function markAsFormer({ trees }: Workspace, path: string): void {
+  const row = trees.get(path);
+  trees.update(path, { marks: { ...row.marks, wasIn: markOfFormer(trees, row) } });
+}
+
+/** Call it when a scan has read a directory's entries, and before it reads the subdirectories. */
+export function passMarkDown({ trees, policy, isActive }: Workspace, path: string): void {
+  const row = trees.get(path);
+  const { wasIn } = row.marks;
+  // An ended folder and an ignored directory have rows only for some entries.
+  if (!wasIn || !isActive || policy.ignoredBy(path, true) !== null) return;
+  for (const { path: inner, local, remote, marks } of trees.children(path)) {
+    const isCovered = local?.kind === 'directory' || (local !== null && !isSame(local, remote));
+    if (isCovered && !marks.wasIn) trees.update(inner, { marks: { ...marks, wasIn } });
+  }
+  if (row.remote?.kind === 'directory') trees.update(path, { marks: { ...row.marks, wasIn: undefined } });
+}
+
+/** Call it before a row loses its local entry. If that is only because a directory above is ignored now, that one keeps the mark. */
+export function keepMarkIfIgnored({ trees, policy }: Workspace, { path, marks: { wasIn } }: Row): void {
+  const ignored = wasIn && ancestorsOf(path, trees).find((above) => policy.ignoredBy(above.path, true) !== null);
+  if (ignored?.local && !ignored.marks.wasIn) trees.update(ignored.path, { marks: { ...ignored.marks, wasIn } });
+}
+
+/** The directories that an entry would enter, although it was changed or lost in others. Their links must not show it. */
+export function otherDirectoriesAbove({ trees }: Workspace, row: Row, { op }: PublishStep): number[] {
+  if (op === 'remove') return [];
+  const all = ancestorsOf(row.path, trees);
+  const ancestors = all.filter((above) => above.remote?.id);
+  const own = nearestMark([...all, row]) ?? (row.remote || op === 'move' ? undefined : row.marks.lost?.above);
+  // A directory's move comes before the step that marks the directory above it.
+  const first = own
+    ? ancestors.findLastIndex((above) => own.includes(above.remote!.id)) + 1
+    : ancestors.findIndex(isSucceeded);
+  return first < 0 ? [] : ancestors.slice(first).map((above) => above.remote!.id);
+}
+
+/** @param levels outermost first. */
+function nearestMark(levels: readonly Row[]): readonly number[] | undefined {
+  return levels.findLast(({ marks }) => marks.wasIn)?.marks.wasIn;
+}
