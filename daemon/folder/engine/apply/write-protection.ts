@@ -1,9 +1,10 @@
 // Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded durably before its write
 // bits are cleared, and forgotten only after they are back, so a crash leaves no file read-only.
-import { lastName, parentOf } from '../../../../codec/group-path.ts';
+import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isIdentical, NO_BIRTH } from '../../core/entries.ts';
 import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
+import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { needsListing } from '../scan/names.ts';
 import type { ProtectedFile } from '../store/folder-db.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -35,7 +36,8 @@ export class WriteProtection {
     const unscannedCount = known.some(({ path }) => path === null) ? this.#countUnscanned() : 0;
     // A missing file may have come out from under such a name.
     const maySearch = isFullyScanned || unscannedCount < this.#unscannedCount;
-    const files = known.flatMap((file) => this.#follow(file, locked, { isFullyScanned, maySearch }));
+    const files: ProtectedFile[] = [];
+    for (const file of known) files.push(...(await this.#follow(file, locked, { isFullyScanned, maySearch })));
     this.#unscannedCount = files.some(({ path }) => path === null) ? this.#countUnscanned() : 0;
     const due = [...locked].filter((path) => {
       const { local, state } = trees.get(path);
@@ -78,11 +80,11 @@ export class WriteProtection {
   }
 
   /** Gives the write bits back wherever the file is not locked now. @returns what must still be remembered. */
-  #follow(
+  async #follow(
     file: ProtectedFile,
     locked: ReadonlySet<string>,
     { isFullyScanned, maySearch }: Record<'isFullyScanned' | 'maySearch', boolean>,
-  ): ProtectedFile[] {
+  ): Promise<ProtectedFile[]> {
     const { trees } = this.#space;
     const { path } = file;
     // The row of a name that cannot be scanned has no inode, and no scan reads below a directory that is being debounced. Such a row is
@@ -90,7 +92,7 @@ export class WriteProtection {
     const isGone = (): boolean =>
       isFullyScanned && !trees.has('unsettled') && !trees.has('dirty') && this.#countUnscanned() === 0;
     if (path === null) {
-      const isOver = this.#restoreRenamed(file, maySearch) ?? (isGone() && this.#restoreIgnored(file));
+      const isOver = this.#restoreRenamed(file, maySearch) ?? (isGone() && (await this.#restoreIgnored(file)));
       return isOver ? [] : [file];
     }
     const { local, state } = trees.get(path);
@@ -118,14 +120,32 @@ export class WriteProtection {
     return paths.map((path) => this.#restore(path, file)).every(Boolean);
   }
 
-  /** The row of an ignored name has no inode. @returns false if it has to be tried again. */
-  #restoreIgnored(file: ProtectedFile): boolean {
-    const isIt = (path: string): boolean => {
+  /** The row of an ignored name has no inode, and most entries below one have no row. @returns false if it has to be tried again. */
+  async #restoreIgnored(file: ProtectedFile): Promise<boolean> {
+    const { trees, clock } = this.#space;
+    const ignored = trees.inState('ignored', Number.MAX_SAFE_INTEGER).map(({ path }) => path);
+    const paths = new Set(ignored.filter((path) => path !== PRIVATE_DIRECTORY));
+    // The loop also visits the paths that it adds.
+    for (const path of paths) {
       const stat = this.#stat(path);
-      return stat?.inode === file.inode && stat.birth === (file.birth ?? stat.birth);
-    };
-    const ignored = this.#space.trees.inState('ignored', Number.MAX_SAFE_INTEGER);
-    return ignored.every(({ path }) => !isIt(path) || this.#restore(path, file));
+      const isIt = stat?.inode === file.inode && stat.birth === (file.birth ?? stat.birth);
+      if (isIt && !this.#restore(path, file)) return false;
+      if (stat === null) for (const name of this.#namesIn(path)) paths.add(join(path, name));
+      if (clock.isSliceOver()) await this.#space.pause();
+    }
+    return true;
+  }
+
+  /** None unless the path is a directory that can be read. */
+  #namesIn(path: string): string[] {
+    const { disk } = this.#space;
+    const diskPath = this.#space.diskPath(path);
+    try {
+      return disk.stat(diskPath)?.kind === 'directory' ? disk.list(diskPath) : [];
+    } catch (error) {
+      if (!isErrno(error)) throw error;
+      return [];
+    }
   }
 
   #protect(path: string): void {
