@@ -77,11 +77,13 @@ function onNamedAgain(sim: Sim, computer: Computer): void {
   for (const [, node] of filesOn(computer)) sim.deletions.onFileChanged(computer, node);
 }
 
-/** Whether the group has the text from a copy on this computer, which has kept it, and has another file at this path. */
+/** Whether the group has or had the text from a copy on this computer, which has kept it, and has another file at this path. */
 function isOnlyCopyListed({ trackers }: Sim, computer: Computer, path: string, text: string): boolean {
   const hashAt = (diskPath: string) => trackers.entryAt(diskPath.normalize())?.hash;
   const isListedCopy = ([other, node]: [string, Node]) => node.text === text && hashAt(other) === hashOf(text);
-  return hashAt(path) !== hashOf(text) && visibleEntries(computer).some(isListedCopy);
+  const isArchivedCopy = ([other, node]: [string, Node]) => node.text === text && other.startsWith('.mt-kept/');
+  const hasCopy = visibleEntries(computer).some(isListedCopy) || filesOn(computer).some(isArchivedCopy);
+  return hashAt(path) !== hashOf(text) && hasCopy;
 }
 
 export const FAULTS = {
