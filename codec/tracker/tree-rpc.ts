@@ -35,13 +35,17 @@ const into = { parent: since(4, v.optional(countSchema)) };
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
 const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
 
-/** The log rules and the protocol that know a step's `publisher`, `former` and `fallback`. */
+/** The log rules and the protocol that know a step's `publisher`, `former`, `fallback` and `contents`. */
 export const PUBLISHER_SINCE = 5;
 export const PUBLISHER_PROTOCOL = 6;
 
 /** `hash` is the bundle's own for a file that was deleted before it was hashed, and null for a directory. */
 const formerMemberSchema = v.strictObject({ path: groupPathSchema, hash: v.nullable(sha256Schema) });
 export type FormerMember = v.InferOutput<typeof formerMemberSchema>;
+
+/** `entries` counts the files too, and `pieces` is the sum over those. */
+const contentsSchema = v.strictObject({ entries: countSchema, files: countSchema, pieces: countSchema });
+export type DirectoryContents = v.InferOutput<typeof contentsSchema>;
 
 /** Every step that creates an entry also creates its missing parent directories. */
 export const stepSchema = v.variant('op', [
@@ -68,6 +72,8 @@ export const stepSchema = v.variant('op', [
     ...into,
     /** The deleted and edited members of the bundle that this directory succeeds. They join the pasts of their paths, which must be below it. */
     former: since(PUBLISHER_SINCE, v.optional(batchOf(formerMemberSchema))),
+    /** What later steps will put into a directory that succeeds a bundle. The step is refused unless the limits leave room for all of it. */
+    contents: since(PUBLISHER_SINCE, v.optional(contentsSchema)),
   }),
   /** It may replace a symlink or a file. */
   v.strictObject({ op: v.literal('link'), ...at, ...into, target: targetSchema }),
@@ -83,11 +89,11 @@ export const stepSchema = v.variant('op', [
 ]);
 export type CommitStep = v.InferOutput<typeof stepSchema>;
 
-/** The steps for trackers that do not know `publisher`, `former` and `fallback`. */
+/** The steps for trackers that do not know `publisher`, `former`, `fallback` and `contents`. */
 export function stepsBeforeRules5(steps: readonly CommitStep[]): CommitStep[] {
   return steps.map((step) => {
-    const filled = { publisher: null, former: null, fallback: null, ...step };
-    const { publisher: _publisher, former: _former, fallback: _fallback, ...rest } = filled;
+    const filled = { publisher: null, former: null, fallback: null, contents: null, ...step };
+    const { publisher: _publisher, former: _former, fallback: _fallback, contents: _contents, ...rest } = filled;
     return rest;
   });
 }
@@ -96,7 +102,8 @@ export function stepsBeforeRules5(steps: readonly CommitStep[]): CommitStep[] {
 export function stepBytes(step: CommitStep): number {
   const second = step.op === 'move' ? step.to : step.op === 'link' ? step.target : '';
   const bytes = 112 + 3 * (step.path.length + second.length);
-  if (step.op === 'mkdir') return (step.former ?? []).reduce((sum, member) => sum + formerBytes(member), bytes);
+  if (step.op === 'mkdir')
+    return (step.former ?? []).reduce((sum, member) => sum + formerBytes(member), bytes + (step.contents ? 64 : 0));
   if (step.op !== 'put') return step.op === 'remove' && step.former ? bytes + 48 : bytes;
   return bytes + step.manifest.length + (step.publisher ? 80 : 0) + (step.former ? 48 : 0) + (step.fallback ? 16 : 0);
 }

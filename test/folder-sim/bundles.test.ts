@@ -754,9 +754,31 @@ play('a purge of one file reaches an archived item that the trackers do not know
   assert.equal([has('s/a'), has('s/b'), bob.status().status], [false, true, 'up_to_date']);
 });
 
+play('an item stays whole until the limits have room for all of its files', async ({ sim, ann, bob, group }) => {
+  const [before, whole] = [group(), ann.content()];
+  const needed = Object.keys(bob.content()).length;
+  sim.trackers.limitEntries(needed - 1);
+  sh(bob, 'put s/b');
+  await sim.rest();
+  assert.equal([group(), ann.content()], [before, whole]);
+  const { status, troubles } = bob.status();
+  assert.equal([status, troubles.map(({ file }) => file)], ['attention', ['s']]);
+  assert.match(troubles[0].message, '--entries-total');
+  sim.trackers.limitEntries(needed);
+  await sim.rest();
+  assert.equal(ann.content(), bob.content());
+});
+
 play(
   'the unchanged files that a limit has delayed follow although a rule ignores them meanwhile',
   async ({ sim, bob, group }) => {
+    // As when another member takes the room between two commits of a large item.
+    const { world } = sim.trackers;
+    const run = world.run.bind(world);
+    world.run = (user, type, payload, ...more) => {
+      for (const step of type === 'commit' ? payload.steps : []) delete step.contents;
+      return run(user, type, payload, ...more);
+    };
     sim.trackers.limitEntries(sim.trackers.tree().length + 1);
     sh(bob, 'put s/b');
     await sim.rest();

@@ -181,6 +181,9 @@ const FOUND = {
   12741105: 'a file that is written just as an ended folder resumes enters no link to a later directory',
   2741152: "a wait does not return while an unreadable file has a directory's name",
   8751020: 'a file that was deleted from a bundle stays deleted after a crash in its installation on a renumbered disk',
+  11752132: 'a limit takes no file of an item from the group',
+  10753136: 'a power cut empties an unpublished file whose copy was published and replaced',
+  2753151: 'a locked file that moves into an ignored directory becomes writable again',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

@@ -137,6 +137,23 @@ test("a file that is published in another member's name fills at most half of th
   assert.equal(publishers('a', 'b', 'c', 'd', 'h'), ['ann', 'ann', 'ann', 'bob', 'bob']);
 });
 
+test('a directory is refused unless each limit has room for the contents that it announces', () => {
+  const contents = { entries: 3, files: 2, pieces: 5 };
+  const exact = {
+    files_per_user: 2,
+    entries_total: 4,
+    metadata_per_user: 3 * metadataSizeOf({ pieceCount: 0 }) + metadataSizeOf({ pieceCount: 5 }),
+  };
+  for (const short of [...Object.keys(exact), null]) {
+    const { world, ann } = team();
+    // A user who receives the group may share more files.
+    ann.mode = 'send';
+    ann.commit([]);
+    ok(world.runCluster('set_limits', { groups_per_user: 10, ...exact, ...(short && { [short]: exact[short] - 1 }) }));
+    assert.equal(ann.refusals([{ ...ann.mkdir('d'), contents }]), short ? ['0 limit'] : [], String(short));
+  }
+});
+
 test('since rules 5, what leaves with a member is lost and not deleted, and so is no old copy', () => {
   for (const version of [4, 5]) {
     const { world, ann, bob } = team(version);

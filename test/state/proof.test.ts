@@ -246,8 +246,9 @@ test('earlier rules get no field of a step that rules 5 brought', () => {
   const steps = [
     { ...put, former, publisher: 'bob', fallback: true },
     { ...remove, former },
+    { op: 'mkdir', path: 'd', expect: 0, contents: { entries: 1, files: 1, pieces: 1 } },
   ];
-  assert.equal(stepsBeforeRules5(steps), [put, remove]);
+  assert.equal(stepsBeforeRules5(steps), [put, remove, { op: 'mkdir', path: 'd', expect: 0 }]);
 });
 
 test.run();

@@ -2,9 +2,9 @@
 // them without another check, so a commit is atomic without an undo log.
 
 import { isBelow, isInsideSymlink } from '../../../../codec/group-path.ts';
-import type { Refusal } from '../../../../codec/tracker/tree-rpc.ts';
+import type { DirectoryContents, Refusal } from '../../../../codec/tracker/tree-rpc.ts';
 import { toHex } from '../../base/bytes.ts';
-import { entrySizeOf, hasOldRules, metadataSizeOf, REFUSALS_MAX } from '../../base/limits.ts';
+import { entrySizeOf, hasOldRules, metadataSizeOf, PIECE_METADATA_BYTES, REFUSALS_MAX } from '../../base/limits.ts';
 import type { LoggedStep } from '../../log/commit-payload.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
@@ -17,6 +17,7 @@ type Step<O extends LoggedStep['op']> = Extract<LoggedStep, { op: O }>;
 
 const stale = (message: string): Problem => ({ reason: 'stale', message });
 const DIRECTORY_BYTES = entrySizeOf({ target: '' });
+const NO_CONTENTS: DirectoryContents = { entries: 0, files: 0, pieces: 0 };
 
 export interface Author {
   readonly daemon: Daemon;
@@ -125,7 +126,8 @@ class Plan {
     if (parents === null) return stale('One of its parents is not a directory in the group');
     const node = this.#nodeOf(step, before);
     const added = [...parents.map(() => directoryOf(this.#user)), node];
-    const problem = (before && this.#forbidden(before)) ?? this.#beyondLimit(added, before);
+    const contents = step.op === 'mkdir' ? step.contents : undefined;
+    const problem = (before && this.#forbidden(before)) ?? this.#beyondLimit(added, before, contents);
     if (problem !== null) return problem;
     if (before?.kind === 'file' && node.kind !== 'file') slot.isDeleted = true;
     for (const [i, one] of [...parents, slot].entries()) this.#set(one, added[i]);
@@ -178,16 +180,20 @@ class Plan {
     return forbiddenChange(this.#group, this.#user, node);
   }
 
-  /** Whether `added` may take the place of `before`. A step that adds nothing to a quota passes even if the quota is exceeded. */
-  #beyondLimit(added: readonly Node[], before: Node | undefined): Problem | null {
+  /**
+   * Whether `added` may take the place of `before`. A step that adds nothing to a quota passes even if the quota is exceeded.
+   * @param later what must still fit afterwards.
+   */
+  #beyondLimit(added: readonly Node[], before: Node | undefined, later = NO_CONTENTS): Problem | null {
     const limit = (message: string): Problem => ({ reason: 'limit', message });
     const { metadataPerUser, entriesTotal } = this.#state.policy;
     const { shareLimit } = this.#author;
     const isNewShare = added.at(-1)?.kind === 'file' && !(before && this.#isShared(before));
-    if (isNewShare && this.#user.shareCount + this.#shares >= shareLimit) {
+    const shares = Number(isNewShare) + later.files;
+    if (shares > 0 && this.#user.shareCount + this.#shares + shares > shareLimit) {
       return limit(`You may share at most ${shareLimit} files. To raise it: mt trackerd limits --files-per-user N`);
     }
-    const entries = added.length - (before ? 1 : 0);
+    const entries = added.length - (before ? 1 : 0) + later.entries;
     if (entries > 0 && entriesTotal > 0 && this.#state.totals.entries + this.#entries + entries > entriesTotal) {
       return limit(
         `The trackers hold at most ${entriesTotal} files, directories and links. To raise it: mt trackerd limits --entries-total N`,
@@ -195,7 +201,9 @@ class Plan {
     }
     const user = added.at(-1)?.publisher;
     if (!user) return null;
-    const more = added.reduce((sum, { bytes }) => sum + bytes, before?.publisher === user ? -before.bytes : 0);
+    const laterBytes = later.entries * DIRECTORY_BYTES + later.pieces * PIECE_METADATA_BYTES;
+    const freed = before?.publisher === user ? before.bytes : 0;
+    const more = added.reduce((sum, { bytes }) => sum + bytes, laterBytes - freed);
     const used = user.metadataBytes - user.retiredBytes + (this.#bytes.get(user) ?? 0);
     if (more <= 0 || used + more <= metadataPerUser) return null;
     return limit(

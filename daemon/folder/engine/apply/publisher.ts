@@ -30,7 +30,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import type { Committer } from './committer.ts';
 import type { Preconditions } from './preconditions.ts';
 import { adoptMove } from './rebase.ts';
-import { formerMembers } from './unpacking.ts';
+import { contentsOf, formerMembers } from './unpacking.ts';
 
 interface Queued {
   /** The rows that wait for it; the first is the one that was reconciled. */
@@ -105,7 +105,8 @@ export class Publisher {
     const result = await reportingReplaced(this.#space, entered, () =>
       this.#committer.send({ steps, evict: [], effects }),
     );
-    if (result.outcome === 'refused') for (const refusal of result.refusals) this.#onRefused(queue, refusal);
+    if (result.outcome === 'refused')
+      for (const refusal of decisive(steps, result.refusals)) this.#onRefused(queue, refusal);
     trees.wake(isRetry && result.outcome === 'applied' ? ['publishing', 'problem'] : ['publishing']);
   }
 
@@ -145,11 +146,14 @@ export class Publisher {
         };
       }
       case 'mkdir': {
-        const former = isUnpacking(row) && { former: formerMembers(this.#space, row) };
+        const unpacked = isUnpacking(row) && {
+          former: formerMembers(this.#space, row),
+          contents: contentsOf(this.#space, row),
+        };
         return {
           paths,
           effect: becomes({}, true),
-          step: { op: 'mkdir', path, expect: remote?.kind === 'bundle' ? 0 : at.expect, ...into, ...former },
+          step: { op: 'mkdir', path, expect: remote?.kind === 'bundle' ? 0 : at.expect, ...into, ...unpacked },
         };
       }
       case 'link':
@@ -220,11 +224,22 @@ export class Publisher {
       if (trees.get(path).state !== 'problem') trees.update(path, { state: 'waiting' });
     } else {
       // A limit refuses the rest of the batch too, and finding that out step by step would cost a commit for each.
-      const all = reason === 'limit' ? queue.slice(index).filter(({ step }) => step.op === refused.step.op) : [refused];
+      const isGeneral = reason === 'limit' && !isUnpackingStep(refused.step);
+      const all = isGeneral ? queue.slice(index).filter(({ step }) => step.op === refused.step.op) : [refused];
       const problem = { code: 'FORBIDDEN', message, retry: 'tracker' } as const;
       for (const { paths } of all) trees.update(paths[0]!, { state: 'problem', problem });
     }
   }
+}
+
+function isUnpackingStep(step: CommitStep | undefined): boolean {
+  return step?.op === 'mkdir' && step.contents !== undefined;
+}
+
+/** The refusals up to that of an unpacking. The steps for its files were judged as if the bundle had gone, and wait for it instead. */
+function decisive(steps: readonly CommitStep[], refusals: readonly Refusal[]): readonly Refusal[] {
+  const last = refusals.findIndex(({ step }) => isUnpackingStep(steps[step]));
+  return last < 0 ? refusals : refusals.slice(0, last + 1);
 }
 
 function withoutStamp({ base }: Row): Row['base'] {

@@ -6,10 +6,12 @@ import { join, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import {
   BATCH_ITEMS_MAX,
   COMMIT_BYTES_MAX,
+  type DirectoryContents,
   type FormerMember,
   formerBytes,
 } from '../../../../codec/tracker/tree-rpc.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
+import { pieceSizeFor } from '../../../pieces/geometry.ts';
 import { isSame, NO_LOCAL, type Row, UNCONFIRMED } from '../../core/entries.ts';
 import { STAYS_WHOLE } from '../../core/messages.ts';
 import { isUnsettled } from '../../core/moves.ts';
@@ -72,6 +74,19 @@ export function formerMembers(space: Workspace, { path: root, remote }: Row): Fo
     if (pathProblem(member.path) === null) former.push(member);
   }
   return former;
+}
+
+/** What the directory will have in the group. A limit that refused some of it after the bundle has ended would take those files from everybody. */
+export function contentsOf({ trees }: Workspace, { path }: Row): DirectoryContents {
+  const contents = { entries: 0, files: 0, pieces: 0 };
+  for (const { local } of trees.below(path)) {
+    if (local?.kind === 'directory' || local?.kind === 'link') contents.entries++;
+    if (local?.kind !== 'file') continue;
+    contents.entries++;
+    contents.files++;
+    contents.pieces += Math.ceil(local.size / pieceSizeFor(local.size));
+  }
+  return contents;
 }
 
 /** The unpacking is in the next commit, so all files must follow. @returns the paths of the ignored ones, parents first. */
