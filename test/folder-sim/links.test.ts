@@ -580,6 +580,18 @@ play('a rename that a lock takes back ends no link if nothing was changed below 
   assert.equal([isPublished(sim, 'out/sub/b'), standing(sim, id)], [true, 'out']);
 });
 
+play('nor if only a time was changed there', async ({ sim, bob }) => {
+  const id = makeLink(sim, 'out', 'newest');
+  ok(sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'out/a', life_ms: 86_400_000, automatic: false }));
+  sim.trackers.onChanged();
+  await sim.rest();
+  sh(bob, 'mv out mine');
+  const { fs } = bob.computer;
+  fs.modify(fs.find('mine/sub/b')!, { mtimeMs: sim.tick() });
+  await sim.rest();
+  assert.is(standing(sim, id), 'out');
+});
+
 play("a file enters no link because another member's rename of its directory wins", async ({ sim, ann, bob }) => {
   linkOut(sim);
   await bob.configure({ isPaused: true });
@@ -589,6 +601,79 @@ play("a file enters no link because another member's rename of its directory win
   await sim.rest();
   await bob.configure({ isPaused: false });
   assert.ok(isPublished(sim, 'out/renamed/pay'));
+});
+
+for (const [written, moved, published] of [
+  ['b', 'b', 'out/z'],
+  ['inner/pay', 'inner', 'out/z/pay'],
+])
+  play(`nor does ${written} if that member has moved it out of the directory`, async ({ sim, ann, bob }) => {
+    sh(ann, 'put out/sub/inner/c');
+    await sim.rest();
+    linkOut(sim);
+    await bob.configure({ isPaused: true });
+    sh(bob, 'mv out/sub mine');
+    bob.write({ [`mine/${written}`]: 'secret' });
+    for (const command of ['mv out/sub out/renamed', `mv out/renamed/${moved} out/z`]) {
+      sh(ann, command);
+      await sim.rest();
+    }
+    await bob.configure({ isPaused: false });
+    assert.ok(isPublished(sim, published));
+  });
+
+/** Kills Bob's daemon between a rename on his disk and its record. */
+function killAtRename({ sim, bob }: Script, from: string): void {
+  const trace = sim.trace.bind(sim);
+  sim.trace = (line) => {
+    trace(line);
+    if (line.startsWith(`  bob: rename ${from} `)) bob.computer.diesIn = 1;
+  };
+}
+
+play("nor does it if the daemon dies as it gives the directory the group's name", async (script) => {
+  const { sim, ann, bob } = script;
+  linkOut(sim);
+  bob.computer.isOnline = false;
+  sh(bob, 'mv out/sub mine');
+  bob.write({ 'mine/pay': 'secret' });
+  sh(ann, 'mv out/sub out/renamed');
+  await sim.rest();
+  killAtRename(script, 'mine');
+  await sim.settle();
+  assert.not(bob.computer.running);
+  await sim.settle();
+  assert.ok(isPublished(sim, 'out/renamed/pay'));
+});
+
+play("a conflict copy enters no later directory's link if the daemon dies as it makes that", async (script) => {
+  const { sim, ann, bob } = script;
+  bob.computer.isOnline = false;
+  bob.write({ 'out/a': 'secret' });
+  sh(ann, 'rm out');
+  await sim.rest();
+  ann.write({ 'out/a': 'public' });
+  await sim.rest();
+  linkOut(sim);
+  killAtRename(script, 'out/a');
+  await sim.settle();
+  assert.not(bob.computer.running);
+  await sim.settle();
+  assert.ok(isPublished(sim, 'out/a (bob 2023-11-14)'));
+});
+
+play('a later file in a subdirectory that is left over from an earlier directory ends no link', async (script) => {
+  const { sim, ann, bob } = script;
+  await bob.configure({ localRules: ['draft'] });
+  sh(bob, 'put out/sub/draft');
+  for (const command of ['rm out', 'put out/new']) {
+    sh(ann, command);
+    await sim.rest();
+  }
+  const id = makeLink(sim, 'out', 'newest');
+  bob.write({ 'out/sub/later': 'secret' });
+  await sim.rest();
+  assert.equal([isPublished(sim, 'out/sub/later'), standing(sim, id)], [true, 'out']);
 });
 
 for (const [changes, expected] of [

@@ -4,7 +4,7 @@ import { entryMarks, isSame, isSameFile, type Marks, type Row } from '../../core
 import { hasLeftGroup } from '../../core/moves.ts';
 import { isSelected, isSelectedWhole } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
-import { markAsFormer } from '../workspace/former-directories.ts';
+import { markAsFormer, markIfLeaving } from '../workspace/former-directories.ts';
 import { setRemote } from '../workspace/remote-tree.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -20,7 +20,7 @@ export function adoptMove(space: Workspace, from: string, to: string): void {
   for (const path of [to, from]) space.relyOn(space.diskPath(path));
   rebase(space, from, to);
   const moved = space.trees.get(to);
-  // What the user has put there was not meant for the group's name. The rename back has the directory scanned.
+  // What the user has put there was not meant for the group's name.
   if (moved.local?.kind === 'directory' && hasLeftGroup(moved)) markAsFormer(space, to);
 }
 
@@ -75,6 +75,7 @@ export function moveRemoteBelow(space: Workspace, { from, to, revision }: Direct
  * @param keepsBase false for a conflict copy, which is new to the group.
  */
 export function moveLocal({ trees, policy, record }: Workspace, from: string, to: string, keepsBase: boolean): void {
+  markIfLeaving(trees, from);
   if (keepsBase && trees.join(from, to, 'remote') && !isSelectedWhole(to, record.selection))
     for (const { path } of trees.below(to)) if (!policy.isSelected(path)) trees.setState(path, 'dirty');
   for (const row of subtree(trees, from)) moveRow(trees, row, from, to, keepsBase);

@@ -26,6 +26,7 @@ import { hasPurgedMember, inPurgedBundles, suspectedOf } from '../workspace/bund
 import { isFormerDirectory, markOfFormer } from '../workspace/former-directories.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import { noteSucceededBundles } from './bundle-successors.ts';
+import type { Stepper } from './directory-moves.ts';
 import { askAboutCopies } from './old-copies.ts';
 import type { Parts } from './parts.ts';
 
@@ -51,6 +52,8 @@ class Batch {
   readonly #strays: Strays;
   /** A file of a bundle that is being unpacked has changed since its scan. The commit waits for the next scan, or it would lack that file. */
   #hasStalePart = false;
+  /** A rename of the user's is overruled, which ends the batch. Once the directory has the group's name, only its stored mark shows that. */
+  #needsCheckpoint = false;
 
   constructor(parts: Parts, removals: boolean) {
     this.#parts = parts;
@@ -62,9 +65,13 @@ class Batch {
     const { space, publisher, preconditions, guard, directoryMoves } = this.#parts;
     preconditions.reset();
     space.inUse.reset();
-    const stepper = { reconcile: (path: string) => this.#reconcile(path), pause: () => this.#pause() };
-    const isMoveQueued = !this.#removals && !space.fullScan.isRunning && (await directoryMoves.run(stepper));
-    if (!isMoveQueued && !directoryMoves.expandStuck()) await this.#reconcileRows();
+    const stepper: Stepper = {
+      reconcile: (path) => this.#reconcile(path),
+      pause: () => this.#pause(),
+      needsCheckpoint: () => this.#needsCheckpoint,
+    };
+    const isOver = !this.#removals && !space.fullScan.isRunning && (await directoryMoves.run(stepper));
+    if (!isOver && !directoryMoves.expandStuck()) await this.#reconcileRows();
     if (guard.admitsCommit() && !this.#hasStalePart) await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
     if (this.#asked.length > 0) await askAboutCopies(this.#parts, this.#asked);
@@ -80,14 +87,14 @@ class Batch {
       rows.map(({ path }) => path),
       state,
     );
-    if (!publisher.isFull) await this.#reconcileEach(this.#followers, 'dirty');
+    if (!publisher.isFull && !this.#needsCheckpoint) await this.#reconcileEach(this.#followers, 'dirty');
   }
 
   async #reconcileEach(paths: readonly string[], state: Row['state']): Promise<void> {
     const { space, publisher } = this.#parts;
     for (const path of paths) {
       if (space.trees.get(path).state === state) this.#reconcile(path);
-      if (publisher.isFull) break;
+      if (publisher.isFull || this.#needsCheckpoint) break;
       if (space.clock.isSliceOver()) await this.#pause();
     }
   }
@@ -155,7 +162,8 @@ class Batch {
         return true;
       case 'rebase':
         adoptMove(space, step.from, step.to ?? path);
-        return true;
+        this.#needsCheckpoint ||= step.to !== undefined;
+        return step.to === undefined;
       case 'ask':
         this.#asked.push(row);
         trees.setState(path, 'publishing');
@@ -262,6 +270,9 @@ class Batch {
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
     this.#parts.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
+    // Until that scan, the mark also covers what the user writes there from now on.
+    if (marks.wasIn && row.local?.kind === 'directory' && (state === 'synced' || state === 'lingering'))
+      this.#parts.scanner.request(row.path, true);
     if (state === 'waiting') this.#parts.holdings.onWaiting(row);
     if (state === 'lingering') this.#parts.space.exclusions.reviewGitignores(row.path);
   }
@@ -282,10 +293,9 @@ class Batch {
   }
 
   #record(row: Row, { base, marks = lastingMarks(row.marks) }: Extract<Step, { op: 'record' }>): void {
-    const { space, scanner } = this.#parts;
+    const { space } = this.#parts;
     noteIfReplaced(space, row);
     const former = isFormerDirectory(space, row) && { wasIn: markOfFormer(space.trees, row) };
-    if (former) scanner.request(row.path, true);
     // The user's file becomes the base, so it must survive a power cut as it is.
     const isKnown = base && row.base && isSame(row.base.local, base.local) && row.base.local.inode === base.local.inode;
     if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');

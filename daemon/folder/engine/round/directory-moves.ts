@@ -15,9 +15,11 @@ export interface Stepper {
   /** Reconciles a dirty row, and applies its steps or queues them for the next commit. */
   reconcile(path: string): void;
   pause(): Promise<void>;
+  /** Whether no further step may be decided in this round. */
+  needsCheckpoint(): boolean;
 }
 
-/** `queued`: for the next commit. `later`: it may still turn out to be a move. */
+/** `queued`: for the next commit, or for the next round. `later`: it may still turn out to be a move. */
 type Outcome = 'moved' | 'queued' | 'later' | 'none';
 
 export class DirectoryMoves {
@@ -33,7 +35,7 @@ export class DirectoryMoves {
 
   /**
    * Renames the directories that the group has moved, and then queues one that the user has moved.
-   * @returns whether a move is queued. No other step may be decided before its commit.
+   * @returns whether a move is queued. No other step may be decided in this round then.
    */
   async run(stepper: Stepper): Promise<boolean> {
     const { trees, isActive } = this.#space;
@@ -103,6 +105,6 @@ export class DirectoryMoves {
     trees.setState(path, 'dirty');
     stepper.reconcile(path);
     const { base, state } = trees.get(path);
-    return state === 'publishing' ? 'queued' : base ? 'moved' : 'later';
+    return state === 'publishing' || stepper.needsCheckpoint() ? 'queued' : base ? 'moved' : 'later';
   }
 }

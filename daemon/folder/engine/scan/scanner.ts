@@ -322,7 +322,7 @@ export class Scanner {
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
           withheld: this.#space.exclusions.departures.withheldOf(row, local),
-          ...this.#marksOfKeepersCopy(row, local),
+          ...this.#marksOfConflictCopy(row, local),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
           ...this.#space.confirmations.markOfNew({ ...row, local }),
         }
@@ -359,15 +359,19 @@ export class Scanner {
     return (local === null || isNewDirectory) && !isReplaced(this.#space.trees.get(parentOf(path)));
   }
 
-  /** A keeper that crashed may have made a lost entry, or its directory, a conflict copy. Without the mark, it would not give that back. */
-  #marksOfKeepersCopy({ path, base, local }: Row, found: Local): Marks | undefined {
+  /**
+   * A run that crashed may have made an entry, or its directory, a conflict copy. Without the original's marks, a keeper would not give a lost
+   * one back, and a link could show it.
+   */
+  #marksOfConflictCopy({ path, base, local }: Row, found: Local): Marks | undefined {
     const { policy, trees, exclusions } = this.#space;
-    if (policy.mode !== 'receive' || base || local) return undefined;
+    if (base || local) return undefined;
     for (let copy = path; copy !== ''; copy = parentOf(copy)) {
       const original = originalOf(copy);
       if (original === null) continue;
-      const lost = trees.get(original + path.slice(copy.length)).marks.lost ?? exclusions.departures.lostOf(found);
-      if (lost) return { lost };
+      const { wasIn, lost: own } = trees.get(original + path.slice(copy.length)).marks;
+      const lost = policy.mode === 'receive' ? (own ?? exclusions.departures.lostOf(found)) : undefined;
+      if (lost || wasIn) return { ...(lost && { lost }), ...(wasIn && { wasIn }) };
     }
     return undefined;
   }

@@ -34,7 +34,6 @@ export function markOfFormer(trees: Trees, row: Row): readonly number[] {
   return nearestMark([...ancestors, row]) ?? ancestors.flatMap(({ remote }) => remote?.id || []);
 }
 
-/** The caller has the directory scanned, or the mark also covers what the user writes there later. */
 export function markAsFormer({ trees }: Workspace, path: string): void {
   const row = trees.get(path);
   trees.update(path, { marks: { ...row.marks, wasIn: markOfFormer(trees, row) } });
@@ -50,7 +49,16 @@ export function passMarkDown({ trees, policy, isActive }: Workspace, path: strin
     const isCovered = local?.kind === 'directory' || (local !== null && !isSame(local, remote));
     if (isCovered && !marks.wasIn) trees.update(inner, { marks: { ...marks, wasIn } });
   }
-  if (row.remote?.kind === 'directory') trees.update(path, { marks: { ...row.marks, wasIn: undefined } });
+  // A new directory is itself unpublished.
+  if (row.base || row.remote?.kind === 'directory') trees.update(path, { marks: { ...row.marks, wasIn: undefined } });
+}
+
+/** Call it before the daemon moves an entry. The mark of a directory above would no longer cover it. */
+export function markIfLeaving(trees: Trees, path: string): void {
+  const { base, local, marks } = trees.get(path);
+  const wasIn = marks.wasIn ? undefined : nearestMark(ancestorsOf(path, trees));
+  if (wasIn && (local?.kind === 'directory' || !isSame(local, base?.local)))
+    trees.update(path, { marks: { ...marks, wasIn } });
 }
 
 /** Call it before a row loses its local entry. If that is only because a directory above is ignored now, that one keeps the mark. */
@@ -61,7 +69,7 @@ export function keepMarkIfIgnored({ trees, policy }: Workspace, { path, marks: {
 
 /** The directories that an entry would enter, although it was changed or lost in others. Their links must not show it. */
 export function otherDirectoriesAbove({ trees }: Workspace, row: Row, { op }: PublishStep): number[] {
-  if (op === 'remove') return [];
+  if (op === 'remove' || op === 'touch') return [];
   const all = ancestorsOf(row.path, trees);
   const ancestors = all.filter((above) => above.remote?.id);
   const own = nearestMark([...all, row]) ?? (row.remote || op === 'move' ? undefined : row.marks.lost?.above);
