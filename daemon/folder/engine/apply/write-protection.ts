@@ -61,12 +61,22 @@ export class WriteProtection {
   lifted(path: string, step: () => void): void {
     const file = this.#space.db.progress.protected?.find((other) => other.path === path);
     if (!file) return step();
-    this.#restore(path, file);
+    const isRestored = this.#restore(path, file) && this.#stat(path)?.inode === file.inode;
     try {
       step();
+      if (isRestored) this.#passToSuccessor(path, file);
     } finally {
       if (this.#lockedPaths().has(path)) this.#protect(path);
     }
+  }
+
+  /** A version that has moved to the archive is writable, and need not be searched for. */
+  #passToSuccessor(path: string, file: ProtectedFile): void {
+    const { db, trees } = this.#space;
+    const stat = this.#stat(path);
+    if (!stat || trees.withInode(file.inode).length > 0) return;
+    const successor = { ...file, inode: stat.inode, birth: stat.birth };
+    db.progress.protected = db.progress.protected!.map((other) => (other === file ? successor : other));
   }
 
   #countUnscanned(): number {
