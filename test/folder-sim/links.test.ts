@@ -603,33 +603,42 @@ play("a file enters no link because another member's rename of its directory win
   assert.ok(isPublished(sim, 'out/renamed/pay'));
 });
 
-for (const [written, moved, published] of [
-  ['b', 'b', 'out/z'],
-  ['inner/pay', 'inner', 'out/z/pay'],
-])
-  play(`nor does ${written} if that member has moved it out of the directory`, async ({ sim, ann, bob }) => {
-    sh(ann, 'put out/sub/inner/c');
-    await sim.rest();
-    linkOut(sim);
-    await bob.configure({ isPaused: true });
-    sh(bob, 'mv out/sub mine');
-    bob.write({ [`mine/${written}`]: 'secret' });
-    for (const command of ['mv out/sub out/renamed', `mv out/renamed/${moved} out/z`]) {
-      sh(ann, command);
-      await sim.rest();
-    }
-    await bob.configure({ isPaused: false });
-    assert.ok(isPublished(sim, published));
-  });
-
 /** Kills Bob's daemon between a rename on his disk and its record. */
 function killAtRename({ sim, bob }: Script, from: string): void {
   const trace = sim.trace.bind(sim);
   sim.trace = (line) => {
     trace(line);
-    if (line.startsWith(`  bob: rename ${from} `)) bob.computer.diesIn = 1;
+    if (!line.startsWith(`  bob: rename ${from} `)) return;
+    bob.computer.diesIn = 1;
+    sim.trace = trace;
   };
 }
+
+for (const [written, moved] of [
+  ['b', 'b'],
+  ['inner/pay', 'inner'],
+])
+  for (const fatal of [null, 'mine', `out/renamed/${moved}`])
+    play(
+      `nor does ${written} if that member has moved it out of the directory, with a crash at ${fatal}`,
+      async (script) => {
+        const { sim, ann, bob } = script;
+        sh(ann, 'put out/sub/inner/c');
+        await sim.rest();
+        linkOut(sim);
+        bob.computer.isOnline = false;
+        sh(bob, 'mv out/sub mine');
+        bob.write({ [`mine/${written}`]: 'secret' });
+        for (const command of ['mv out/sub out/renamed', `mv out/renamed/${moved} out/z`]) {
+          sh(ann, command);
+          await sim.rest();
+        }
+        if (fatal) killAtRename(script, fatal);
+        await sim.settle();
+        await sim.settle();
+        assert.ok(Object.values(ann.content()).includes('secret'));
+      },
+    );
 
 play("nor does it if the daemon dies as it gives the directory the group's name", async (script) => {
   const { sim, ann, bob } = script;

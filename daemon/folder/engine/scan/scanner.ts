@@ -23,7 +23,7 @@ import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
 import { Debounce } from '../workspace/debounce.ts';
-import { keepMarkIfIgnored, passMarkDown } from '../workspace/former-directories.ts';
+import { keepMarkIfIgnored, markOfMoved, passMarkDown } from '../workspace/former-directories.ts';
 import { renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Bundles } from './bundles.ts';
@@ -323,6 +323,7 @@ export class Scanner {
           ...(isUnverified && { unverified: true }),
           withheld: this.#space.exclusions.departures.withheldOf(row, local),
           ...this.#marksOfConflictCopy(row, local),
+          ...markOfMoved(trees, row, local),
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
           ...this.#space.confirmations.markOfNew({ ...row, local }),
         }

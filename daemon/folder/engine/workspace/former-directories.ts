@@ -3,7 +3,7 @@
 // scanned or not. Each scan of a marked directory passes the mark to its entries, and ends it once the directory has been read whole.
 
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isSame, isSameFile, type Row } from '../../core/entries.ts';
+import { isSame, isSameFile, type Local, type Marks, type Row } from '../../core/entries.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { Trees } from '../store/trees.ts';
 import type { Workspace } from './workspace.ts';
@@ -46,7 +46,7 @@ export function passMarkDown({ trees, policy, isActive }: Workspace, path: strin
   // An ended folder and an ignored directory have rows only for some entries.
   if (!wasIn || !isActive || policy.ignoredBy(path, true) !== null) return;
   for (const { path: inner, local, remote, marks } of trees.children(path)) {
-    const isCovered = local?.kind === 'directory' || (local !== null && !isSame(local, remote));
+    const isCovered = local && (local.kind === 'directory' || !isSame(local, remote));
     if (isCovered && !marks.wasIn) trees.update(inner, { marks: { ...marks, wasIn } });
   }
   // A new directory is itself unpublished.
@@ -59,6 +59,14 @@ export function markIfLeaving(trees: Trees, path: string): void {
   const wasIn = marks.wasIn ? undefined : nearestMark(ancestorsOf(path, trees));
   if (wasIn && (local?.kind === 'directory' || !isSame(local, base?.local)))
     trees.update(path, { marks: { ...marks, wasIn } });
+}
+
+/** The mark for an entry that the scanner finds at the path to which the group has moved it. A run that crashed has renamed it. */
+export function markOfMoved(trees: Trees, { base, local, remote }: Row, found: Local): Marks | undefined {
+  if (base || local || !remote?.id) return undefined;
+  const source = trees.withBaseId(remote.id).find((other) => other.base!.local.inode === found.inode);
+  const wasIn = source && nearestMark([...ancestorsOf(source.path, trees), source]);
+  return wasIn && { wasIn };
 }
 
 /** Call it before a row loses its local entry. If that is only because a directory above is ignored now, that one keeps the mark. */
