@@ -754,39 +754,85 @@ play('a purge of one file reaches an archived item that the trackers do not know
   assert.equal([has('s/a'), has('s/b'), bob.status().status], [false, true, 'up_to_date']);
 });
 
-play('an item stays whole until the limits have room for all of its files', async ({ sim, ann, bob, group }) => {
-  const [before, whole] = [group(), ann.content()];
-  const needed = Object.keys(bob.content()).length;
-  sim.trackers.limitEntries(needed - 1);
+for (const trackers of ['these', 'older'])
+  play(
+    `an item stays whole until the limits of ${trackers} trackers have room for its files`,
+    async ({ sim, ann, bob, group }) => {
+      const { world } = sim.trackers;
+      const run = world.run.bind(world);
+      world.run = (user, type, payload, ...more) => {
+        for (const step of type === 'commit' && trackers === 'older' ? payload.steps : []) delete step.contents;
+        return run(user, type, payload, ...more);
+      };
+      const [before, whole] = [group(), ann.content()];
+      const needed = Object.keys(bob.content()).length;
+      sim.trackers.limitEntries(needed - 1);
+      sh(bob, 'put s/b');
+      await sim.rest();
+      assert.equal([group(), ann.content()], [before, whole]);
+      const { status, troubles } = bob.status();
+      assert.equal([status, troubles.map(({ file }) => file)], ['attention', ['s']]);
+      assert.match(troubles[0].message, '--entries-total');
+      sim.trackers.limitEntries(needed);
+      sim.onStep.add(() => assert.ok([before, 's/a s/b s/c/a'].includes(group())));
+      await sim.rest();
+      assert.equal(ann.content(), bob.content());
+    },
+  );
+
+play("another new file does not take the limit's room from the files of an item", async ({ sim, bob, group }) => {
+  sim.trackers.limitEntries(Object.keys(bob.content()).length);
+  sh(bob, 'put s/b; put t');
+  await sim.rest();
+  assert.is(group(), 's/a s/b s/c/a');
+});
+
+play('entries that are moved into an item need no room under the limit', async ({ sim, bob, group }) => {
+  sh(bob, 'put out/x; put out/y');
+  await sim.rest();
+  sim.trackers.limitEntries(Object.keys(bob.content()).length);
+  sh(bob, 'mv out s/out');
+  await sim.rest();
+  assert.is(group(), 's/a s/b s/c/a s/out/x s/out/y');
+});
+
+play('an item that a limit keeps whole is removed, and only its edit stays', async ({ sim, ann, bob, group }) => {
+  sim.trackers.limitEntries(3);
   sh(bob, 'put s/b');
   await sim.rest();
-  assert.equal([group(), ann.content()], [before, whole]);
-  const { status, troubles } = bob.status();
-  assert.equal([status, troubles.map(({ file }) => file)], ['attention', ['s']]);
-  assert.match(troubles[0].message, '--entries-total');
-  sim.trackers.limitEntries(needed);
+  const remove = () =>
+    bob.computer.engine!.view.rows.has('publishing') && sim.onStep.delete(remove) && removePath(sim, 's');
+  sim.onStep.add(remove);
   await sim.rest();
-  assert.equal(ann.content(), bob.content());
+  assert.equal([group(), ann.content()], ['s/b', bob.content()]);
 });
 
 play(
-  'the unchanged files that a limit has delayed follow although a rule ignores them meanwhile',
-  async ({ sim, bob, group }) => {
-    // As when another member takes the room between two commits of a large item.
-    const { world } = sim.trackers;
-    const run = world.run.bind(world);
-    world.run = (user, type, payload, ...more) => {
-      for (const step of type === 'commit' ? payload.steps : []) delete step.contents;
-      return run(user, type, payload, ...more);
-    };
-    sim.trackers.limitEntries(sim.trackers.tree().length + 1);
-    sh(bob, 'put s/b');
+  'a large item waits for room under a limit, and files that are delayed after all follow although a rule ignores them meanwhile',
+  async ({ sim, ann, bob }) => {
+    const { trackers } = sim;
+    ann.computer.kill();
+    uploadBundle(
+      sim,
+      't',
+      false,
+      Array.from({ length: COMMIT_STEPS_USUAL }, (_, index) => `f${index}`),
+    );
     await sim.rest();
-    assert.is(group(), 's/a');
-    await bob.configure({ localRules: ['b', 'c'] });
-    sim.trackers.limitEntries(0);
+    // The first commit would fit.
+    trackers.limitEntries(trackers.tree().length + COMMIT_STEPS_USUAL);
+    sh(bob, 'put t/b');
     await sim.rest();
-    assert.is(group(), 's/a s/c/a');
+    assert.not(trackers.entryAt('t/a'));
+    const lower = () => trackers.entryAt('t/a') && sim.onStep.delete(lower) && trackers.limitEntries(1);
+    sim.onStep.add(lower);
+    trackers.limitEntries(0);
+    await sim.rest();
+    assert.equal([Boolean(trackers.entryAt('t/a')), trackers.entryAt('t/c/a')], [true, undefined]);
+    await bob.configure({ localRules: ['c'] });
+    trackers.limitEntries(0);
+    await sim.rest();
+    assert.ok(trackers.entryAt('t/c/a'));
   },
 );
 

@@ -77,7 +77,7 @@ function onNamedAgain(sim: Sim, computer: Computer): void {
   for (const [, node] of filesOn(computer)) sim.deletions.onFileChanged(computer, node);
 }
 
-/** Whether the group has or had the text from a copy on this computer, which has kept it, and has another file at this path. */
+/** Whether the group has another file at this path, and this computer has kept a copy of the text that is listed or archived. */
 function isOnlyCopyListed({ trackers }: Sim, computer: Computer, path: string, text: string): boolean {
   const hashAt = (diskPath: string) => trackers.entryAt(diskPath.normalize())?.hash;
   const isListedCopy = ([other, node]: [string, Node]) => node.text === text && hashAt(other) === hashOf(text);

@@ -39,6 +39,8 @@ interface Queued {
   readonly effect: Effect | null;
   /** The ids of the directories that count as replaced if the step is applied. */
   readonly otherDirectories?: readonly number[];
+  /** It is one of the two steps that put a directory in a bundle's place. */
+  readonly endsBundle?: boolean;
 }
 
 export class Publisher {
@@ -71,14 +73,15 @@ export class Publisher {
     this.#bytes += stepBytes(queued.step);
     this.isFull = isAlone || this.#bytes > COMMIT_BYTES_MAX;
     if (this.isFull && this.#queue.length > 0) return;
+    const endsBundle = step.op === 'mkdir' && row.remote?.kind === 'bundle';
     // Unlike `mkdir`, this is refused if somebody else has turned the bundle into a directory first.
-    if (step.op === 'mkdir' && row.remote?.kind === 'bundle') {
-      const removal = { op: 'remove', path: row.path, expect: row.remote.revision } as const;
+    if (endsBundle) {
+      const removal = { op: 'remove', path: row.path, expect: row.remote!.revision } as const;
       this.#bytes += stepBytes(removal);
-      this.#queue.push({ paths: queued.paths, effect: null, step: removal });
+      this.#queue.push({ paths: queued.paths, effect: null, step: removal, endsBundle });
     }
     const otherDirectories = otherDirectoriesAbove(this.#space, row, step);
-    this.#queue.push({ ...queued, otherDirectories });
+    this.#queue.push({ ...queued, otherDirectories, endsBundle });
     noteReplacedAbove(this.#space, row, step);
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
     for (const path of queued.paths) {
@@ -106,7 +109,7 @@ export class Publisher {
       this.#committer.send({ steps, evict: [], effects }),
     );
     if (result.outcome === 'refused')
-      for (const refusal of decisive(steps, result.refusals)) this.#onRefused(queue, refusal);
+      for (const refusal of decisive(queue, result.refusals)) this.#onRefused(queue, refusal);
     trees.wake(isRetry && result.outcome === 'applied' ? ['publishing', 'problem'] : ['publishing']);
   }
 
@@ -223,22 +226,20 @@ export class Publisher {
       // The feed that follows brings the change that made it stale, and wakes the row. An earlier step's limit may have refused it already.
       if (trees.get(path).state !== 'problem') trees.update(path, { state: 'waiting' });
     } else {
+      // The steps that follow an unpacking are its files. The bundle stays whole, and they wait for it.
+      const unpacking = queue.slice(0, index + 1).find(({ endsBundle }) => endsBundle);
       // A limit refuses the rest of the batch too, and finding that out step by step would cost a commit for each.
-      const isGeneral = reason === 'limit' && !isUnpackingStep(refused.step);
-      const all = isGeneral ? queue.slice(index).filter(({ step }) => step.op === refused.step.op) : [refused];
+      const alike = queue.slice(index).filter(({ step }) => step.op === refused.step.op);
+      const all = unpacking ? [unpacking] : reason === 'limit' ? alike : [refused];
       const problem = { code: 'FORBIDDEN', message, retry: 'tracker' } as const;
       for (const { paths } of all) trees.update(paths[0]!, { state: 'problem', problem });
     }
   }
 }
 
-function isUnpackingStep(step: CommitStep | undefined): boolean {
-  return step?.op === 'mkdir' && step.contents !== undefined;
-}
-
 /** The refusals up to that of an unpacking. The steps for its files were judged as if the bundle had gone, and wait for it instead. */
-function decisive(steps: readonly CommitStep[], refusals: readonly Refusal[]): readonly Refusal[] {
-  const last = refusals.findIndex(({ step }) => isUnpackingStep(steps[step]));
+function decisive(queue: readonly Queued[], refusals: readonly Refusal[]): readonly Refusal[] {
+  const last = refusals.findIndex(({ step }) => queue[step]?.endsBundle);
   return last < 0 ? refusals : refusals.slice(0, last + 1);
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../../../codec/tracker/tree-rpc.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import { pieceSizeFor } from '../../../pieces/geometry.ts';
-import { isSame, NO_LOCAL, type Row, UNCONFIRMED } from '../../core/entries.ts';
+import { isSame, isSameFile, type Local, NO_LOCAL, type Row, UNCONFIRMED } from '../../core/entries.ts';
 import { STAYS_WHOLE } from '../../core/messages.ts';
 import { isUnsettled } from '../../core/moves.ts';
 import { problem, rest, type Step } from '../../core/steps.ts';
@@ -76,29 +76,38 @@ export function formerMembers(space: Workspace, { path: root, remote }: Row): Fo
   return former;
 }
 
-/** What the directory will have in the group. A limit that refused some of it after the bundle has ended would take those files from everybody. */
+/** What the directory will add to the group. A limit that refused some of it after the bundle has ended would take those files from everybody. */
 export function contentsOf({ trees }: Workspace, { path }: Row): DirectoryContents {
   const contents = { entries: 0, files: 0, pieces: 0 };
+  const isMovedHere = (found: Local): boolean =>
+    trees
+      .withInode(found.inode)
+      .some(({ base, local, remote }) => base && remote && !local && isSameFile(base.local, found));
   for (const { local } of trees.below(path)) {
-    if (local?.kind === 'directory' || local?.kind === 'link') contents.entries++;
-    if (local?.kind !== 'file') continue;
+    if (!local || !['file', 'directory', 'link'].includes(local.kind) || isMovedHere(local)) continue;
     contents.entries++;
+    if (local.kind !== 'file') continue;
     contents.files++;
     contents.pieces += Math.ceil(local.size / pieceSizeFor(local.size));
   }
   return contents;
 }
 
-/** The unpacking is in the next commit, so all files must follow. @returns the paths of the ignored ones, parents first. */
+/** The unpacking is in the next commit, so all files must follow. @returns the paths that are to be reconciled for that, parents first. */
 export function onUnpackingQueued(space: Workspace, { path, remote }: Row): string[] {
   const { trees } = space;
   for (const [inner] of membersOf(space, remote!.content)) {
     const { local, marks } = trees.get(join(path, inner));
     if (local) trees.update(join(path, inner), { marks: { ...marks, owed: local.content } });
   }
-  const members = trees.ignoredBelow(path).filter((member) => trees.get(member).marks.unpacked);
-  for (const member of members) trees.setState(member, 'dirty');
-  return members.sort();
+  const followers: string[] = [];
+  for (const { path: inner, state, problem, marks } of trees.below(path)) {
+    const isDue = state === 'dirty' || state === 'waiting' || problem?.retry === 'tracker';
+    if (!isDue && !(state === 'ignored' && marks.unpacked)) continue;
+    trees.setState(inner, 'dirty');
+    followers.push(inner);
+  }
+  return followers;
 }
 
 /** The user has undone the row's change. Unless a commit may have ended the bundle, none of its ignored files is to follow any more. */

@@ -47,8 +47,8 @@ class Batch {
   readonly #asked: Row[] = [];
   /** Files that are published unless their content was purged. */
   readonly #suspects: Row[] = [];
-  /** The ignored files of the bundles that this batch unpacks. They go into the same commit, or the group would lack them meanwhile. */
-  readonly #followers: string[] = [];
+  /** The files of a bundle that this batch unpacks. They come next and end the commit, or the group could lack them meanwhile. */
+  #followers: string[] | null = null;
   readonly #strays: Strays;
   /** A file of a bundle that is being unpacked has changed since its scan. The commit waits for the next scan, or it would lack that file. */
   #hasStalePart = false;
@@ -79,24 +79,24 @@ class Batch {
   }
 
   async #reconcileRows(): Promise<void> {
-    const { space, publisher } = this.#parts;
+    const { space } = this.#parts;
     const state = this.#removals ? 'removing' : 'dirty';
     const rows = space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC');
     await noteSucceededBundles(space, rows);
-    await this.#reconcileEach(
-      rows.map(({ path }) => path),
-      state,
-    );
-    if (!publisher.isFull && !this.#needsCheckpoint) await this.#reconcileEach(this.#followers, 'dirty');
-  }
-
-  async #reconcileEach(paths: readonly string[], state: Row['state']): Promise<void> {
-    const { space, publisher } = this.#parts;
-    for (const path of paths) {
+    for (const { path } of rows) {
+      if (this.#followers || this.#isOver) break;
       if (space.trees.get(path).state === state) this.#reconcile(path);
-      if (publisher.isFull || this.#needsCheckpoint) break;
       if (space.clock.isSliceOver()) await this.#pause();
     }
+    for (const path of this.#followers ?? []) {
+      if (this.#isOver) break;
+      if (space.trees.get(path).state === 'dirty') this.#reconcile(path);
+      if (space.clock.isSliceOver()) await this.#pause();
+    }
+  }
+
+  get #isOver(): boolean {
+    return this.#parts.publisher.isFull || this.#needsCheckpoint;
   }
 
   async #pause(): Promise<void> {
@@ -202,7 +202,7 @@ class Batch {
     else publisher.add(row, step);
     if (space.trees.get(row.path).state !== 'publishing') return;
     guard.onPublishing(row, step);
-    if (isUnpacking(row)) for (const path of onUnpackingQueued(space, row)) this.#followers.push(path);
+    if (isUnpacking(row)) this.#followers = [...(this.#followers ?? []), ...onUnpackingQueued(space, row)];
   }
 
   #awaitsConfirmation(row: Row, step: PublishStep): boolean {

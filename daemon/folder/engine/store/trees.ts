@@ -126,12 +126,6 @@ export class Trees implements TreeView {
     return this.#select(`${IS_BELOW} AND nullif(local, '=') ->> 0 = 'problem'`, { path });
   }
 
-  /** The paths below a directory that were ignored when they were last scanned or reconciled. */
-  ignoredBelow(path: string): string[] {
-    const where = `${IS_BELOW} AND state <> 'synced' AND (state = 'ignored' OR nullif(local, '=') ->> 0 = 'ignored')`;
-    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${where}`).pluck().all({ path }) as string[];
-  }
-
   /** The local files below a directory whose size is a multiple of `bytes`, and the ignored entries, whose size is not known. */
   pathsOfSizeMultiple(directory: string, bytes: number): string[] {
     this.expand(directory, ({ side }) => side === 'remote');
