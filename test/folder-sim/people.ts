@@ -90,6 +90,8 @@ export class Purges {
   /** Marks of the contents that some purge has named, and those of them that the group had no use for at some time since. */
   readonly #named = new Set<string>();
   readonly #unused = new Set<string>();
+  /** The contents that the last purge of them has answered as `kept`, because another path had them. Only a purge of that path ends them. */
+  readonly #kept = new Set<string>();
   readonly #sim: Sim;
 
   constructor(sim: Sim) {
@@ -112,6 +114,10 @@ export class Purges {
     for (const version of before) if (!others.includes(version)) this.versions.add(`${version.hash} ${version.path}`);
     const isPurged = (hash: string) =>
       before.some((version) => version.hash === hash) && !others.some((version) => version.hash === hash);
+    for (const { hash } of before.filter((version) => !others.includes(version))) {
+      if (isPurged(hash)) this.#kept.delete(hash);
+      else this.#kept.add(hash);
+    }
     for (const [, node] of sim.computers.flatMap(filesOn))
       if (isPurged(hashOf(node.text))) {
         // An empty file discloses nothing, and a power cut can empty any file.
@@ -174,7 +180,7 @@ export class Purges {
 
   /** No archive or staging area has a purged content, unless a program has it open or another path, or an earlier version of an item, uses it. */
   requireGone(computer: Computer): void {
-    const used = new Set(versionsOf(this.#sim).map(({ hash }) => hash));
+    const used = new Set([...versionsOf(this.#sim).map(({ hash }) => hash), ...this.#kept]);
     const purged = new Set(
       [...this.versions].map((version) => version.split(' ')[0]!).filter((hash) => !used.has(hash)),
     );

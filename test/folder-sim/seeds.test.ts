@@ -184,6 +184,7 @@ const FOUND = {
   11752132: 'a limit takes no file of an item from the group',
   10753136: 'a power cut empties an unpublished file whose copy was published and replaced',
   2753151: 'a locked file that moves into an ignored directory becomes writable again',
+  8757502: "a content that a purge has kept for another path outlasts that path's version",
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));
