@@ -234,8 +234,8 @@ const MUTANTS: readonly Mutant[] = [
     name: 'a file from an earlier directory enters the link of a later one',
     start: 12_000_017,
     file: `${FOLDER}/engine/round/batch.ts`,
-    find: 'noteIfSucceeded(space, row);',
-    replace: '',
+    find: 'isFormerDirectory(space, row) &&',
+    replace: 'false &&',
   },
 ];
 
