@@ -1,6 +1,6 @@
 // Updates a folder's rows after a rename: moves a subtree's base, local or remote entries to the new path.
 import type { DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
-import { entryMarks, isSame, isSameFile, type Marks, type Row } from '../../core/entries.ts';
+import { entryMarks, isIdentical, isSame, isSameFile, type Marks, type Row } from '../../core/entries.ts';
 import { hasLeftGroup } from '../../core/moves.ts';
 import { isSelected, isSelectedWhole } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
@@ -87,8 +87,9 @@ function moveRow(trees: Trees, row: Row, from: string, to: string, keepsBase: bo
   // A deletion below a conflict copy is still to be published at its old path.
   if (!local && !base) return;
   const spelling = path === from ? undefined : marks.spelling;
-  // An entry that a crashed run has installed must not pass for the user's at its new path.
-  const isInstalled = keepsBase && !isSame(local, base?.local) && marks.incoming?.some((one) => isSame(one, local));
+  // A content or attributes that a crashed run has installed must not pass for the user's at the new path.
+  const isInstalled =
+    keepsBase && !isIdentical(local, base?.local ?? null) && marks.incoming?.some((one) => isSame(one, local));
   const incoming = isInstalled ? marks.incoming : undefined;
   const arrived = { local, base, marks: { ...marks, spelling, incoming }, state: 'dirty' } as const;
   trees.move(path, { local: null, base: null, marks: {}, state: 'dirty' }, to + path.slice(from.length), arrived);
