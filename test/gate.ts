@@ -19,7 +19,8 @@ import { ALONE, DAILY, LONG, LONGEST, RELEASE, tierOf, WAITS } from './gate-list
 
 /** Many times what a file takes on a quiet machine: only one that hangs meets its limit. */
 const UNIT_LIMIT_MS = 400_000;
-const E2E_LIMIT_MS = 800_000;
+/** For end-to-end and long files. */
+const LONG_LIMIT_MS = 800_000;
 /** Images are built, machines pulled apart and healed. */
 const CONTAINERS_LIMIT_MS = 900_000;
 /** Two files at a time on two cores. One more worker runs only end-to-end files, which spend much of their time waiting. */
@@ -200,7 +201,7 @@ async function runFile(file: string): Promise<FileResult> {
 
 function limitOf(file: string): number {
   if (file.startsWith(CONTAINERS)) return CONTAINERS_LIMIT_MS;
-  return file.startsWith(`e2e${sep}`) ? E2E_LIMIT_MS : UNIT_LIMIT_MS;
+  return file.startsWith(`e2e${sep}`) || tierOf(file) !== 'daily' ? LONG_LIMIT_MS : UNIT_LIMIT_MS;
 }
 
 /** What a finished file is worth. Every way in which uvu looks green without being so is a problem here. */
