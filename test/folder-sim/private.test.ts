@@ -491,6 +491,46 @@ play('renaming an ignored directory publishes it, without what other rules ignor
   assert.ok(inLib().includes('site/lib/.env'));
 });
 
+for (const source of ['local', 'group'] as const)
+  for (const [moved, secret] of [
+    ['site', 'sub/.env'],
+    ['site/sub', '.env'],
+  ])
+    play(`a ${source} rule follows ${moved} each time it leaves the folder and returns`, SITE, async (script) => {
+      const { sim, bob } = script;
+      const { fs } = bob.computer;
+      await withSecret(script, source, RULE);
+      for (const [from, to] of [
+        [moved, 'web'],
+        ['web', 'www'],
+      ]) {
+        const directory = fs.find(from)!;
+        fs.remove(from);
+        await sim.rest();
+        await restart(script);
+        fs.add(to, directory);
+        await sim.rest();
+        assert.equal(published(script), [`${to}/${secret.replace('.env', 'page')}`]);
+      }
+    });
+
+play(
+  'a rule does not follow a directory that has lost its ignored file and was renamed since',
+  SITE,
+  async (script) => {
+    const { sim, ann, bob } = script;
+    await withSecret(script, 'local', RULE);
+    bob.computer.fs.remove(RULE);
+    ann.computer.fs.rename('site', 'web');
+    await sim.rest();
+    put(bob, { 'web/sub/.env': 'public' });
+    await sim.rest();
+    bob.computer.fs.rename('web', 'www');
+    await sim.rest();
+    assert.equal(published(script), ['www/sub/.env', 'www/sub/page']);
+  },
+);
+
 const WITHOUT_P = { selection: { only: [], skip: ['p'] } };
 
 playGitignore('a deselected directory keeps its .gitignore while it has ignored files', async (script) => {

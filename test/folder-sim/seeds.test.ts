@@ -186,6 +186,7 @@ const FOUND = {
   2753151: 'a locked file that moves into an ignored directory becomes writable again',
   8757502: "a content that a purge has kept for another path outlasts that path's version",
   2758301: 'a mode that a crashed run has set is not published after the group has moved the file',
+  7780278: 'a rule follows a directory that was inside an ignored one for a while',
 };
 for (const [seed, name] of Object.entries(FOUND))
   test(name, async () => assert.is((await run(scenarioOf(Number(seed)))).violation, null, `--seed ${seed}`));

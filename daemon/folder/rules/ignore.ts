@@ -77,6 +77,8 @@ export class IgnoreRules {
   readonly usesGitignore: boolean;
   /** Whether `isPathRule` holds for a local rule. */
   readonly hasLocalPathRule: boolean;
+  /** Whether it holds for a local rule or one of the group. */
+  readonly hasPathRule: boolean;
   readonly #sources: RuleSources;
   /** Matches every path that a default rule may concern. One expression is much faster than the matcher's forty. */
   readonly #mayMatchDefault: RegExp;
@@ -99,6 +101,7 @@ export class IgnoreRules {
     const { kept = [] } = sources;
     this.usesGitignore = [sources.group, ...kept].some((list) => list.includes(GITIGNORE_DIRECTIVE));
     this.hasLocalPathRule = [...sources.local, ...kept.flat()].some(isPathRule);
+    this.hasPathRule = this.hasLocalPathRule || group.some(isPathRule);
     this.rules = [
       ...from('fixed', FIXED),
       ...from('default', [...junk, ...hidden]),

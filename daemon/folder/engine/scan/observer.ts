@@ -135,7 +135,7 @@ function describeDirectory({ space, bundles, rescan }: ObserverParts, row: Row, 
   // It is a daemon's data directory under a name that the rules do not know: a bind mount, or another daemon's.
   if (DATA_FILES.every((name) => disk.stat(`${diskPath}/${name}`)))
     return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.dataRule };
-  if (row.local?.inode !== stat.inode) space.exclusions.onDirectoryFound(row, directoryEntry(stat, ''));
+  space.exclusions.onDirectoryFound(row, directoryEntry(stat, ''));
   const moved = row.base || row.local ? [] : trees.withInode(stat.inode);
   const installed = row.marks.staged?.inode === stat.inode ? row.marks.staged : null;
   const bundle = [installed, row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(

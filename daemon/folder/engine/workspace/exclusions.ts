@@ -10,13 +10,14 @@ import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, isSameFile, type Local, NO_BIRTH, type Row, type Unapplied } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { describeFlaw, flawOf, GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
-import { type IgnoreRules, isWithinDepth, type Rules } from '../../rules/ignore.ts';
+import { type IgnoreRules, isPathRule, isWithinDepth, type Rules } from '../../rules/ignore.ts';
 import type { ExclusionRecord } from '../../rules/inheritance.ts';
 import { firstOfLevels, Matcher } from '../../rules/matcher.ts';
 import { PathRecords } from '../store/path-records.ts';
 import { Departures } from './departures.ts';
 import type { FolderContext } from './folder-context.ts';
 import { GitignoreFiles } from './gitignore-files.ts';
+import { IgnoredAncestors } from './ignored-ancestors.ts';
 import { isOnOneBranch, isUnreadable, UnreadPaths } from './unread-paths.ts';
 
 interface Retained {
@@ -46,6 +47,7 @@ export class Exclusions {
   /** By destination, the renames below which a scan has not finished. */
   readonly #moves: PathRecords<readonly Move[]>;
   readonly #unread: UnreadPaths;
+  readonly #ancestors: IgnoredAncestors;
   /** Set before the first scan. */
   #rules!: IgnoreRules;
   #lastOrder = 0;
@@ -62,6 +64,7 @@ export class Exclusions {
     this.#retained = new PathRecords(space.db, 'retained');
     this.#moves = new PathRecords(space.db, 'move');
     this.#unread = new UnreadPaths(space);
+    this.#ancestors = new IgnoredAncestors(space);
     this.#noteOrders();
   }
 
@@ -105,6 +108,7 @@ export class Exclusions {
     this.#rules = rules;
     if (!rules.usesGitignore) this.gitignores.clear();
     this.#unread.records.deleteIf(() => !rules.usesGitignore);
+    this.#ancestors.records.deleteIf(() => !rules.hasPathRule);
     return this.over(rules);
   }
 
@@ -113,20 +117,13 @@ export class Exclusions {
     this.#moves.set(to, [...(this.#moves.all.get(to) ?? []), { from, order: ++this.#lastOrder, wasIgnored }]);
   }
 
-  /** The scanner has found a directory that the row did not have. The user may have renamed it, or a run that crashed. */
-  onDirectoryFound({ path, base, remote }: Row, found: Local): void {
-    const { trees, policy } = this.#space;
-    // A bundle has no birth time.
-    const isIt = (local: Local | null | undefined): boolean =>
-      local?.kind === 'bundle' ? local.inode === found.inode : local?.kind === 'directory' && isSameFile(local, found);
-    const sources = [
-      ...trees.withInode(found.inode).filter(({ base, local }) => isIt(base?.local) || isIt(local)),
-      ...(remote?.kind === 'directory' ? trees.withBaseId(remote.id) : []),
-      ...(base?.local.ctime === found.ctime ? [] : this.#bornWith(found)),
-    ];
-    for (const { path: from } of [...sources, this.departures.of(found) ?? []].flat()) {
+  /** The scanner has found a directory. If the row did not have it, the user may have renamed it, or a run that crashed. */
+  onDirectoryFound(row: Row, found: Local): void {
+    const { path, local } = row;
+    const sources = local?.inode === found.inode ? [] : this.#sourcesOf(row, found);
+    for (const from of [...sources, this.#ancestors.takeIfMoved(path, found) ?? path]) {
       const isKnown = from === path || this.#formerPaths(path).some((former) => former.from === from);
-      if (!isKnown) this.onMoved(from, path, policy.ignoredBy(from, true) !== null);
+      if (!isKnown) this.onMoved(from, path, this.#space.policy.ignoredBy(from, true) !== null);
     }
   }
 
@@ -139,6 +136,11 @@ export class Exclusions {
     if (isDirectory && this.#rules.hasLocalPathRule) this.#keepFormerPaths(path);
     const retained = this.#retained.all.get(path);
     const inherited = this.#inherited(this.#rules, path, isDirectory);
+    if (this.#rules.hasPathRule) {
+      const own = [this.#rules.ignoredLocallyBy(path, isDirectory), this.#rules.ignoredBy(path, isDirectory)];
+      if ([...own, retained?.rule, inherited?.rule].some((rule) => rule && isPathRule(rule)))
+        this.#ancestors.noteAbove(path);
+    }
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
     const rule = this.#rules.ignoredBy(path, isDirectory, this.gitignores.current);
     if (retained || !inherited) {
@@ -312,8 +314,8 @@ export class Exclusions {
 
   /** After a rollback, or after records were inherited. */
   reload(): void {
-    for (const records of [this.gitignores, this.#retained, this.#moves, this.#unread.records, this.departures.records])
-      records.reload();
+    for (const records of [this.gitignores, this.#retained, this.#moves]) records.reload();
+    for (const { records } of [this.#unread, this.departures, this.#ancestors]) records.reload();
     this.#noteOrders();
   }
 
@@ -336,6 +338,20 @@ export class Exclusions {
 
   #noteOrders(): void {
     for (const moves of this.#moves.all.values()) this.#lastOrder = Math.max(this.#lastOrder, moves.at(-1)!.order);
+  }
+
+  /** The paths from which a directory may have come to this row. */
+  #sourcesOf({ base, remote }: Row, found: Local): string[] {
+    const { trees } = this.#space;
+    // A bundle has no birth time.
+    const isIt = (local: Local | null | undefined): boolean =>
+      local?.kind === 'bundle' ? local.inode === found.inode : local?.kind === 'directory' && isSameFile(local, found);
+    const sources = [
+      ...trees.withInode(found.inode).filter(({ base, local }) => isIt(base?.local) || isIt(local)),
+      ...(remote?.kind === 'directory' ? trees.withBaseId(remote.id) : []),
+      ...(base?.local.ctime === found.ctime ? [] : this.#bornWith(found)),
+    ];
+    return [...sources, this.departures.of(found) ?? []].flat().map(({ path }) => path);
   }
 
   /** After the disk has renumbered its inodes, only a directory's birth time shows where it was. */
