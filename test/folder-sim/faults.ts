@@ -81,8 +81,9 @@ function onNamedAgain(sim: Sim, computer: Computer): void {
 function isOnlyCopyListed({ trackers }: Sim, computer: Computer, path: string, text: string): boolean {
   const hashAt = (diskPath: string) => trackers.entryAt(diskPath.normalize())?.hash;
   const isListedCopy = ([other, node]: [string, Node]) => node.text === text && hashAt(other) === hashOf(text);
-  const isArchivedCopy = ([other, node]: [string, Node]) => node.text === text && other.startsWith('.mt-kept/');
-  const hasCopy = visibleEntries(computer).some(isListedCopy) || filesOn(computer).some(isArchivedCopy);
+  const isArchivedSource = ([other, node]: [string, Node]) =>
+    node.text === text && other.startsWith('.mt-kept/') && trackers.sources.get(hashOf(text))?.has(node);
+  const hasCopy = visibleEntries(computer).some(isListedCopy) || filesOn(computer).some(isArchivedSource);
   return hashAt(path) !== hashOf(text) && hasCopy;
 }
 

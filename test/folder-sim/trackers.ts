@@ -58,6 +58,8 @@ export class Trackers {
   readonly late: (() => void)[] = [];
   /** The hashes of all contents that were ever published. */
   readonly received = new Set<string>();
+  /** By hash, the files that were at a step's path when it published that content. */
+  readonly sources = new Map<string, Set<unknown>>();
   failureRate = 0;
   restoreCount = 0;
   /** The group's tree at each revision. */
@@ -373,6 +375,8 @@ export class Trackers {
         for (const { path, content } of this.world.state.entries.select(null, 'kind = 0'))
           if (path === step.to) sim.deletions.cancel((_, hash) => hash === content.manifestHash);
     for (const { hash } of puts) this.received.add(hash);
+    for (const { path, hash } of puts)
+      this.sources.set(hash, (this.sources.get(hash) ?? new Set()).add(computer.fs.find(path)));
     sim.deletions.onCommitted(computer, steps, before);
     sim.lastCopies.onCommitted(computer, steps, before);
     for (const { path, hash } of puts) sim.purges.onPublished(computer, path, hash);
