@@ -787,13 +787,43 @@ play("another new file does not take the limit's room from the files of an item"
   assert.is(group(), 's/a s/b s/c/a');
 });
 
-play('entries that are moved into an item need no room under the limit', async ({ sim, bob, group }) => {
-  sh(bob, 'put out/x; put out/y');
+play('a large item stays whole if a locked file that was moved into it would take its room', async (script) => {
+  const { sim, ann, bob } = script;
+  const names = Array.from({ length: COMMIT_STEPS_USUAL }, (_, index) => `f${index}`);
+  uploadBundle(sim, 't', false, names);
+  sh(ann, 'put x');
   await sim.rest();
-  sim.trackers.limitEntries(Object.keys(bob.content()).length);
-  sh(bob, 'mv out s/out');
+  const whole = ann.content();
+  ok(sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'x', life_ms: 86_400_000, automatic: false }));
+  sim.trackers.onChanged();
+  sim.trackers.limitEntries(sim.trackers.tree().length + names.length + 4);
+  sh(bob, 'mv x t/0');
   await sim.rest();
-  assert.is(group(), 's/a s/b s/c/a s/out/x s/out/y');
+  assert.equal(ann.content(), whole);
+});
+
+for (const [change, files] of [
+  ['mv s/a z', 's/b s/c/a z'],
+  ['mv s/c z', 's/a s/b z/a'],
+  ['put y/new; mv s/a y/a', 's/b s/c/a y/a'],
+]) {
+  play(`after "${change}", one commit ends the item and publishes the moved file`, async ({ sim, bob, group }) => {
+    const shown = () => group().replace(' y/new', '');
+    sim.onStep.add(() => assert.ok(['s', files].includes(shown()), shown()));
+    sh(bob, change);
+    await sim.rest();
+    assert.is(shown(), files);
+  });
+}
+
+play('an item stays whole while the limit has no room for a file that left it', async ({ sim, bob, group }) => {
+  sim.trackers.limitEntries(Object.keys(bob.content()).length - 1);
+  sh(bob, 'mv s/a z');
+  await sim.rest();
+  assert.is(group(), 's z');
+  sim.trackers.limitEntries(0);
+  await sim.rest();
+  assert.is(group(), 's/b s/c/a z');
 });
 
 play('an item that a limit keeps whole is removed, and only its edit stays', async ({ sim, ann, bob, group }) => {

@@ -7,11 +7,12 @@ import { sha256 } from '../state/world.ts';
 import type { FileSystem } from './file-system.ts';
 import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
+import { ns } from './sim-disk.ts';
 import { RULED_NAME } from './users.ts';
 
 export interface Bundle {
   readonly manifest: Uint8Array;
-  readonly tree: Uint8Array;
+  readonly document: Uint8Array;
   /** Parents first. A directory has the text null. */
   readonly entries: readonly (readonly [path: string, text: string | null])[];
 }
@@ -24,27 +25,30 @@ export function uploadBundle(sim: Sim, name: string, isNextVersion = false, more
   const kindOf = (text: string | null) => (text === null ? 'directory' : 'file');
   const document = encodeTree(entries.map(([path, text]) => ({ path, kind: kindOf(text), size: text?.length ?? 0 })));
   const files = entries.filter(([, text]) => text !== null);
-  const stamps = files.map(([path, text]) => ({ path, inode: 0n, mtimeNs: 0n, sizeBytes: text!.length }));
-  const size = stamps.reduce((sum, { sizeBytes }) => sum + sizeBytes, document.length);
+  const size = files.reduce((sum, [, text]) => sum + text!.length, document.length);
   const sha1 = new Uint8Array(sha256(Buffer.from(String(entries))).subarray(0, 20));
   const pieces = { size, sha1, pieceSize: 65_536, pieceCount: 1 };
   const manifest = encodeManifest({ ...pieces, treeSize: document.length, rows: new Uint8Array(52) });
   const hash = Buffer.from(manifestHash(manifest));
-  sim.bundles.set(hash.toString('hex'), { manifest, entries, tree: encodeTreeIndex(document, stamps) });
+  sim.bundles.set(hash.toString('hex'), { manifest, entries, document });
   const content = { manifest_hash: new Uint8Array(hash), size, sha1, piece_size: 65_536, piece_count: 1 };
   sim.trackers.share(name, content, isNextVersion);
   if (!sim.trackers.entryAt(name)) for (const [, text] of files) sim.ledger.live.delete(text!);
   return true;
 }
 
-export function unpack(fs: FileSystem, { entries }: Bundle, destination: string): void {
+/** @returns the tree index, with the stamps of the new files. */
+export function unpack(fs: FileSystem, { entries, document }: Bundle, destination: string): Uint8Array {
   if (fs.find(destination)) fs.remove(destination);
   fs.add(destination, fs.newNode('directory', ''));
-  for (const [path, text] of entries) {
+  const stamps = entries.flatMap(([path, text]) => {
     const node = fs.newNode(text === null ? 'directory' : 'file', text ?? '');
     fs.add(`${destination}/${path}`, Object.assign(node, { durableText: node.text }));
-  }
+    const mtimeNs = BigInt(ns(node.mtimeMs));
+    return text === null ? [] : { path, inode: BigInt(node.inode), mtimeNs, sizeBytes: text.length };
+  });
   fs.flushNames();
+  return encodeTreeIndex(document, stamps);
 }
 
 /** The files of these entries of the group, with those inside items. */

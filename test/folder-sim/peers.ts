@@ -47,8 +47,8 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
         if (!computer.isOnline) throw noSeeders;
         const bundle = sim.bundles.get(hash)!;
         process.step(`unpack ${hash.slice(0, 8)}`);
-        unpack(computer.fs, bundle, destination.slice('/folder/'.length));
-        return { manifest: bundle.manifest, tree: bundle.tree, attributes: null };
+        const tree = unpack(computer.fs, bundle, destination.slice('/folder/'.length));
+        return { manifest: bundle.manifest, tree, attributes: null };
       },
       discardStaging: async () => {},
     },

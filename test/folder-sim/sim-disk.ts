@@ -17,7 +17,7 @@ export interface Process {
 export const BLOCK_BYTES = 4096;
 const isArchived = (path: string) => /^\.mt-kept\/g\/[0-9a-f]{64}-/.test(path);
 const isPrivate = (path: string) => path.startsWith('.mt-kept');
-const ns = (ms: number) => `${Math.floor(ms)}000001`;
+export const ns = (ms: number) => `${Math.floor(ms)}000001`;
 
 export class SimDisk implements Disk {
   /** The paths under which directories are watched. A watch follows its directory and keeps its old path, as inotify's does. */

@@ -2,7 +2,7 @@
 // folder could not publish would leave the group with the bundle, so the bundle stays whole until every file can follow. An ignored or
 // deselected file follows only with the bytes that the bundle has, which the group knows already.
 
-import { join, parentOf, pathProblem } from '../../../../codec/group-path.ts';
+import { isBelow, join, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import {
   BATCH_ITEMS_MAX,
   COMMIT_BYTES_MAX,
@@ -12,7 +12,8 @@ import {
 } from '../../../../codec/tracker/tree-rpc.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import { pieceSizeFor } from '../../../pieces/geometry.ts';
-import { isSame, isSameFile, type Local, NO_LOCAL, type Row, UNCONFIRMED } from '../../core/entries.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
+import { isSame, NO_LOCAL, type Row, UNCONFIRMED } from '../../core/entries.ts';
 import { STAYS_WHOLE } from '../../core/messages.ts';
 import { isUnsettled } from '../../core/moves.ts';
 import { problem, rest, type Step } from '../../core/steps.ts';
@@ -76,17 +77,17 @@ export function formerMembers(space: Workspace, { path: root, remote }: Row): Fo
   return former;
 }
 
-/** What the directory will add to the group. A limit that refused some of it after the bundle has ended would take those files from everybody. */
-export function contentsOf({ trees }: Workspace, { path }: Row): DirectoryContents {
+/**
+ * What the unpacking may add to the group. A limit that refused some of it after the bundle has ended would take those files from everybody.
+ * An entry that was moved here counts too: a refused move is published as a new entry.
+ */
+export function contentsOf(space: Workspace, row: Row): DirectoryContents {
   const contents = { entries: 0, files: 0, pieces: 0 };
-  const isMovedHere = (found: Local): boolean =>
-    trees
-      .withInode(found.inode)
-      .some(({ base, local, remote }) => base && remote && !local && isSameFile(base.local, found));
-  for (const { local } of trees.below(path)) {
-    if (!local || !['file', 'directory', 'link'].includes(local.kind) || isMovedHere(local)) continue;
+  const movedOut = movedOutOf(space, row).filter(({ remote }) => !remote);
+  for (const { local } of [...space.trees.below(row.path), ...movedOut]) {
+    if (local?.kind === 'directory' || local?.kind === 'link') contents.entries++;
+    if (local?.kind !== 'file') continue;
     contents.entries++;
-    if (local.kind !== 'file') continue;
     contents.files++;
     contents.pieces += Math.ceil(local.size / pieceSizeFor(local.size));
   }
@@ -94,20 +95,55 @@ export function contentsOf({ trees }: Workspace, { path }: Row): DirectoryConten
 }
 
 /** The unpacking is in the next commit, so all files must follow. @returns the paths that are to be reconciled for that, parents first. */
-export function onUnpackingQueued(space: Workspace, { path, remote }: Row): string[] {
+export function onUnpackingQueued(space: Workspace, row: Row): string[] {
   const { trees } = space;
+  const { path, remote } = row;
   for (const [inner] of membersOf(space, remote!.content)) {
     const { local, marks } = trees.get(join(path, inner));
     if (local) trees.update(join(path, inner), { marks: { ...marks, owed: local.content } });
   }
   const followers: string[] = [];
-  for (const { path: inner, state, problem, marks } of trees.below(path)) {
-    const isDue = state === 'dirty' || state === 'waiting' || problem?.retry === 'tracker';
-    if (!isDue && !(state === 'ignored' && marks.unpacked)) continue;
-    trees.setState(inner, 'dirty');
-    followers.push(inner);
-  }
+  for (const member of trees.below(path))
+    if (isDue(member) || (member.state === 'ignored' && member.marks.unpacked)) followers.push(member.path);
+  for (const moved of movedOutOf(space, row)) followers.push(moved.path);
+  for (const follower of followers) trees.setState(follower, 'dirty');
   return followers;
+}
+
+function isDue({ state, problem }: Row): boolean {
+  return state === 'dirty' || state === 'waiting' || problem?.retry === 'tracker';
+}
+
+/** The files that the user has moved out of the bundle and that are still to be published, each after its new directories. */
+function movedOutOf(space: Workspace, row: Row): Row[] {
+  const { trees } = space;
+  const moved = new Map<string, Row>();
+  for (const { holders } of filesOf(space, row))
+    for (const holder of holders.filter(({ path }) => !isBelow(path, row.path))) {
+      const created = ancestorsOf(holder.path, trees).filter(({ remote }) => !remote);
+      for (const one of isDue(holder) ? [...created.filter(isDue), holder] : []) moved.set(one.path, one);
+    }
+  return [...moved.keys()].sort().map((path) => moved.get(path)!);
+}
+
+/** Each file of the bundle, with the rows that have it unchanged: its own, or else those to which it was moved. */
+function filesOf(space: Workspace, row: Row): { file: Row; holders: Row[] }[] {
+  const { trees, contents } = space;
+  const hash = row.remote!.content;
+  const tree = contents.get(hash)?.tree;
+  const stamps = new Map((tree ? readTreeIndex(tree).files : []).map((file) => [file.path.normalize(), file]));
+  const isIn = ({ local }: Row, [inner, , content, size]: Member): boolean =>
+    content === ''
+      ? local?.size === size && local.mtime === String(stamps.get(inner)?.mtimeNs)
+      : isSame(local, { kind: 'file', content });
+  return membersOf(space, hash)
+    .filter(([, kind]) => kind === 'file')
+    .map((member) => {
+      const file = trees.get(join(row.path, member[0]));
+      const inode = String(BigInt.asUintN(64, stamps.get(member[0])?.inode ?? 0n));
+      const holders = isIn(file, member) ? [file] : trees.withInode(inode).filter((moved) => isIn(moved, member));
+      return { file, holders };
+    });
 }
 
 /** The user has undone the row's change. Unless a commit may have ended the bundle, none of its ignored files is to follow any more. */
@@ -134,21 +170,7 @@ export function keepOwedParts({ trees, contents, policy }: Workspace): void {
  * @returns by path, the files that the row's change destroys: whether each is a deletion. `files` counts all.
  */
 export function destroyedIn(space: Workspace, row: Row): { files: number; destroyed: Map<string, boolean> } {
-  const { trees, contents } = space;
-  const hash = row.remote!.content;
-  const tree = contents.get(hash)?.tree;
-  const stamps = new Map((tree ? readTreeIndex(tree).files : []).map((file) => [file.path.normalize(), file]));
-  const files = membersOf(space, hash).filter(([, kind]) => kind === 'file');
-  const isIn = ({ local }: Row, [inner, , content, size]: Member): boolean =>
-    content === ''
-      ? local?.size === size && local.mtime === String(stamps.get(inner)?.mtimeNs)
-      : isSame(local, { kind: 'file', content });
-  const destroyed = new Map<string, boolean>();
-  for (const member of files) {
-    const file = trees.get(join(row.path, member[0]));
-    const inode = String(BigInt.asUintN(64, stamps.get(member[0])?.inode ?? 0n));
-    const isKept = isIn(file, member) || trees.withInode(inode).some((renamed) => isIn(renamed, member));
-    if (!isKept) destroyed.set(file.path, file.local === null);
-  }
-  return { files: files.length, destroyed };
+  const files = filesOf(space, row);
+  const destroyed = files.filter(({ holders }) => holders.length === 0).map(({ file }) => file);
+  return { files: files.length, destroyed: new Map(destroyed.map(({ path, local }) => [path, local === null])) };
 }

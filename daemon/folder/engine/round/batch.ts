@@ -47,7 +47,7 @@ class Batch {
   readonly #asked: Row[] = [];
   /** Files that are published unless their content was purged. */
   readonly #suspects: Row[] = [];
-  /** The files of a bundle that this batch unpacks. They come next and end the commit, or the group could lack them meanwhile. */
+  /** The files of a bundle that this batch unpacks, wherever they are now. They come next and end the commit, or the group could lack them meanwhile. */
   #followers: string[] | null = null;
   readonly #strays: Strays;
   /** A file of a bundle that is being unpacked has changed since its scan. The commit waits for the next scan, or it would lack that file. */
