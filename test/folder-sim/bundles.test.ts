@@ -787,20 +787,29 @@ play("another new file does not take the limit's room from the files of an item"
   assert.is(group(), 's/a s/b s/c/a');
 });
 
-play('a large item stays whole if a locked file that was moved into it would take its room', async (script) => {
-  const { sim, ann, bob } = script;
-  const names = Array.from({ length: COMMIT_STEPS_USUAL }, (_, index) => `f${index}`);
-  uploadBundle(sim, 't', false, names);
-  sh(ann, 'put x');
-  await sim.rest();
-  const whole = ann.content();
-  ok(sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'x', life_ms: 86_400_000, automatic: false }));
-  sim.trackers.onChanged();
-  sim.trackers.limitEntries(sim.trackers.tree().length + names.length + 4);
-  sh(bob, 'mv x t/0');
-  await sim.rest();
-  assert.equal(ann.content(), whole);
-});
+for (const [change, spare] of [
+  ['mv locked t/0', 4],
+  ['mv t/c z', 3],
+] as const)
+  play(`a large item stays whole if the limit has no room for the file of "${change}"`, async ({ sim, ann, bob }) => {
+    const { trackers } = sim;
+    const names = Array.from({ length: COMMIT_STEPS_USUAL }, (_, index) => `f${index}`);
+    uploadBundle(sim, 't', false, names);
+    sh(ann, 'put locked');
+    await sim.rest();
+    ok(trackers.world.run('ann', 'lock', { group_id: 'g', path: 'locked', life_ms: 86_400_000, automatic: false }));
+    trackers.onChanged();
+    await sim.rest();
+    const texts = Object.values(ann.content());
+    trackers.limitEntries(trackers.tree().length + names.length + spare);
+    sh(bob, change);
+    await sim.rest();
+    const now = Object.values(ann.content());
+    assert.equal(
+      texts.filter((text) => !now.includes(text)),
+      [],
+    );
+  });
 
 for (const [change, files] of [
   ['mv s/a z', 's/b s/c/a z'],

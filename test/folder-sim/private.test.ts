@@ -528,8 +528,47 @@ play(
     bob.computer.fs.rename('web', 'www');
     await sim.rest();
     assert.equal(published(script), ['www/sub/.env', 'www/sub/page']);
+    assert.not.match(ignored(bob).join(), '.env');
   },
 );
+
+play('without birth times, a directory that reuses an inode inherits no rule', SITE, async (script) => {
+  const { sim, bob } = script;
+  const { fs } = bob.computer;
+  const { inode } = Object.assign(fs.find('site/sub')!, { birthMs: 0 });
+  await withSecret(script, 'local', RULE);
+  fs.remove('site');
+  await sim.rest();
+  await restart(script);
+  put(bob, { 'new/.env': 'public' });
+  Object.assign(fs.find('new')!, { inode, birthMs: 0 });
+  await restart(script);
+  assert.equal(published(script), ['new/.env']);
+});
+
+play('it stays ignored over two renames while its directory cannot be read', SITE, async (script) => {
+  const { sim, bob } = script;
+  const { fs } = bob.computer;
+  await withSecret(script, 'local', RULE);
+  fs.modify(fs.find('site/sub')!, { isUnreadable: true });
+  fs.rename('site', 'www');
+  await sim.rest();
+  fs.rename('www', 'web');
+  await sim.rest();
+  fs.modify(fs.find('web/sub')!, { isUnreadable: false });
+  await sim.rest();
+  assert.equal(published(script), ['web/sub/page']);
+});
+
+play('a rule follows a directory that another rule has kept from being read', SITE, async (script) => {
+  const { sim, bob } = script;
+  await bob.configure({ localRules: ['tmp', 'site/tmp/.env'] });
+  put(bob, { 'site/tmp/.env': 'secret', 'site/tmp/f': 'f' });
+  await sim.rest();
+  bob.computer.fs.rename('site/tmp', 'web');
+  await sim.rest();
+  assert.equal(published(script), ['site/sub/page', 'web/f']);
+});
 
 const WITHOUT_P = { selection: { only: [], skip: ['p'] } };
 

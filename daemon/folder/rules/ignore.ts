@@ -125,6 +125,11 @@ export class IgnoreRules {
     return this.#sources[source].flatMap((pattern) => (pattern.startsWith('!') ? pattern.slice(1) : []));
   }
 
+  /** Whether a rule's path begins with this directory, without a wildcard. */
+  namesEntryBelow(directory: string): boolean {
+    return this.rules.some(({ pattern }) => pattern.startsWith(`${directory}/`, pattern.startsWith('/') ? 1 : 0));
+  }
+
   /** As `ignoredBy`, by this computer's rules alone. */
   ignoredLocallyBy(path: string, isDirectory: boolean, depth?: number): string | null {
     return firstOfLevels(

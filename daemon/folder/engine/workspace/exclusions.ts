@@ -121,7 +121,7 @@ export class Exclusions {
   onDirectoryFound(row: Row, found: Local): void {
     const { path, local } = row;
     const sources = local?.inode === found.inode ? [] : this.#sourcesOf(row, found);
-    for (const from of [...sources, this.#ancestors.takeIfMoved(path, found) ?? path]) {
+    for (const from of [...sources, this.#ancestors.onFound(path, found)]) {
       const isKnown = from === path || this.#formerPaths(path).some((former) => former.from === from);
       if (!isKnown) this.onMoved(from, path, this.#space.policy.ignoredBy(from, true) !== null);
     }
@@ -138,8 +138,9 @@ export class Exclusions {
     const inherited = this.#inherited(this.#rules, path, isDirectory);
     if (this.#rules.hasPathRule) {
       const own = [this.#rules.ignoredLocallyBy(path, isDirectory), this.#rules.ignoredBy(path, isDirectory)];
-      if ([...own, retained?.rule, inherited?.rule].some((rule) => rule && isPathRule(rule)))
-        this.#ancestors.noteAbove(path);
+      if (isDirectory && this.#rules.namesEntryBelow(path)) this.#ancestors.note(path);
+      else if ([...own, retained?.rule, inherited?.rule].some((rule) => rule && isPathRule(rule)))
+        this.#ancestors.note(parentOf(path));
     }
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
     const rule = this.#rules.ignoredBy(path, isDirectory, this.gitignores.current);
@@ -254,6 +255,7 @@ export class Exclusions {
       !(trees.get(to).local?.kind === 'ignored' && this.#rules.hasLocalPathRule) &&
       !unread.some(({ path }) => path === to || isBelow(path, to)) &&
       ![trees.get(to), ...trees.unscannedBelow(to)].some(isUnreadable);
+    this.#ancestors.onScanned(isRead);
     const finished = [...this.#moves.all].filter(([to]) => isRead(to));
     const sources = new Set(finished.flatMap(([, moves]) => moves.map(({ from }) => from)));
     for (const [to] of finished) this.#moves.delete(to);
