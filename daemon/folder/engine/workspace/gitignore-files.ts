@@ -107,7 +107,12 @@ export class GitignoreFiles {
   /** A scan has found what the former patterns covered, except below the paths that it could not read. */
   dropChangesOfOthers(unread: UnreadPaths): boolean {
     const { all } = this.records;
-    const changed = [...this.#changed].filter((directory) => !all.get(directory)!.former!.isOwnChange);
+    const formerOf = (directory: string) => all.get(directory)!.former!;
+    // The user's change is about to uncover entries, and those that are below a flawed file must still wait.
+    const isUncovering = [...this.#changed].some((directory) => formerOf(directory).isOwnChange);
+    const changed = [...this.#changed].filter(
+      (directory) => !formerOf(directory).isOwnChange && !(isUncovering && flawOf(formerOf(directory).patterns)),
+    );
     if (changed.length === 0) return false;
     const before = [...all.keys()].map((directory) => [directory, this.beforeOthers(directory)!] as const);
     for (const directory of changed) {
