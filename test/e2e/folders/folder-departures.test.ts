@@ -114,7 +114,8 @@ runSideBySide('folder departures', [
       const swap = { 'shoot/sub/.c.swp': 'swap' };
       b.write(swap);
       await settle(b, a);
-      assert.equal([await a.listed(), a.content(), (await b.status()).status], [['shoot'], SHOOT, 'up_to_date']);
+      await b.untilStatus('up_to_date');
+      assert.equal([await a.listed(), a.content()], [['shoot'], SHOOT]);
       const second = { ...SHOOT, 'shoot/b.jpg': 'second' };
       await uploadItem([a, b], second, '--replace');
       assert.equal(b.content(), { ...second, ...swap });

@@ -263,8 +263,8 @@ m[:] = b'2222'`;
         b.write({ 'plan.txt': 'by bob', same: 'equal' });
       });
       assertBoth(a, b, { 'plan.txt': 'by ann', 'plan (bob DATE).txt': 'by bob', same: 'equal' });
-      const { status, conflicts, conflict_files } = await b.status();
-      assert.equal([status, conflicts, conflict_files[0]?.original], ['up_to_date', 1, 'plan.txt']);
+      const { conflicts, conflict_files } = await b.untilStatus('up_to_date');
+      assert.equal([conflicts, conflict_files[0]?.original], [1, 'plan.txt']);
     },
   },
   {

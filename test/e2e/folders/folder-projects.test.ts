@@ -144,8 +144,8 @@ runSideBySide('folder projects', [
       await b.ok('sync', '--skip', 'docs/old', '--skip', 'top');
       await settle(b, a);
       assert.equal([b.content(), a.content()], [{ 'docs/a': 'a', 'video/c': 'c' }, all]);
-      const { status, missing, skip } = await b.status();
-      assert.equal([status, missing, skip], ['up_to_date', 0, ['docs/old', 'top']]);
+      const { missing, skip } = await b.untilStatus('up_to_date');
+      assert.equal([missing, skip], [0, ['docs/old', 'top']]);
       b.remove('docs');
       await settle(b, a);
       await b.ok('sync', '--all');

@@ -58,7 +58,7 @@ runSideBySide('folder proof', [
       a.write({ 'results/out.csv': '43\n' });
       await settle(a, b);
       assert.equal(b.content(), { 'results/out.csv': '43\n' });
-      assert.is((await b.status()).status, 'up_to_date');
+      await b.untilStatus('up_to_date');
     },
   },
   {

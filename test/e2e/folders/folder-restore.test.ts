@@ -45,8 +45,7 @@ const STORIES: readonly Story[] = [
     await until('the watch has published again', async () => (await a.listed()).includes('second'));
     await settle(b, a);
     assert.equal(await a.listed(), ['.gitignore', 'report', 'second']);
-    const { status, notes } = await b.status();
-    assert.is(status, 'up_to_date');
+    const { notes } = await b.untilStatus('up_to_date');
     assert.match(
       notes.join(),
       `--local --remove keys.env watched.env my.key; mt ignore ${b.group} --local --gitignore off`,

@@ -39,9 +39,14 @@ function testInScene(name: string, refusal: string | null, body: (scene: Scene) 
 /** Waits for the status, and checks that every command agrees. @returns the paths with a problem. */
 async function reports({ world }: Scene, folder: Folder, status: keyof typeof LEVEL_OF): Promise<(string | null)[]> {
   const { troubles } = await folder.untilStatus(status);
-  const { synced } = await folder.member.ok<{ synced: FolderRow[] }>('sync');
-  const { folders } = await folder.member.ok<{ folders: FolderRow[] }>('status');
-  for (const row of [synced[0]!, folders[0]!]) {
+  for (const [command, field] of [
+    ['sync', 'synced'],
+    ['status', 'folders'],
+  ] as const) {
+    const row = await until(`mt ${command} shows no round`, async () => {
+      const [first] = (await folder.member.ok<Record<string, FolderRow[]>>(command))[field]!;
+      return first!.status !== 'syncing' && first!;
+    });
     assert.equal([row.status, row.state === 'complete'], [status, status === 'up_to_date']);
   }
   const { socket, dir } = folder.member;
