@@ -122,6 +122,18 @@ play('a returning text replaces the fallback, whatever its mtime', { p: 'one' },
   assert.equal(ann.content(), { p: 'second' });
 });
 
+play('an edit of a file that left with its last holder replaces his copy', { p: 'one' }, async ({ sim, ann, bob }) => {
+  for (const { computer } of [ann, bob]) computer.kill();
+  uncount(sim, 'ann');
+  sim.lastCopies.removeMember(bob.computer);
+  assert.equal(sim.trackers.tree(), []);
+  ann.write({ p: 'two' });
+  await start(sim, ann);
+  sim.trackers.admit('bob');
+  await start(sim, bob);
+  assert.equal([ann.content(), bob.content(), bob.archived()], [{ p: 'two' }, { p: 'two' }, ['one']]);
+});
+
 play('a fetched fallback does not replace the newer text after a restore', { p: 'one' }, async ({ sim, ann, bob }) => {
   const cat = new Desk(sim, sim.computers[2]);
   ann.computer.kill();

@@ -187,6 +187,7 @@ const FOUND = {
   8757502: "a content that a purge has kept for another path outlasts that path's version",
   2758301: 'a mode that a crashed run has set is not published after the group has moved the file',
   7780278: 'a rule follows a directory that was inside an ignored one for a while',
+  782310: 'an edit of an ignored file replaces the copies of the version that left with its last holder',
   10783528: 'a file waits when its user uncovers it just before another member removes the flawed .gitignore beside it',
 };
 for (const [seed, name] of Object.entries(FOUND))

@@ -254,9 +254,17 @@ export function mayBeReverted(row: Row): boolean {
   );
 }
 
-/** Whether the local file is an edit of one that the group may have lost. An editor that had an earlier version open has not seen that one. */
-export function isEditOfLost({ local, marks: { lost, replacedWhileOpen } }: Row): boolean {
-  return local?.kind === 'file' && lost?.kind === 'file' && local.content !== lost.content && !replacedWhileOpen;
+/** The content that the user has edited or deleted, if the group may have lost it. Other members' copies of it are then old copies. */
+export function supersededContent({ base, local, remote, marks }: Row): string | null {
+  // An editor that had an earlier version open has not seen the one that it replaces.
+  const isEditOf = (side: Side): boolean =>
+    local?.kind === 'file' && side?.kind === 'file' && local.content !== side.content && !marks.replacedWhileOpen;
+  if (isEditOf(marks.lost)) return marks.lost!.content;
+  // The feed does not say whether a missing entry was deleted or has left with its last holder.
+  const isBaseLost = remote
+    ? isFallbackOf(base, remote) && base!.local.content !== remote.content
+    : isEditOf(base?.local);
+  return isBaseLost ? base!.local.content : null;
 }
 
 /** As `isLostCopy`, or the scanner has not read the entry. */

@@ -11,13 +11,12 @@ import {
 import { ancestorsOf } from '../../core/ancestors.ts';
 import {
   assumedRemote,
-  isEditOfLost,
-  isFallbackOf,
   isLostCopy,
   isUnpacking,
   mtimeMsOf,
   type Remote,
   type Row,
+  supersededContent,
 } from '../../core/entries.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
@@ -247,10 +246,7 @@ function withoutStamp({ base }: Row): Row['base'] {
   return base && { ...base, local: { ...base.local, ctime: '' } };
 }
 
-/** The content that the user has edited or deleted, if the group has lost it. */
 function formerOf(row: Row): { former: Uint8Array<ArrayBuffer> } | null {
-  const { base, remote, marks } = row;
-  const isBaseLost = isFallbackOf(base, remote) && base!.local.content !== remote!.content;
-  const former = isEditOfLost(row) ? marks.lost : isBaseLost && base!.local;
-  return former ? { former: hashBytesOf(former.content) } : null;
+  const content = supersededContent(row);
+  return content ? { former: hashBytesOf(content) } : null;
 }
