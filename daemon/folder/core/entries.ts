@@ -260,11 +260,12 @@ export function supersededContent({ base, local, remote, marks }: Row): string |
   const isEditOf = (side: Side): boolean =>
     local?.kind === 'file' && side?.kind === 'file' && local.content !== side.content && !marks.replacedWhileOpen;
   if (isEditOf(marks.lost)) return marks.lost!.content;
-  // The feed does not say whether a missing entry was deleted or has left with its last holder.
-  const isBaseLost = remote
-    ? isFallbackOf(base, remote) && base!.local.content !== remote.content
-    : isEditOf(base?.local);
-  return isBaseLost ? base!.local.content : null;
+  if (!base) return null;
+  const { content } = base.local;
+  if (remote) return isFallbackOf(base, remote) && content !== remote.content ? content : null;
+  // The feed does not say whether a missing entry was deleted or has left with its last holder. An assumed base may be unpublished.
+  const isAssumed = base.remote.id === 0 && base.remote.began === UNCONFIRMED;
+  return !isAssumed && isEditOf(base.local) ? content : null;
 }
 
 /** As `isLostCopy`, or the scanner has not read the entry. */

@@ -3,11 +3,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parentOf } from '../../../codec/group-path.ts';
 import {
+  assumedRemote,
   emptyRow,
   type Local,
   NO_LOCAL,
   type Remote,
   type Row,
+  supersededContent,
   type TreeView,
   UNCONFIRMED,
 } from '../../../daemon/folder/core/entries.ts';
@@ -322,5 +324,12 @@ for (const [[base, local, remote], isPast, expected, isGroupOlder] of ASKED) {
     assert.is(decide({ f: [base, local, remote, { base: asked }] }), expected);
   });
 }
+
+test('an edit of a missing entry names its base, unless the group may never have had that content', () => {
+  const row = rowOf('f', ['v1?', 'v2', '-']);
+  const undone = { ...row, base: { ...row.base, remote: assumedRemote(row.base.local) } };
+  const savedOver = { ...row, marks: { replacedWhileOpen: true } };
+  assert.equal([row, undone, savedOver].map(supersededContent), ['v1', null, null]);
+});
 
 test.run();
