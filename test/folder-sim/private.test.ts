@@ -5,6 +5,7 @@ import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import { uploadBundle } from './bundles.ts';
 import { LITTER_TEXT } from './ledger.ts';
 import { type Desk, type Script, scripted } from './script.ts';
+import { sh } from './shell.ts';
 
 const test = suite('private files in the simulator');
 
@@ -560,14 +561,27 @@ play('it stays ignored over two renames while its directory cannot be read', SIT
   assert.equal(published(script), ['web/sub/page']);
 });
 
-play('a rule follows a directory that another rule has kept from being read', SITE, async (script) => {
-  const { sim, bob } = script;
-  await bob.configure({ localRules: ['tmp', 'site/tmp/.env'] });
-  put(bob, { 'site/tmp/.env': 'secret', 'site/tmp/f': 'f' });
+for (const [rule, directory] of [
+  ['site/tmp/.env', 'site/tmp'],
+  ['*/tmp/.env', 'site/tmp'],
+  ['/site/**/deep/.env', 'site/tmp/deep'],
+  ['site/tmp/deep/.env', 'site/tmp/deep'],
+])
+  play(`the rule ${rule} follows a directory that another rule has kept from being read`, SITE, async (script) => {
+    const { sim, bob } = script;
+    await bob.configure({ localRules: ['tmp', rule] });
+    sh(bob, `put ${directory}/.env; put ${directory}/f`);
+    await sim.rest();
+    bob.computer.fs.rename(directory, 'web');
+    await sim.rest();
+    assert.equal(published(script), ['site/sub/page', 'web/f']);
+  });
+
+play('a rule that names an impossible directory inside an ignored one is no problem', SITE, async ({ sim, bob }) => {
+  await bob.configure({ localRules: ['tmp', `site/tmp/${'x'.repeat(256)}/.env`] });
+  sh(bob, 'put site/tmp/f');
   await sim.rest();
-  bob.computer.fs.rename('site/tmp', 'web');
-  await sim.rest();
-  assert.equal(published(script), ['site/sub/page', 'web/f']);
+  assert.equal([bob.status().status, ignored(bob).length], ['up_to_date', 1]);
 });
 
 const WITHOUT_P = { selection: { only: [], skip: ['p'] } };

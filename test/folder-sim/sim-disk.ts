@@ -42,6 +42,7 @@ export class SimDisk implements Disk {
 
   stat(path: string): Stat | null {
     this.#process.step(null);
+    if (/[^/]{256}/.test(path)) throw errno('ENAMETOOLONG', path);
     const node = this.#fs.find(path);
     if (!node) return null;
     const { kind, executable } = node;

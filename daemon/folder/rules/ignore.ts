@@ -91,6 +91,7 @@ export class IgnoreRules {
   readonly #hasCustom: boolean;
   /** The verdicts on directories without .gitignore files, which every path below them needs. */
   readonly #directories = new Map<string, Verdict>();
+  #prefixes: Prefix[] | undefined;
 
   constructor(sources: RuleSources) {
     const from = (source: IgnoreRule['source'], patterns: readonly string[]): IgnoreRule[] =>
@@ -125,9 +126,12 @@ export class IgnoreRules {
     return this.#sources[source].flatMap((pattern) => (pattern.startsWith('!') ? pattern.slice(1) : []));
   }
 
-  /** Whether a rule's path begins with this directory, without a wildcard. */
-  namesEntryBelow(directory: string): boolean {
-    return this.rules.some(({ pattern }) => pattern.startsWith(`${directory}/`, pattern.startsWith('/') ? 1 : 0));
+  /** For each path rule that leads through this directory, the deepest directory that it names from there without a wildcard. */
+  directoriesNamedFrom(directory: string): string[] {
+    this.#prefixes ??= this.rules.flatMap(({ pattern }) => (isPathRule(pattern) ? prefixesOf(pattern) : []));
+    return this.#prefixes.flatMap(({ matcher, rest }) =>
+      matcher.judge(directory, true) ? [directory, ...rest].join('/') : [],
+    );
   }
 
   /** As `ignoredBy`, by this computer's rules alone. */
@@ -186,6 +190,24 @@ export class IgnoreRules {
 /** Whether a pattern names a directory above what it ignores, so that a rename can take an entry away from it. */
 export function isPathRule(pattern: string): boolean {
   return !pattern.startsWith('!') && /.\/./.test(pattern.replace(/^\*\*\//, ''));
+}
+
+/** The first levels of a path rule, and the names of the directories that follow them up to the next wildcard. */
+interface Prefix {
+  readonly matcher: Matcher;
+  readonly rest: readonly string[];
+}
+
+function prefixesOf(pattern: string): Prefix[] {
+  const directories = pattern.split('/').filter(Boolean).slice(0, -1);
+  return directories.flatMap((name, index) => {
+    // It would match every ignored directory, and each would need a record.
+    if (index === 0 && name === '**') return [];
+    const following = directories.slice(index + 1).filter((next) => next !== '**');
+    const wildcard = following.findIndex((next) => /[*?[\\]|^\.\.?$/.test(next));
+    const rest = wildcard < 0 ? following : following.slice(0, wildcard);
+    return { matcher: new Matcher([`/${directories.slice(0, index + 1).join('/')}`]), rest };
+  });
 }
 
 /** Whether a level is one of the path's last `depth`, of which the path itself is the first. */

@@ -138,8 +138,8 @@ export class Exclusions {
     const inherited = this.#inherited(this.#rules, path, isDirectory);
     if (this.#rules.hasPathRule) {
       const own = [this.#rules.ignoredLocallyBy(path, isDirectory), this.#rules.ignoredBy(path, isDirectory)];
-      if (isDirectory && this.#rules.namesEntryBelow(path)) this.#ancestors.note(path);
-      else if ([...own, retained?.rule, inherited?.rule].some((rule) => rule && isPathRule(rule)))
+      for (const named of isDirectory ? this.#rules.directoriesNamedFrom(path) : []) this.#ancestors.note(named);
+      if ([...own, retained?.rule, inherited?.rule].some((rule) => rule && isPathRule(rule)))
         this.#ancestors.note(parentOf(path));
     }
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;

@@ -2,8 +2,9 @@
 // return under another name. No row remembers it for that long, and the rule must still follow it.
 
 import { parentOf } from '../../../../codec/group-path.ts';
+import { isErrno } from '../../../system/disk-error.ts';
 import { isSameFile, type Local, NO_BIRTH } from '../../core/entries.ts';
-import { directoryEntry } from '../../ports/disk.ts';
+import { directoryEntry, type Stat } from '../../ports/disk.ts';
 import { PathRecords } from '../store/path-records.ts';
 import type { FolderContext } from './folder-context.ts';
 
@@ -22,7 +23,7 @@ export class IgnoredAncestors {
   /** Notes a directory and its ancestors. Without a birth time, a later directory that reuses the inode would inherit the rule. */
   note(directory: string): void {
     for (let path = directory; path !== ''; path = parentOf(path)) {
-      const stat = this.#space.disk.stat(this.#space.diskPath(path));
+      const stat = this.#stat(path);
       const local = stat?.kind === 'directory' && stat.birth !== NO_BIRTH && directoryEntry(stat, '');
       if (local && this.#pathOf(local) !== path) this.records.set(local.inode, { path, local });
     }
@@ -42,6 +43,16 @@ export class IgnoredAncestors {
       this.#arrivals.delete(inode);
       const isThere = this.#space.trees.get(path).local?.inode === inode;
       if (isThere && this.records.all.get(inode)?.path !== path) this.records.delete(inode);
+    }
+  }
+
+  /** A rule may name a directory inside an unreadable one, or one whose name the disk refuses. */
+  #stat(path: string): Stat | null {
+    try {
+      return this.#space.disk.stat(this.#space.diskPath(path));
+    } catch (error) {
+      if (isErrno(error)) return null;
+      throw error;
     }
   }
 
