@@ -35,7 +35,7 @@ const into = { parent: since(4, v.optional(countSchema)) };
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
 const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
 
-/** The log rules and the protocol that know a step's `publisher`, `former`, `fallback` and `contents`. */
+/** The log rules and the protocol that know a step's `publisher`, `former`, `edited`, `fallback` and `contents`. */
 export const PUBLISHER_SINCE = 5;
 export const PUBLISHER_PROTOCOL = 6;
 
@@ -60,6 +60,8 @@ export const stepSchema = v.variant('op', [
     publisher: since(PUBLISHER_SINCE, v.optional(idSchema)),
     /** The content that this one is an edit of, if the group had lost it. It joins the path's past (`check_past`). */
     former: since(PUBLISHER_SINCE, v.optional(sha256Schema)),
+    /** For a new entry: the content that the file last had in the group. If that content is marked as lost at this path, the mark ends. */
+    edited: since(PUBLISHER_SINCE, v.optional(sha256Schema)),
     /** The content is no edit of the current version. It takes that version's place because no computer is known to have it. */
     fallback: since(PUBLISHER_SINCE, v.optional(v.literal(true))),
   }),
@@ -89,11 +91,11 @@ export const stepSchema = v.variant('op', [
 ]);
 export type CommitStep = v.InferOutput<typeof stepSchema>;
 
-/** The steps for trackers that do not know `publisher`, `former`, `fallback` and `contents`. */
+/** The steps for trackers that do not know `publisher`, `former`, `edited`, `fallback` and `contents`. */
 export function stepsBeforeRules5(steps: readonly CommitStep[]): CommitStep[] {
   return steps.map((step) => {
-    const filled = { publisher: null, former: null, fallback: null, contents: null, ...step };
-    const { publisher: _publisher, former: _former, fallback: _fallback, contents: _contents, ...rest } = filled;
+    const filled = { publisher: null, former: null, edited: null, fallback: null, contents: null, ...step };
+    const { publisher: _p, former: _f, edited: _e, fallback: _b, contents: _c, ...rest } = filled;
     return rest;
   });
 }
@@ -105,7 +107,8 @@ export function stepBytes(step: CommitStep): number {
   if (step.op === 'mkdir')
     return (step.former ?? []).reduce((sum, member) => sum + formerBytes(member), bytes + (step.contents ? 64 : 0));
   if (step.op !== 'put') return step.op === 'remove' && step.former ? bytes + 48 : bytes;
-  return bytes + step.manifest.length + (step.publisher ? 80 : 0) + (step.former ? 48 : 0) + (step.fallback ? 16 : 0);
+  const origin = (step.publisher ? 80 : 0) + (step.former ? 48 : 0) + (step.edited ? 48 : 0) + (step.fallback ? 16 : 0);
+  return bytes + step.manifest.length + origin;
 }
 
 /** An upper bound of what a member adds to a step's encoded size. */

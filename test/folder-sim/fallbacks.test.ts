@@ -134,6 +134,38 @@ play('an edit of a file that left with its last holder replaces his copy', { p: 
   assert.equal([ann.content(), bob.content(), bob.archived()], [{ p: 'two' }, { p: 'two' }, ['one']]);
 });
 
+play('an edit under its former name does not replace a renamed, lost file', { 'd/p': 'one' }, async (script) => {
+  const { sim, ann, bob } = script;
+  await ann.configure({ localRules: ['d'] });
+  sh(bob, 'mv d/p d/q');
+  await sim.rest();
+  await write(sim, ann, { 'd/p': 'two' });
+  bob.computer.kill();
+  sim.lastCopies.removeMember(bob.computer);
+  await ann.configure({ localRules: [] });
+  sim.trackers.admit('bob');
+  await start(sim, bob);
+  assert.equal(ann.content(), { d: '', 'd/p': 'two', 'd/q': 'one' });
+});
+
+play("the purge of a watch's file spares an earlier one that has moved from its path", {}, async (script) => {
+  const { sim, ann, bob } = script;
+  await ann.configure({ mode: 'send' });
+  await write(sim, ann, { 'in/scan': 'one' });
+  sh(bob, 'mv in done');
+  await sim.rest();
+  await write(sim, ann, { 'in/scan': 'two' });
+  bob.computer.kill();
+  sim.lastCopies.removeMember(bob.computer);
+  removePath(sim, 'in/scan');
+  assert.ok(sim.purges.purge('in/scan'));
+  await sim.rest();
+  sim.trackers.forgetVersions();
+  sim.trackers.admit('bob');
+  await start(sim, bob);
+  assert.ok(sim.trackers.entryAt('done/scan'));
+});
+
 play('a fetched fallback does not replace the newer text after a restore', { p: 'one' }, async ({ sim, ann, bob }) => {
   const cat = new Desk(sim, sim.computers[2]);
   ann.computer.kill();

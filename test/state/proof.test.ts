@@ -244,7 +244,7 @@ test('earlier rules get no field of a step that rules 5 brought', () => {
   const { alice } = team(4);
   const [put, remove, former] = [alice.put('f'), alice.remove('f'), hashOf('lost')];
   const steps = [
-    { ...put, former, publisher: 'bob', fallback: true },
+    { ...put, former, edited: former, publisher: 'bob', fallback: true },
     { ...remove, former },
     { op: 'mkdir', path: 'd', expect: 0, contents: { entries: 1, files: 1, pieces: 1 } },
   ];

@@ -254,18 +254,16 @@ export function mayBeReverted(row: Row): boolean {
   );
 }
 
-/** The content that the user has edited or deleted, if the group may have lost it. Other members' copies of it are then old copies. */
-export function supersededContent({ base, local, remote, marks }: Row): string | null {
-  // An editor that had an earlier version open has not seen the one that it replaces.
-  const isEditOf = (side: Side): boolean =>
-    local?.kind === 'file' && side?.kind === 'file' && local.content !== side.content && !marks.replacedWhileOpen;
-  if (isEditOf(marks.lost)) return marks.lost!.content;
-  if (!base) return null;
-  const { content } = base.local;
-  if (remote) return isFallbackOf(base, remote) && content !== remote.content ? content : null;
-  // The feed does not say whether a missing entry was deleted or has left with its last holder. An assumed base may be unpublished.
-  const isAssumed = base.remote.id === 0 && base.remote.began === UNCONFIRMED;
-  return !isAssumed && isEditOf(base.local) ? content : null;
+/** Whether the local file is an edit of that one. An editor that had an earlier version open has not seen it. */
+export function isEditOf({ local, marks }: Row, side: Side): boolean {
+  return local?.kind === 'file' && side?.kind === 'file' && local.content !== side.content && !marks.replacedWhileOpen;
+}
+
+/** Whether the local file is an edit of a version that the group had, and the group has nothing at its path. An assumed base may be unpublished. */
+export function isEditOfMissing(row: Row): boolean {
+  const { base, remote } = row;
+  if (remote || !base || (base.remote.id === 0 && base.remote.began === UNCONFIRMED)) return false;
+  return isEditOf(row, base.local);
 }
 
 /** As `isLostCopy`, or the scanner has not read the entry. */

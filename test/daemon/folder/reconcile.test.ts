@@ -5,11 +5,11 @@ import { parentOf } from '../../../codec/group-path.ts';
 import {
   assumedRemote,
   emptyRow,
+  isEditOfMissing,
   type Local,
   NO_LOCAL,
   type Remote,
   type Row,
-  supersededContent,
   type TreeView,
   UNCONFIRMED,
 } from '../../../daemon/folder/core/entries.ts';
@@ -329,7 +329,7 @@ test('an edit of a missing entry names its base, unless the group may never have
   const row = rowOf('f', ['v1?', 'v2', '-']);
   const undone = { ...row, base: { ...row.base, remote: assumedRemote(row.base.local) } };
   const savedOver = { ...row, marks: { replacedWhileOpen: true } };
-  assert.equal([row, undone, savedOver].map(supersededContent), ['v1', null, null]);
+  assert.equal([row, undone, savedOver].map(isEditOfMissing), [true, false, false]);
 });
 
 test.run();

@@ -6,7 +6,7 @@ import { isProtectedFrom } from '../../access/access.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import { NO_CONTENT, withPast } from '../../base/past-contents.ts';
+import { hasLost, NO_CONTENT, withPast } from '../../base/past-contents.ts';
 import { type LoggedStep, needsProofRules } from '../../log/commit-payload.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
@@ -146,6 +146,8 @@ function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<Logged
   const file = putVersion(tx, group, daemon, step);
   markFound(tx.state, file, file.content.manifestHash);
   if (step.former) addFormer(tx, file, toHex(step.former));
+  // Only at this path: the editor may have missed a rename, and the file under its new name is then still lost.
+  if (step.edited && hasLost(file.past, toHex(step.edited))) addToPast(tx.state, file, toHex(step.edited));
   shareWhole(tx, file, daemon);
   const twin = inheritHolders(tx, file);
   // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.

@@ -11,12 +11,14 @@ import {
 import { ancestorsOf } from '../../core/ancestors.ts';
 import {
   assumedRemote,
+  isEditOf,
+  isEditOfMissing,
+  isFallbackOf,
   isLostCopy,
   isUnpacking,
   mtimeMsOf,
   type Remote,
   type Row,
-  supersededContent,
 } from '../../core/entries.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
@@ -140,7 +142,9 @@ export class Publisher {
         const publisher = !remote && isLostCopy(row) && row.marks.lost!.publisher;
         const credit = publisher && publisher !== this.#space.userId && { publisher };
         const fallback = remote && row.marks.fallbackFor === remote.content && ({ fallback: true } as const);
-        const origin = { ...credit, ...formerOf(row), ...fallback };
+        // The feed does not say whether a missing entry was deleted, was renamed, or has left with its last holder.
+        const edited = isEditOfMissing(row) && { edited: hashBytesOf(row.base!.local.content) };
+        const origin = { ...credit, ...(formerOf(row) ?? edited), ...fallback };
         return {
           paths,
           effect,
@@ -246,7 +250,10 @@ function withoutStamp({ base }: Row): Row['base'] {
   return base && { ...base, local: { ...base.local, ctime: '' } };
 }
 
+/** The content that the user has edited or deleted, if the group has lost it. */
 function formerOf(row: Row): { former: Uint8Array<ArrayBuffer> } | null {
-  const content = supersededContent(row);
-  return content ? { former: hashBytesOf(content) } : null;
+  const { base, remote, marks } = row;
+  const isBaseLost = isFallbackOf(base, remote) && base!.local.content !== remote!.content;
+  const former = isEditOf(row, marks.lost) ? marks.lost : isBaseLost && base!.local;
+  return former ? { former: hashBytesOf(former.content) } : null;
 }
