@@ -564,7 +564,8 @@ play('it stays ignored over two renames while its directory cannot be read', SIT
 for (const [rule, directory] of [
   ['site/tmp/.env', 'site/tmp'],
   ['*/tmp/.env', 'site/tmp'],
-  ['/site/**/deep/.env', 'site/tmp/deep'],
+  ['/site/**/tmp/deep/.env', 'site/tmp/deep'],
+  ['site/tmp/\\[id\\]/.env', 'site/tmp/[id]'],
   ['site/tmp/deep/.env', 'site/tmp/deep'],
 ])
   play(`the rule ${rule} follows a directory that another rule has kept from being read`, SITE, async (script) => {
@@ -582,6 +583,16 @@ play('a rule that names an impossible directory inside an ignored one is no prob
   sh(bob, 'put site/tmp/f');
   await sim.rest();
   assert.equal([bob.status().status, ignored(bob).length], ['up_to_date', 1]);
+});
+
+play('a directory that is moved out of an ignored one syncs if no rule names it', SITE, async (script) => {
+  const { sim, bob } = script;
+  await bob.configure({ localRules: ['build/**', 'build/**/*.log'] });
+  sh(bob, 'put build/a/f');
+  await sim.rest();
+  sh(bob, 'mv build/a web');
+  await sim.rest();
+  assert.equal(published(script), ['site/sub/page', 'web/f']);
 });
 
 const WITHOUT_P = { selection: { only: [], skip: ['p'] } };

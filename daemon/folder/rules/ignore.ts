@@ -8,6 +8,7 @@ import type { Mode } from '../core/steps.ts';
 import { type GitignoreLookup, gitignoreRuleOf } from './gitignore.ts';
 import { type KeptRules, patternsOf } from './kept-rules.ts';
 import { firstOfLevels, Matcher, type Verdict } from './matcher.ts';
+import { NamedDirectories } from './named-directories.ts';
 
 /** The folder's private directory. It holds a marker, a staging area and an archive for each group. */
 export const PRIVATE_DIRECTORY = '.mt-kept';
@@ -79,6 +80,7 @@ export class IgnoreRules {
   readonly hasLocalPathRule: boolean;
   /** Whether it holds for a local rule or one of the group. */
   readonly hasPathRule: boolean;
+  readonly namedDirectories: NamedDirectories;
   readonly #sources: RuleSources;
   /** Matches every path that a default rule may concern. One expression is much faster than the matcher's forty. */
   readonly #mayMatchDefault: RegExp;
@@ -91,7 +93,6 @@ export class IgnoreRules {
   readonly #hasCustom: boolean;
   /** The verdicts on directories without .gitignore files, which every path below them needs. */
   readonly #directories = new Map<string, Verdict>();
-  #prefixes: Prefix[] | undefined;
 
   constructor(sources: RuleSources) {
     const from = (source: IgnoreRule['source'], patterns: readonly string[]): IgnoreRule[] =>
@@ -109,6 +110,7 @@ export class IgnoreRules {
       ...from('group', group),
       ...from('local', [...patternsOf(kept), ...sources.local]),
     ];
+    this.namedDirectories = new NamedDirectories(this.rules.map(({ pattern }) => pattern).filter(isPathRule));
     this.#mayMatchDefault = new RegExp([...junk, ...hidden].map(expressionOf).join('|') || '(?!)');
     this.#junk = new Matcher([
       ...junk.filter((pattern) => !custom.includes(`!${pattern}`)),
@@ -124,14 +126,6 @@ export class IgnoreRules {
   /** The patterns of the `!` rules that the owner or this computer's user has set, without the `!`. */
   negationsOf(source: 'group' | 'local'): string[] {
     return this.#sources[source].flatMap((pattern) => (pattern.startsWith('!') ? pattern.slice(1) : []));
-  }
-
-  /** For each path rule that leads through this directory, the deepest directory that it names from there without a wildcard. */
-  directoriesNamedFrom(directory: string): string[] {
-    this.#prefixes ??= this.rules.flatMap(({ pattern }) => (isPathRule(pattern) ? prefixesOf(pattern) : []));
-    return this.#prefixes.flatMap(({ matcher, rest }) =>
-      matcher.judge(directory, true) ? [directory, ...rest].join('/') : [],
-    );
   }
 
   /** As `ignoredBy`, by this computer's rules alone. */
@@ -190,24 +184,6 @@ export class IgnoreRules {
 /** Whether a pattern names a directory above what it ignores, so that a rename can take an entry away from it. */
 export function isPathRule(pattern: string): boolean {
   return !pattern.startsWith('!') && /.\/./.test(pattern.replace(/^\*\*\//, ''));
-}
-
-/** The first levels of a path rule, and the names of the directories that follow them up to the next wildcard. */
-interface Prefix {
-  readonly matcher: Matcher;
-  readonly rest: readonly string[];
-}
-
-function prefixesOf(pattern: string): Prefix[] {
-  const directories = pattern.split('/').filter(Boolean).slice(0, -1);
-  return directories.flatMap((name, index) => {
-    // It would match every ignored directory, and each would need a record.
-    if (index === 0 && name === '**') return [];
-    const following = directories.slice(index + 1).filter((next) => next !== '**');
-    const wildcard = following.findIndex((next) => /[*?[\\]|^\.\.?$/.test(next));
-    const rest = wildcard < 0 ? following : following.slice(0, wildcard);
-    return { matcher: new Matcher([`/${directories.slice(0, index + 1).join('/')}`]), rest };
-  });
 }
 
 /** Whether a level is one of the path's last `depth`, of which the path itself is the first. */

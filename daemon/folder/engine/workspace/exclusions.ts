@@ -138,7 +138,7 @@ export class Exclusions {
     const inherited = this.#inherited(this.#rules, path, isDirectory);
     if (this.#rules.hasPathRule) {
       const own = [this.#rules.ignoredLocallyBy(path, isDirectory), this.#rules.ignoredBy(path, isDirectory)];
-      for (const named of isDirectory ? this.#rules.directoriesNamedFrom(path) : []) this.#ancestors.note(named);
+      for (const named of isDirectory ? this.#rules.namedDirectories.from(path) : []) this.#ancestors.note(named);
       if ([...own, retained?.rule, inherited?.rule].some((rule) => rule && isPathRule(rule)))
         this.#ancestors.note(parentOf(path));
     }
