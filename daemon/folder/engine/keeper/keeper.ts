@@ -64,6 +64,8 @@ export class Keeper {
   #isOverdue = false;
   /** Plans in a row that needed another one. */
   #followUpCount = 0;
+  /** What the keeper took of a full disk when it planned the downloads that are not finished yet; otherwise 0. */
+  #bytesWhenFull = 0;
   #disk = { revision: -1, untilMs: 0, isShort: false };
 
   constructor(parts: Parts, turns: Turns, isMoving: () => boolean) {
@@ -232,7 +234,9 @@ export class Keeper {
     const inventory = await this.#takeInventory(listing, staged.resumable);
     const usage = usageOf(space);
     const usedBytes = usage.usedBytes + inventory.reservedBytes;
-    const diskBytes = usedBytes + usage.releasedBytes + staged.bytes + freeBytesOf(disk);
+    const takenBytes = usedBytes + usage.releasedBytes + staged.bytes;
+    const diskBytes = takenBytes + freeBytesOf(disk, this.#bytesWhenFull - takenBytes);
+    const isFull = diskBytes <= Math.max(takenBytes, this.#bytesWhenFull);
     const roomBytes = Math.min(record.keep.roomBytes ?? diskBytes, diskBytes);
     const plan = planKeep({
       contents: inventory.items,
@@ -250,6 +254,7 @@ export class Keeper {
       running.reduce((free, item) => free - peakOf(item), freeBytes),
     );
     await this.#start([...running, ...started], inventory.items, plan, staging);
+    this.#bytesWhenFull = isFull && plan.fetch.length + running.length > 0 ? diskBytes : 0;
     const isDiskFull = roomBytes !== record.keep.roomBytes;
     const sourceless = plan.sourceless + Math.max(0, inventory.unlisted);
     const isUnsourced = ({ path }: Row): boolean => !inventory.sourced.has(path) && space.policy.isSelected(path);

@@ -29,9 +29,13 @@ export function usageOf({ trees, archived, contents }: Workspace): Usage {
   return usage;
 }
 
-/** What a keeper may still write to its disk. */
-export function freeBytesOf(disk: Disk): number {
-  return Math.max(0, disk.space().freeBytes - DISK_RESERVE_BYTES);
+/**
+ * What a keeper may still write to its disk.
+ * @param evictedBytes what it has freed for a download. That much may come out of the reserve, or each plan would evict more for that download.
+ */
+export function freeBytesOf(disk: Disk, evictedBytes = 0): number {
+  const { freeBytes } = disk.space();
+  return Math.max(0, freeBytes - DISK_RESERVE_BYTES, Math.min(evictedBytes, freeBytes));
 }
 
 /** The disk space of the files in the staging area, and the hashes of the downloads that can resume. */
