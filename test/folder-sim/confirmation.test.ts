@@ -251,6 +251,47 @@ for (const rules of ['.env\n', APPENDED]) {
   });
 }
 
+const RULE_SETTERS = {
+  group: ({ sim }, add, remove) => sim.trackers.setRules(add, remove),
+  local: ({ bob }, add) => bob.computer.configure({ localRules: add }),
+};
+for (const rules of ['.env\n', APPENDED])
+  for (const [source, setRules] of Object.entries(RULE_SETTERS))
+    for (const rule of ['p', '.env'])
+      playGitignore(`nor does the end of a ${source} rule ${rule} (flawed: ${rules === APPENDED})`, async (script) => {
+        const { sim, ann, bob } = script;
+        bob.write({ 'p/.gitignore': rules, 'p/.env': 'secret' });
+        await sim.rest();
+        ann.write({ 'p/.gitignore': '*.log\n' });
+        await sim.rest();
+        setRules(script, [rule], []);
+        await sim.rest();
+        await restart(script);
+        assert.equal([bob.status().status, named(bob)], ['up_to_date', []]);
+        assert.equal(await confirm(script), []);
+        setRules(script, [], [rule]);
+        await sim.rest();
+        assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/main'], ['p/.env']]);
+      });
+
+playGitignore('nor does a change that arrives while a rule ignores a directory below it', async (script) => {
+  const { sim, ann, bob } = script;
+  bob.write({ 'p/.gitignore': '.env\n', 'p/d/.env': 'secret', 'p/d/f': 'f' });
+  await sim.rest();
+  sim.trackers.setRules(['d'], []);
+  await sim.rest();
+  ann.write({ 'p/.gitignore': '*.log\n' });
+  bob.write({ 'p/d/new': 'new' });
+  await sim.rest();
+  await restart(script);
+  assert.is(bob.status().status, 'up_to_date');
+  sim.trackers.setRules([], ['d']);
+  await sim.rest();
+  assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/d/f', 'p/d/new', 'p/main'], ['p/d/.env']]);
+  assert.equal(await confirm(script), ['p/d/.env uncovered']);
+  assert.ok(published(script).includes('p/d/.env'));
+});
+
 playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
   const { sim, ann, bob } = script;
   bob.write({ 'p/.gitignore': APPENDED });

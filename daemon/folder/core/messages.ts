@@ -69,6 +69,8 @@ export const MESSAGES = {
     `The group has changed this document while it is open here. It is updated when you close it, and what you save becomes a conflict copy. If it is not open, delete ${lockFile}`,
   uncovered: (rule: string): string =>
     `It was ignored by ${rule}, until another member changed that file or its directory was deleted`,
+  unappliedRule: 'a .gitignore that could not be applied whole',
+  onceUnapplied: 'It may be meant to be ignored, because a .gitignore above it could not be applied whole',
   unapplied: ({ flaw }: { readonly flaw: string }): string =>
     `The group does not have it, and it may be meant to be ignored: ${flaw}. It is judged again when you save that file as readable UTF-8 text`,
   purged: 'Its content was purged from the group',

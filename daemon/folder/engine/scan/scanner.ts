@@ -297,7 +297,7 @@ export class Scanner {
     const spelled = spelling === lastName(row.path) ? undefined : spelling;
     const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
     if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling) && !isBack) return;
-    this.#space.exclusions.departures.note(row, local);
+    this.#space.exclusions.onReplacing(row, local);
     if (!local) keepMarkIfIgnored(this.#space, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
     // A removal may wait for this refused name (strays.ts), and no event may have told where it is now.
@@ -425,7 +425,7 @@ export class Scanner {
     for (const child of below) {
       if (child.local?.kind === 'directory') disk.unwatch(this.#space.diskPath(child.path));
       this.debounce.forget(child.path);
-      this.#space.exclusions.departures.note(child, null);
+      this.#space.exclusions.onReplacing(child, null);
       // Only its mark tells an entry that the group has lost from one that the user of a keeper has made.
       if (local?.kind === 'ignored' && !child.base && mayBeLostCopy(child)) {
         trees.update(child.path, { local, state: 'dirty' });

@@ -88,8 +88,10 @@ export class Confirmations {
 
   /** What the status names, apart from the rows' problems. */
   *troubles(): Generator<{ file: string; message: string }> {
-    for (const { path, rule } of this.#exclusions.uncovered())
-      yield { file: path, message: `${MESSAGES.uncovered(rule)}. ${this.#advice()}` };
+    for (const { path, rule } of this.#exclusions.uncovered()) {
+      const reason = rule === MESSAGES.unappliedRule ? MESSAGES.onceUnapplied : MESSAGES.uncovered(rule);
+      yield { file: path, message: `${reason}. ${this.#advice()}` };
+    }
   }
 
   waitingRows(): Waiting[] {

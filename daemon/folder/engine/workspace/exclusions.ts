@@ -63,7 +63,7 @@ export class Exclusions {
     this.departures = new Departures(space);
     this.#retained = new PathRecords(space.db, 'retained');
     this.#moves = new PathRecords(space.db, 'move');
-    this.#unread = new UnreadPaths(space);
+    this.#unread = new UnreadPaths(space, (directory) => this.#isRuledOut(directory, true));
     this.#ancestors = new IgnoredAncestors(space);
     this.#noteOrders();
   }
@@ -145,7 +145,7 @@ export class Exclusions {
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
     const rule = this.#rules.ignoredBy(path, isDirectory, this.gitignores.current);
     if (retained || !inherited) {
-      if (rule || isSynced) this.#retained.delete(path);
+      if ((rule && !this.#isRuledOut(path, isDirectory)) || isSynced) this.#retained.delete(path);
       return;
     }
     const isByLocalRule = isLocal(this.#rules, inherited);
@@ -155,6 +155,16 @@ export class Exclusions {
     if (isCovered || (!isByLocalRule && this.#retainedAt(path)) || (isSynced && inherited.cause === 'uncovered'))
       return;
     this.#retained.set(path, inherited);
+  }
+
+  /** The row's local entry is about to be replaced by `next`. An ignored row loses its marks, so one that waits is retained. */
+  onReplacing(row: Row, next: Local | null): void {
+    const { path, base, local, marks } = row;
+    this.departures.note(row, next);
+    if (base || typeof marks.unapplied !== 'object' || !this.#space.hasMarker || !this.usesGitignore) return;
+    const isDirectory = local?.kind === 'directory';
+    if (this.#isRuledOut(path, isDirectory) && !this.#retained.all.has(path))
+      this.#retained.set(path, { rule: MESSAGES.unappliedRule, origin: path, isDirectory, cause: 'uncovered' });
   }
 
   /** Whether a symlink led out of the folder before its directory was moved. It is retained then. */
@@ -272,8 +282,8 @@ export class Exclusions {
   /** The entries that wait for `mt sync --confirm`. */
   *uncovered(): Generator<{ path: string; rule: string }> {
     if (this.#space.record.mode === 'receive') return;
-    for (const [path, { cause, rule }] of this.#retained.all)
-      if (cause === 'uncovered' && this.#isOnDisk(path)) yield { path, rule };
+    for (const [path, { cause, rule, isDirectory }] of this.#retained.all)
+      if (cause === 'uncovered' && this.#isOnDisk(path) && !this.#isRuledOut(path, isDirectory)) yield { path, rule };
   }
 
   /** Whether a waiting file is to be hashed, because the group may have its content at its path. */
@@ -305,8 +315,9 @@ export class Exclusions {
   /** Lets the waiting entries sync. An absent one, which the status did not name, stays retained unless the group has its path. @returns their paths, which must be scanned again. */
   confirm(): string[] {
     const paths = [...this.uncovered()].map(({ path }) => path);
-    for (const [path, { cause }] of this.#retained.all) {
-      if (cause !== 'uncovered' || !(this.#isOnDisk(path) || this.#space.trees.get(path).remote)) continue;
+    for (const [path, { cause, isDirectory }] of this.#retained.all) {
+      if (cause !== 'uncovered' || this.#isRuledOut(path, isDirectory)) continue;
+      if (!(this.#isOnDisk(path) || this.#space.trees.get(path).remote)) continue;
       this.#retained.delete(path);
       this.#unread.records.delete(path);
     }
@@ -394,6 +405,11 @@ export class Exclusions {
       const unapplied = levels.length > 0 ? { ...marks.unapplied, levels } : undefined;
       trees.update(path, { marks: { ...marks, unapplied }, state: 'dirty' });
     }
+  }
+
+  /** Whether a rule that is in no .gitignore ignores the path. That only suspends a wait, since whoever removes the rule may not know of it. */
+  #isRuledOut(path: string, isDirectory: boolean): boolean {
+    return Boolean((this.#rules as IgnoreRules | undefined)?.ignoredBy(path, isDirectory));
   }
 
   /** An ignored entry in a bundle has no row. */

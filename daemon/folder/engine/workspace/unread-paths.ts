@@ -1,7 +1,7 @@
-// The .gitignore patterns that applied to a path which a scan could not read when another member changed them. They still count at and
-// below that path until a scan has found what they covered.
+// The .gitignore patterns that applied to a path which a scan could not read, or a rule kept it from reading, when another member changed
+// them. They still count at and below that path until a scan has found what they covered.
 
-import { isBelow } from '../../../../codec/group-path.ts';
+import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf, isMissingMount } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
 import type { GitignoreLookup } from '../../rules/gitignore.ts';
@@ -16,9 +16,12 @@ export class UnreadPaths {
   /** By path, one set for each change. */
   readonly records: PathRecords<readonly PatternSet[]>;
   readonly #space: FolderContext;
+  readonly #isRuledOut: (directory: string) => boolean;
 
-  constructor(space: FolderContext) {
+  /** @param isRuledOut whether a rule that is in no .gitignore ignores the directory. */
+  constructor(space: FolderContext, isRuledOut: (directory: string) => boolean) {
     this.#space = space;
+    this.#isRuledOut = isRuledOut;
     this.records = new PathRecords(space.db, 'unread');
   }
 
@@ -38,7 +41,8 @@ export class UnreadPaths {
   keep(root: string, sets: readonly PatternSet[]): void {
     const { trees } = this.#space;
     const rows = root !== '' && this.#isHidden(root) ? [trees.get(root)] : [];
-    if (rows.length === 0) for (const row of trees.irregularBelow(root)) if (isUnread(row)) rows.push(row);
+    for (const row of rows.length === 0 ? trees.irregularBelow(root) : [])
+      if (isUnread(row) || (this.#isSkipped(row) && !this.#isSkipped(trees.get(parentOf(row.path))))) rows.push(row);
     for (const { path } of rows) {
       const relevant = sets.map((set) => set.filter(([directory]) => isOnOneBranch(directory, path)));
       const all = [...(this.records.all.get(path) ?? []), ...relevant];
@@ -64,7 +68,12 @@ export class UnreadPaths {
 
   #isHidden(path: string): boolean {
     const { trees } = this.#space;
-    return [...ancestorsOf(path, trees), trees.get(path)].some(isUnread);
+    return [...ancestorsOf(path, trees), trees.get(path)].some((row) => isUnread(row) || this.#isSkipped(row));
+  }
+
+  /** Only a directory that has been synced counts. There may be thousands of others, and most stay ignored for good. */
+  #isSkipped({ path, base }: Row): boolean {
+    return base?.local.kind === 'directory' && this.#isRuledOut(path);
   }
 }
 
