@@ -564,6 +564,8 @@ play('it stays ignored over two renames while its directory cannot be read', SIT
 for (const [rule, directory] of [
   ['site/tmp/.env', 'site/tmp'],
   ['*/tmp/.env', 'site/tmp'],
+  ['site/**/.env', 'site/tmp'],
+  ['site/**/deep/.env', 'site/tmp/deep'],
   ['/site/**/tmp/deep/.env', 'site/tmp/deep'],
   ['site/tmp/\\[id\\]/.env', 'site/tmp/[id]'],
   ['site/tmp/deep/.env', 'site/tmp/deep'],
@@ -587,7 +589,7 @@ play('a rule that names an impossible directory inside an ignored one is no prob
 
 play('a directory that is moved out of an ignored one syncs if no rule names it', SITE, async (script) => {
   const { sim, bob } = script;
-  await bob.configure({ localRules: ['build/**', 'build/**/*.log'] });
+  await bob.configure({ localRules: ['build/**', 'site/**/*.log'] });
   sh(bob, 'put build/a/f');
   await sim.rest();
   sh(bob, 'mv build/a web');

@@ -11,6 +11,8 @@ interface Chain {
   readonly levels: readonly Level[];
   /** It starts at the folder's root. One that follows `**` may start at any level. */
   readonly isAnchored: boolean;
+  /** The rule's levels before its first `**`. */
+  readonly start: readonly Level[];
 }
 
 export class NamedDirectories {
@@ -24,7 +26,7 @@ export class NamedDirectories {
         if (pattern === '**') chains.push([]);
         else chains.at(-1)!.push(getOrInsert(known, pattern, () => levelOf(pattern)));
       }
-      return chains.map((levels, index) => ({ levels, isAnchored: index === 0 }));
+      return chains.map((levels, index) => ({ levels, isAnchored: index === 0, start: chains[0]! }));
     });
   }
 
@@ -32,8 +34,12 @@ export class NamedDirectories {
   from(directory: string): Set<string> {
     const names = directory.split('/');
     const found = new Set<string>();
-    for (const { levels, isAnchored } of this.#chains) {
-      for (let count = isAnchored ? names.length : 1; count <= Math.min(names.length, levels.length); count++) {
+    for (const { levels, isAnchored, start } of this.#chains) {
+      if (!isAnchored && (names.length < start.length || !endsWith(names.slice(0, start.length), start, start.length)))
+        continue;
+      // A leading `**` matches every ignored directory, and each would need a record.
+      const fewest = isAnchored ? names.length : start.length > 0 ? 0 : 1;
+      for (let count = fewest; count <= Math.min(names.length, levels.length); count++) {
         if (!endsWith(names, levels, count)) continue;
         const wildcard = levels.findIndex((level, index) => index >= count && level instanceof Matcher);
         found.add([directory, ...levels.slice(count, wildcard < 0 ? undefined : wildcard)].join('/'));
