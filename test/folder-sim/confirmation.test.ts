@@ -292,6 +292,65 @@ playGitignore('nor does a change that arrives while a rule ignores a directory b
   assert.ok(published(script).includes('p/d/.env'));
 });
 
+for (const rule of ['d', '.env'])
+  for (const isRuleFirst of rule === 'd' ? [false, true] : [false])
+    playGitignore(`nor does a rename under the rule ${rule} (it came first: ${isRuleFirst})`, async (script) => {
+      const { sim, ann, bob } = script;
+      bob.write({ 'p/.gitignore': '.env\n', 'p/d/.env': 'secret' });
+      const steps = [() => ann.write({ 'p/.gitignore': '*.log\n' }), () => sim.trackers.setRules([rule], [])];
+      const rename = () => ann.computer.fs.rename('p', 'q');
+      for (const step of [
+        ...(isRuleFirst ? steps.reverse() : steps),
+        rename,
+        () => sim.trackers.setRules([], [rule]),
+      ]) {
+        await sim.rest();
+        step();
+      }
+      await sim.rest();
+      assert.equal([published(script), named(bob)], [['q/.gitignore', 'q/main'], ['q/d/.env']]);
+    });
+
+playGitignore('a directory that was deleted under a rule is fetched again, whatever covered it', async (script) => {
+  const { sim, ann, bob } = script;
+  ann.write({ 'p/d/f': 'f' });
+  await sim.rest();
+  await bob.configure({ localRules: ['p/d'] });
+  for (const rules of ['d\n', '*.log\n']) {
+    ann.write({ 'p/.gitignore': rules });
+    await sim.rest();
+  }
+  bob.computer.fs.remove('p/d');
+  await sim.rest();
+  await bob.configure({ localRules: [] });
+  assert.is(bob.content()['p/d/f'], 'f');
+});
+
+playGitignore("the status names a deleted file whose wait keeps the group's from arriving", async (script) => {
+  const { sim, ann, bob } = script;
+  bob.write({ 'p/.gitignore': '.env\n', 'p/.env': 'secret' });
+  await sim.rest();
+  ann.write({ 'p/.gitignore': '*.log\n' });
+  await sim.rest();
+  bob.computer.fs.remove('p/.env');
+  ann.write({ 'p/.env': 'public' });
+  await sim.rest();
+  assert.equal([bob.status().status, named(bob)], ['attention', ['p/.env']]);
+  await confirm(script);
+  assert.is(bob.content()['p/.env'], 'public');
+});
+
+playGitignore('a new directory that a rule has ignored for a while waits as one entry', async (script) => {
+  const { sim, ann, bob } = script;
+  bob.write({ 'p/.gitignore': APPENDED, 'p/n/a': 'a', 'p/n/m/b': 'b' });
+  await sim.rest();
+  ann.write({ 'p/.gitignore': '*.log\n' });
+  await sim.rest();
+  for (const localRules of [['n'], []]) await bob.configure({ localRules });
+  assert.equal(await confirm(script), ['p/n uncovered']);
+  assert.equal(published(script), ['p/.gitignore', 'p/main', 'p/n/a', 'p/n/m/b']);
+});
+
 playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
   const { sim, ann, bob } = script;
   bob.write({ 'p/.gitignore': APPENDED });

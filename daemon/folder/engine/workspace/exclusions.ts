@@ -115,6 +115,14 @@ export class Exclusions {
   /** An entry was renamed on the disk. The caller has everything at and below `to` scanned. */
   onMoved(from: string, to: string, wasIgnored = false): void {
     this.#moves.set(to, [...(this.#moves.all.get(to) ?? []), { from, order: ++this.#lastOrder, wasIgnored }]);
+    this.#unread.onMoved(from, to);
+    // The scan would not pass a suspended wait on: it finds the rule first, or does not visit the entry.
+    const copies = new Map<string, Retained>();
+    for (const [path, retained] of this.#retained.all) {
+      const isMoved = retained.cause === 'uncovered' && (path === from || isBelow(path, from));
+      if (isMoved && this.#isRuledOut(path, retained.isDirectory)) copies.set(to + path.slice(from.length), retained);
+    }
+    for (const [path, retained] of copies) if (!this.#retained.all.has(path)) this.#retained.set(path, retained);
   }
 
   /** The scanner has found a directory. If the row did not have it, the user may have renamed it, or a run that crashed. */
@@ -163,7 +171,10 @@ export class Exclusions {
     this.departures.note(row, next);
     if (base || typeof marks.unapplied !== 'object' || !this.#space.hasMarker || !this.usesGitignore) return;
     const isDirectory = local?.kind === 'directory';
-    if (this.#isRuledOut(path, isDirectory) && !this.#retained.all.has(path))
+    const parent = this.#space.trees.get(parentOf(path));
+    const waitsWithParent =
+      !parent.base && typeof parent.marks.unapplied === 'object' && this.#isRuledOut(parent.path, true);
+    if (this.#isRuledOut(path, isDirectory) && !waitsWithParent && !this.#retained.all.has(path))
       this.#retained.set(path, { rule: MESSAGES.unappliedRule, origin: path, isDirectory, cause: 'uncovered' });
   }
 
@@ -282,8 +293,8 @@ export class Exclusions {
   /** The entries that wait for `mt sync --confirm`. */
   *uncovered(): Generator<{ path: string; rule: string }> {
     if (this.#space.record.mode === 'receive') return;
-    for (const [path, { cause, rule, isDirectory }] of this.#retained.all)
-      if (cause === 'uncovered' && this.#isOnDisk(path) && !this.#isRuledOut(path, isDirectory)) yield { path, rule };
+    for (const [path, retained] of this.#retained.all)
+      if (this.#waits(path, retained)) yield { path, rule: retained.rule };
   }
 
   /** Whether a waiting file is to be hashed, because the group may have its content at its path. */
@@ -312,12 +323,11 @@ export class Exclusions {
     return true;
   }
 
-  /** Lets the waiting entries sync. An absent one, which the status did not name, stays retained unless the group has its path. @returns their paths, which must be scanned again. */
+  /** Lets the waiting entries sync. One that the status did not name stays retained. @returns their paths, which must be scanned again. */
   confirm(): string[] {
     const paths = [...this.uncovered()].map(({ path }) => path);
-    for (const [path, { cause, isDirectory }] of this.#retained.all) {
-      if (cause !== 'uncovered' || this.#isRuledOut(path, isDirectory)) continue;
-      if (!(this.#isOnDisk(path) || this.#space.trees.get(path).remote)) continue;
+    for (const [path, retained] of this.#retained.all) {
+      if (!this.#waits(path, retained)) continue;
       this.#retained.delete(path);
       this.#unread.records.delete(path);
     }
@@ -405,6 +415,12 @@ export class Exclusions {
       const unapplied = levels.length > 0 ? { ...marks.unapplied, levels } : undefined;
       trees.update(path, { marks: { ...marks, unapplied }, state: 'dirty' });
     }
+  }
+
+  /** An absent entry counts if the group has its path, because the group's entry is not fetched meanwhile. */
+  #waits(path: string, { cause, isDirectory }: Retained): boolean {
+    if (cause !== 'uncovered' || this.#isRuledOut(path, isDirectory)) return false;
+    return this.#isOnDisk(path) || this.#space.trees.get(path).remote !== null;
   }
 
   /** Whether a rule that is in no .gitignore ignores the path. That only suspends a wait, since whoever removes the rule may not know of it. */

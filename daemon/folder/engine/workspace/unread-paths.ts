@@ -3,7 +3,7 @@
 
 import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf, isMissingMount } from '../../core/ancestors.ts';
-import type { Row } from '../../core/entries.ts';
+import { type Row, UNCONFIRMED } from '../../core/entries.ts';
 import type { GitignoreLookup } from '../../rules/gitignore.ts';
 import { firstOfLevels } from '../../rules/matcher.ts';
 import { PathRecords } from '../store/path-records.ts';
@@ -43,27 +43,42 @@ export class UnreadPaths {
     const rows = root !== '' && this.#isHidden(root) ? [trees.get(root)] : [];
     for (const row of rows.length === 0 ? trees.irregularBelow(root) : [])
       if (isUnread(row) || (this.#isSkipped(row) && !this.#isSkipped(trees.get(parentOf(row.path))))) rows.push(row);
-    for (const { path } of rows) {
-      const relevant = sets.map((set) => set.filter(([directory]) => isOnOneBranch(directory, path)));
-      const all = [...(this.records.all.get(path) ?? []), ...relevant];
-      this.records.set(path, [...new Map(all.map((set) => [JSON.stringify(set), set])).values()]);
+    for (const { path } of rows) this.#add(path, sets);
+  }
+
+  /** No scan visits the paths that a rule ignores, so their sets are copied when a directory above them is renamed. */
+  onMoved(from: string, to: string): void {
+    const moved = (path: string): string =>
+      path === from || isBelow(path, from) ? to + path.slice(from.length) : path;
+    for (const [path, sets] of [...this.records.all]) {
+      if (moved(path) === path || !this.#isRuledOut(path)) continue;
+      const copies = sets.map((set): PatternSet => set.map(([directory, patterns]) => [moved(directory), patterns]));
+      this.#add(moved(path), copies);
     }
   }
 
   /**
-   * Forgets the paths that have been read. One that is absent or ignored has not been.
+   * Forgets the paths that have been read. One that is ignored has not been, and neither has an absent one, unless it is to be fetched.
    * @param isMoving whether entries from that path may be unread elsewhere. @returns whether it forgot any.
    */
   dropRead(isMoving: (path: string) => boolean): boolean {
     const read = [...this.records.all].filter(([path]) => {
-      const { local } = this.#space.trees.get(path);
-      return local && local.kind !== 'ignored' && !this.#isHidden(path) && !isMoving(path);
+      const { base, local, remote } = this.#space.trees.get(path);
+      const isFetched = remote !== null && (!base || base.remote.began === UNCONFIRMED);
+      const isRead = local ? local.kind !== 'ignored' : isFetched && !this.#isRuledOut(path);
+      return isRead && !this.#isHidden(path) && !isMoving(path);
     });
     for (const [path, sets] of read) {
       this.records.delete(path);
       this.keep(path, sets);
     }
     return read.length > 0;
+  }
+
+  #add(path: string, sets: readonly PatternSet[]): void {
+    const relevant = sets.map((set) => set.filter(([directory]) => isOnOneBranch(directory, path)));
+    const all = [...(this.records.all.get(path) ?? []), ...relevant];
+    this.records.set(path, [...new Map(all.map((set) => [JSON.stringify(set), set])).values()]);
   }
 
   #isHidden(path: string): boolean {
