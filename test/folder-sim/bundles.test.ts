@@ -1119,4 +1119,27 @@ play('a copy out of an item that release 0.4.0 has hashed waits after its purge'
   assert.match(troubleOf(bob), /^copy: .*purged/);
 });
 
+for (const isEdited of [false, true])
+  play(
+    `a renumbering of inodes neither unpacks an unhashed item nor hides an edit (edited: ${isEdited})`,
+    async ({ sim, ann, bob, group }) => {
+      const { computer } = bob;
+      const die = () => {
+        if (computer.fs.find('t/c/a') && sim.onStep.delete(die)) computer.kill();
+      };
+      sim.onStep.add(die);
+      uploadBundle(sim, 't');
+      await sim.rest();
+      computer.fs.mayRenumber = true;
+      for (const [, node] of computer.fs.entries()) node.inode += 1_000;
+      sim.onUserChange(computer);
+      if (isEdited) bob.write({ 't/a': 'edited' });
+      computer.start();
+      await sim.rest();
+      if (isEdited) assert.ok(Object.values(ann.content()).includes('edited'));
+      else assert.is(group(), `${FILES} t`);
+      assert.equal(ann.content(), bob.content());
+    },
+  );
+
 test.run();

@@ -18,7 +18,7 @@ export interface Local {
   readonly size: number;
   /** For a bundle: a digest of the stamps of its files. */
   readonly mtime: string;
-  /** For a directory: its birth time, which tells it from a later directory with the same inode. */
+  /** For a directory: its birth time, which tells it from a later directory with the same inode. For a bundle: that digest without inodes, or ''. */
   readonly ctime: string;
   readonly executable: boolean;
   /** The ignore rule, the problem, or for a mount point the identity of its volume. */

@@ -11,6 +11,7 @@ import { directoryEntry, errnoOf, fileEntry, hasStamp, type Stat, symlinkEntry }
 import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { type Extra, extrasIn, mustDissolve } from '../workspace/bundle-contents.ts';
 import { noteBundleOrigins } from '../workspace/bundle-origins.ts';
+import { renumberedBundle } from '../workspace/bundle-stamp.ts';
 import type { Debounce } from '../workspace/debounce.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Bundles } from './bundles.ts';
@@ -138,9 +139,12 @@ function describeDirectory({ space, bundles, rescan }: ObserverParts, row: Row, 
   space.exclusions.onDirectoryFound(row, directoryEntry(stat, ''));
   const moved = row.base || row.local ? [] : trees.withInode(stat.inode);
   const installed = row.marks.staged?.inode === stat.inode ? row.marks.staged : null;
-  const bundle = [installed, row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
-    (local) => local?.kind === 'bundle',
-  );
+  const bundle = [
+    renumberedUnhashed(space, row, diskPath),
+    installed,
+    row.local,
+    ...[row, ...moved].map(({ base }) => base?.local),
+  ].find((local) => local?.kind === 'bundle');
   const extras = bundle && scanBundle(space, diskPath, bundle);
   if (extras && !mustDissolve(space, row, extras)) return bundle;
   // Without their hashes its files would count as new, and those that the group has deleted would return.
@@ -155,6 +159,13 @@ function describeDirectory({ space, bundles, rescan }: ObserverParts, row: Row, 
     return problemEntry('PATH_NOT_FOUND', MESSAGES.notMounted);
   }
   return directoryEntry(stat, volume);
+}
+
+/** Without the hashes of its files, a bundle that is taken for changed would bring back those that the group has deleted. */
+function renumberedUnhashed({ contents, db, disk }: Workspace, row: Row, diskPath: string): Local | null {
+  const bundle = db.progress.staleIdentities && (row.marks.staged ?? row.local);
+  if (bundle?.kind !== 'bundle' || !contents.lacksMembers(bundle.content)) return null;
+  return renumberedBundle(disk, diskPath, bundle);
 }
 
 /** @returns its extras, or null if the bundle has changed. */

@@ -2,7 +2,7 @@
 // files become entries of their own.
 import { createHash } from 'node:crypto';
 import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
-import { type Local, NO_LOCAL, type Remote } from '../../core/entries.ts';
+import { type Local, NO_LOCAL } from '../../core/entries.ts';
 import type { Disk } from '../../ports/disk.ts';
 
 export interface StampOptions {
@@ -13,23 +13,41 @@ export interface StampOptions {
 }
 
 /** The local entry of a directory that is known to have this content. */
-export function bundleEntry(disk: Disk, root: string, { content, size }: Remote): Local {
+export function bundleEntry(disk: Disk, root: string, { content, size }: Pick<Local, 'content' | 'size'>): Local {
   const { inode = '', birth = '' } = disk.stat(root) ?? {};
-  return { ...NO_LOCAL, kind: 'bundle', content, size, inode, birth, mtime: bundleStamp(disk, root) };
+  const [mtime, ctime] = digestsOf(disk, root, {});
+  return { ...NO_LOCAL, kind: 'bundle', content, size, inode, birth, mtime, ctime };
+}
+
+/** The bundle with its present stamp, if nothing but the inode numbers of its files has changed. */
+export function renumberedBundle(disk: Disk, root: string, bundle: Local): Local | null {
+  const now = bundleEntry(disk, root, bundle);
+  return now.ctime === bundle.ctime ? now : null;
 }
 
 /** A digest of the names and stamps below a directory. Renaming the directory does not change it. */
-export function bundleStamp(disk: Disk, root: string, { onDirectory, isLeftOut }: StampOptions = {}): string {
-  const digest = createHash('sha256');
+export function bundleStamp(disk: Disk, root: string, options: StampOptions = {}): string {
+  return digestsOf(disk, root, options)[0];
+}
+
+function digestsOf(
+  disk: Disk,
+  root: string,
+  { onDirectory, isLeftOut }: StampOptions,
+): [whole: string, withoutInodes: string] {
+  const [whole, withoutInodes] = [createHash('sha256'), createHash('sha256')];
   const visit = (path: string): void => {
     const stat = disk.stat(path);
-    if (path !== root && isLeftOut?.(path, stat?.kind === 'directory')) return;
-    const stamp = stat?.kind === 'directory' ? '' : `${stat?.inode} ${stat?.size} ${stat?.mtime} ${stat?.ctime}`;
-    digest.update(`${path.slice(root.length)}\0${stamp}\0`);
-    if (stat?.kind !== 'directory') return;
+    const isDirectory = stat?.kind === 'directory';
+    if (path !== root && isLeftOut?.(path, isDirectory)) return;
+    const name = path.slice(root.length);
+    const stamp = isDirectory ? '' : `${stat?.size} ${stat?.mtime} ${stat?.ctime}`;
+    whole.update(`${name}\0${isDirectory ? '' : `${stat?.inode} ${stamp}`}\0`);
+    withoutInodes.update(`${name}\0${stamp}\0`);
+    if (!isDirectory) return;
     onDirectory?.(path);
-    for (const name of disk.list(path).sort()) if (!SYSTEM_FILES.has(name)) visit(`${path}/${name}`);
+    for (const child of disk.list(path).sort()) if (!SYSTEM_FILES.has(child)) visit(`${path}/${child}`);
   };
   visit(root);
-  return digest.digest('base64url');
+  return [whole.digest('base64url'), withoutInodes.digest('base64url')];
 }
