@@ -351,6 +351,75 @@ playGitignore('a new directory that a rule has ignored for a while waits as one 
   assert.equal(published(script), ['p/.gitignore', 'p/main', 'p/n/a', 'p/n/m/b']);
 });
 
+/** Bob's `p/d/.env` waits. */
+async function uncover({ sim, ann, bob }: Script, before = () => {}): Promise<void> {
+  bob.write({ 'p/.gitignore': '.env\n', 'p/d/.env': 'secret' });
+  await sim.rest();
+  before();
+  ann.write({ 'p/.gitignore': '*.log\n' });
+  await sim.rest();
+}
+
+for (const ending of ['rule', 'gitignore'])
+  playGitignore(`a path rule that suspends a wait follows renames, until the end of the ${ending}`, async (script) => {
+    const { sim, ann, bob } = script;
+    await uncover(script);
+    sim.trackers.setRules(['p/d/.env'], []);
+    for (const [from, to] of ['pq', 'qr']) {
+      await sim.rest();
+      ann.computer.fs.rename(from, to);
+    }
+    await sim.rest();
+    for (const rules of ['.env\n', '*.tmp\n']) {
+      bob.write({ 'r/.gitignore': rules });
+      await sim.rest();
+    }
+    assert.equal([named(bob), await confirm(script)], [[], []]);
+    sim.trackers.setRules([], [ending === 'rule' ? 'p/d/.env' : GITIGNORE_DIRECTIVE]);
+    await sim.rest();
+    assert.equal([published(script), named(bob)], [['r/.gitignore', 'r/main'], ending === 'rule' ? ['r/d/.env'] : []]);
+  });
+
+for (const isRuleFirst of [false, true])
+  playGitignore(`a file waits again when its user renames the ignored directory (${isRuleFirst})`, async (script) => {
+    const { sim, bob } = script;
+    const addRule = () => sim.trackers.setRules(['d'], []);
+    await uncover(script, isRuleFirst ? addRule : undefined);
+    if (!isRuleFirst) addRule();
+    await sim.rest();
+    bob.computer.fs.rename('p/d', 'p/e');
+    await sim.rest();
+    assert.equal(named(bob), ['p/e/.env']);
+  });
+
+playGitignore("a deleted file's wait does not keep a keeper from fetching the group's", async (script) => {
+  const { sim, ann, bob } = script;
+  await uncover(script);
+  bob.computer.fs.remove('p/d/.env');
+  await bob.configure({ mode: 'receive' });
+  ann.write({ 'p/d/.env': 'public' });
+  await sim.rest();
+  assert.is(bob.content()['p/d/.env'], 'public');
+});
+
+playGitignore('an unread directory keeps the former patterns while it is away and deselected', async (script) => {
+  const { sim, ann, bob } = script;
+  const { fs } = bob.computer;
+  await uncover(script, () => fs.modify(fs.find('p/d'), { isUnreadable: true }));
+  const directory = fs.find('p/d');
+  fs.modify(directory, { isUnreadable: false });
+  fs.remove('p/d');
+  await sim.rest();
+  await bob.configure({ selection: { only: [], skip: ['p/d'] } });
+  ann.write({ 'p/d/g': 'g' });
+  await sim.rest();
+  await restart(script);
+  fs.add('p/d', directory);
+  await sim.rest();
+  await bob.configure({ selection: { only: [], skip: [] } });
+  assert.equal(named(bob), ['p/d/.env']);
+});
+
 playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
   const { sim, ann, bob } = script;
   bob.write({ 'p/.gitignore': APPENDED });

@@ -589,7 +589,7 @@ play('a rule that names an impossible directory inside an ignored one is no prob
 
 play('a directory that is moved out of an ignored one syncs if no rule names it', SITE, async (script) => {
   const { sim, bob } = script;
-  await bob.configure({ localRules: ['build/**', 'site/**/*.log'] });
+  await bob.configure({ localRules: ['build/**', 'build/**/*.log'] });
   sh(bob, 'put build/a/f');
   await sim.rest();
   sh(bob, 'mv build/a web');

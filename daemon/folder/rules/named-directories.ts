@@ -30,15 +30,18 @@ export class NamedDirectories {
     });
   }
 
-  /** For each rule that leads through this directory, the deepest directory that it names from there without a wildcard. */
-  from(directory: string): Set<string> {
+  /**
+   * For each rule that leads through this directory, the deepest directory that it names from there without a wildcard.
+   * @param countsUnnamed whether a rule counts that matches the directory only with `**`.
+   */
+  from(directory: string, countsUnnamed: () => boolean): Set<string> {
     const names = directory.split('/');
     const found = new Set<string>();
     for (const { levels, isAnchored, start } of this.#chains) {
       if (!isAnchored && (names.length < start.length || !endsWith(names.slice(0, start.length), start, start.length)))
         continue;
       // A leading `**` matches every ignored directory, and each would need a record.
-      const fewest = isAnchored ? names.length : start.length > 0 ? 0 : 1;
+      const fewest = isAnchored ? names.length : start.length > 0 && countsUnnamed() ? 0 : 1;
       for (let count = fewest; count <= Math.min(names.length, levels.length); count++) {
         if (!endsWith(names, levels, count)) continue;
         const wildcard = levels.findIndex((level, index) => index >= count && level instanceof Matcher);

@@ -20,6 +20,9 @@ import { GitignoreFiles } from './gitignore-files.ts';
 import { IgnoredAncestors } from './ignored-ancestors.ts';
 import { isOnOneBranch, isUnreadable, UnreadPaths } from './unread-paths.ts';
 
+/** A name that only a rule for every name matches. */
+const ANY_NAME = '\ufffc';
+
 interface Retained {
   readonly rule: string;
   /** The path that the rule matched. */
@@ -120,7 +123,13 @@ export class Exclusions {
     const copies = new Map<string, Retained>();
     for (const [path, retained] of this.#retained.all) {
       const isMoved = retained.cause === 'uncovered' && (path === from || isBelow(path, from));
-      if (isMoved && this.#isRuledOut(path, retained.isDirectory)) copies.set(to + path.slice(from.length), retained);
+      if (!isMoved || !this.#isSuspended(path, retained)) continue;
+      const inner = path.slice(from.length);
+      const depth = wasIgnored ? inner.split('/').length - 1 : undefined;
+      copies.set(
+        to + inner,
+        this.#isRuledOut(path, retained.isDirectory) ? { ...retained, origin: path, depth } : retained,
+      );
     }
     for (const [path, retained] of copies) if (!this.#retained.all.has(path)) this.#retained.set(path, retained);
   }
@@ -146,14 +155,18 @@ export class Exclusions {
     const inherited = this.#inherited(this.#rules, path, isDirectory);
     if (this.#rules.hasPathRule) {
       const own = [this.#rules.ignoredLocallyBy(path, isDirectory), this.#rules.ignoredBy(path, isDirectory)];
-      for (const named of isDirectory ? this.#rules.namedDirectories.from(path) : []) this.#ancestors.note(named);
+      // Every rule follows a noted directory. With one such as `build/**`, nothing that is moved out of it would ever sync.
+      const mayHaveSynced = (): boolean =>
+        !this.#rules.ignoredBy(join(path, ANY_NAME), false, this.gitignores.current, 1);
+      for (const named of isDirectory ? this.#rules.namedDirectories.from(path, mayHaveSynced) : [])
+        this.#ancestors.note(named);
       if ([...own, retained?.rule, inherited?.rule].some((rule) => rule && isPathRule(rule)))
         this.#ancestors.note(parentOf(path));
     }
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
     const rule = this.#rules.ignoredBy(path, isDirectory, this.gitignores.current);
     if (retained || !inherited) {
-      if ((rule && !this.#isRuledOut(path, isDirectory)) || isSynced) this.#retained.delete(path);
+      if ((rule && !(retained && this.#isSuspended(path, retained))) || isSynced) this.#retained.delete(path);
       return;
     }
     const isByLocalRule = isLocal(this.#rules, inherited);
@@ -308,7 +321,14 @@ export class Exclusions {
    */
   reviewUncovered({ path, local, remote }: Row): boolean {
     const retained = this.#retained.all.get(path);
-    if (retained?.cause !== 'uncovered' || !local || !remote) return false;
+    if (retained?.cause !== 'uncovered' || !remote) return false;
+    if (!local) {
+      // A keeper's status names no wait, and it has nothing to publish.
+      const isOver = this.#space.record.mode === 'receive' && !this.#isSuspended(path, retained);
+      if (isOver) this.#retained.delete(path);
+      if (isOver) this.#space.trees.wake(['ignored']);
+      return false;
+    }
     if (this.#inherited(this.#rules, path, retained.isDirectory)) return false;
     const isDirectory = retained.isDirectory && remote.kind === 'directory';
     if (!isDirectory && !isSame(local, remote)) return remote.kind === 'file' && local.kind === 'ignored';
@@ -353,9 +373,8 @@ export class Exclusions {
       if (byUser.judge(path, isDirectory)) return true;
       if (isLocal(rules, retained)) return false;
       if (byGroup.judge(path, isDirectory)) return true;
-      return cause === 'rules'
-        ? rules.ignoredBy(origin, isDirectory, undefined, depth) === null
-        : cause !== 'link' && !rules.usesGitignore;
+      const hasRule = rules.ignoredBy(origin, isDirectory, undefined, depth) !== null;
+      return cause === 'rules' ? !hasRule : cause !== 'link' && !rules.usesGitignore && (!hasRule || origin === path);
     };
   }
 
@@ -418,14 +437,19 @@ export class Exclusions {
   }
 
   /** An absent entry counts if the group has its path, because the group's entry is not fetched meanwhile. */
-  #waits(path: string, { cause, isDirectory }: Retained): boolean {
-    if (cause !== 'uncovered' || this.#isRuledOut(path, isDirectory)) return false;
+  #waits(path: string, retained: Retained): boolean {
+    if (retained.cause !== 'uncovered' || this.#isSuspended(path, retained)) return false;
     return this.#isOnDisk(path) || this.#space.trees.get(path).remote !== null;
   }
 
-  /** Whether a rule that is in no .gitignore ignores the path. That only suspends a wait, since whoever removes the rule may not know of it. */
-  #isRuledOut(path: string, isDirectory: boolean): boolean {
-    return Boolean((this.#rules as IgnoreRules | undefined)?.ignoredBy(path, isDirectory));
+  /** A rule only suspends a wait, since whoever removes the rule may not know of it. The rule follows the entry's renames. */
+  #isSuspended(path: string, { origin, isDirectory, depth }: Retained): boolean {
+    return this.#isRuledOut(path, isDirectory) || this.#isRuledOut(origin, isDirectory, depth);
+  }
+
+  /** Whether a rule that is in no .gitignore ignores the path. */
+  #isRuledOut(path: string, isDirectory: boolean, depth?: number): boolean {
+    return Boolean((this.#rules as IgnoreRules | undefined)?.ignoredBy(path, isDirectory, undefined, depth));
   }
 
   /** An ignored entry in a bundle has no row. */
@@ -492,7 +516,7 @@ export class Exclusions {
     if (found.length > 0) return found.find((one) => isLocal(rules, one)) ?? found[0]!;
     const judge = (lookup: GitignoreLookup): string | null => rules.ignoredBy(path, isDirectory, lookup, depthMax);
     const rule = (gitignores.hasChanges ? judge(gitignores.beforeOthers) : null) ?? this.#unread.ruleOf(path, judge);
-    return rule === null ? null : { rule, origin: path, isDirectory, cause: 'uncovered' };
+    return rule === null ? null : { rule, origin: path, isDirectory, depth: depthMax, cause: 'uncovered' };
   }
 
   /** A .gitignore inside the moved directory `root` has moved along, so it stops covering a path only if it was changed too. */

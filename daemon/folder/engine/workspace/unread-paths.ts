@@ -64,7 +64,9 @@ export class UnreadPaths {
   dropRead(isMoving: (path: string) => boolean): boolean {
     const read = [...this.records.all].filter(([path]) => {
       const { base, local, remote } = this.#space.trees.get(path);
-      const isFetched = remote !== null && (!base || base.remote.began === UNCONFIRMED);
+      const { policy } = this.#space;
+      const isWanted = remote !== null && policy.mode !== 'send' && policy.isSelected(path);
+      const isFetched = isWanted && (!base || base.remote.began === UNCONFIRMED);
       const isRead = local ? local.kind !== 'ignored' : isFetched && !this.#isRuledOut(path);
       return isRead && !this.#isHidden(path) && !isMoving(path);
     });
