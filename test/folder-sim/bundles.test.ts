@@ -1142,4 +1142,17 @@ for (const isEdited of [false, true])
     },
   );
 
+play('a link outlasts a renumbering of its item, which a limit keeps whole', async ({ sim, bob, daysPass }) => {
+  const link = makeLink(sim, 's', 'newest', true);
+  bob.computer.kill();
+  bob.computer.fs.mayRenumber = true;
+  for (const [, node] of bob.computer.fs.entries()) node.inode += 1_000;
+  sim.onUserChange(bob.computer);
+  sim.trackers.limitEntries(sim.trackers.tree().length);
+  bob.computer.start();
+  await sim.rest();
+  await daysPass(1);
+  assert.is(standing(sim, link), 's');
+});
+
 test.run();

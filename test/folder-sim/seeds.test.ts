@@ -191,6 +191,7 @@ const FOUND = {
   2795105: 'a keeper on a full disk uses the space that it has freed, instead of evicting one version after another',
   10794162: 'a file still waits for confirmation after its directory was ignored for a while',
   801059: 'an item that a crashed run installed is recognised after the disk has renumbered its inodes',
+  11804051: 'a renumbered item that a limit keeps whole is not reported as replaced at each retry',
   10783528: 'a file waits when its user uncovers it just before another member removes the flawed .gitignore beside it',
 };
 for (const [seed, name] of Object.entries(FOUND))

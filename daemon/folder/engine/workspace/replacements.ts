@@ -77,10 +77,14 @@ export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Wor
 /**
  * The base, with its new inode if it is a renumbered directory that has left this path in the group. The reconciler gives that only to
  * entries that stay. Without it, a run that crashes after it has followed the group's move would not find the directory again.
+ * A bundle's base gets it too: a limit may delay its unpacking until another inode counts as a replacement again.
  */
-export function renumberedBase({ db }: Workspace, { base, local, remote }: Row): Row['base'] {
-  if (!db.progress.staleIdentities || remote || base?.local.kind !== 'directory' || local?.kind !== 'directory')
-    return base;
+export function renumberedBase(space: Workspace, row: Row): Row['base'] {
+  const { base, local, remote } = row;
+  if (!space.db.progress.staleIdentities || !base || local?.kind !== 'directory') return base;
+  if (base.local.kind === 'bundle' && remote?.kind === 'bundle' && !isReplaced(space, row))
+    return { ...base, local: { ...base.local, inode: local.inode, birth: local.ctime } };
+  if (remote || base.local.kind !== 'directory') return base;
   const isSameBirth = base.local.ctime === local.ctime && local.ctime !== NO_BIRTH;
   return isSameBirth ? { ...base, local: { ...base.local, inode: local.inode } } : base;
 }
