@@ -18,6 +18,7 @@ export const DAILY = files(
 /** Long proofs of what changes seldom. */
 export const LONG = files(
   'build',
+  'cli/commands',
   'cli/completion',
   'cli/doctor',
   'cli/errors',
@@ -50,6 +51,7 @@ export const LONG = files(
   'daemon/fetch/batch/batches',
   'daemon/reader/reader',
   'daemon/trackers/client',
+  'folder-sim/directory-moves',
   'folder-sim/first-scan',
   'folder-sim/full-scan',
   'folder-sim/seeds',
