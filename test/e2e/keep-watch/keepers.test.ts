@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../../harness/files.ts';
 import { type Folder, runSideBySide } from '../../harness/folders.ts';
-import { keptBy } from '../../harness/keepers.ts';
+import { keptBy, untilKept } from '../../harness/keepers.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { until } from '../../harness/until.ts';
 
@@ -91,7 +91,10 @@ runSideBySide('keepers', [
       const after = cem.file('report', MB, 'after');
       await cem.upload(after.path, '--replace');
       await until('the new report has its name', () => sha1Of(`${directory}/report`) === after.sha1);
-      const hasPlan = async () => (await ann.member.mt('list_seeders', ann.group, 'plan')).stdout.includes('bob');
+      // A download is listed as a seeder before its first piece, and the publisher is killed below.
+      await untilKept(bob, { files: 2, missing: 0 });
+      const hasPlan = async () =>
+        /^bob +\d+ +complete/m.test((await ann.member.mt('list_seeders', ann.group, 'plan')).stdout);
       await until('the new plan is kept', hasPlan);
       assert.is(readFileSync(`${directory}/plan`, 'utf8'), 'my notes');
 
