@@ -114,7 +114,7 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
   const rows = [...trees.below('')];
   const lost = namedAsLost(computer);
   const problems = rows.filter(({ path, problem }) => problem !== null || lost.includes(path));
-  const existing = new Set(sim.computers.flatMap((other) => visibleEntries(other).map(([, { text }]) => hashOf(text))));
+  const existing = new Set(sim.computers.flatMap((other) => shareableOn(sim, other)));
   const awaitsPerson = (path: string) =>
     sim.computers.some(
       ({ engine }) => engine!.view.rows.get(path).state === 'waiting' && engine!.status(0).status === 'attention',
@@ -152,6 +152,15 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
   if (unknown && problems.length === 0)
     throw new Violation(`invariant 6: ${computer.name} has no row for ${unknown[0]}`);
   return problems.length;
+}
+
+/** The contents that a folder shows. A purged one in a conflict copy that stays on its computer must not reach the group (invariant 10). */
+function shareableOn({ ledger }: Sim, computer: Computer): string[] {
+  const isUnshared = (path: string) =>
+    computer.engine!.view.rows.get(path.normalize()).problem?.message === MESSAGES.unshared;
+  return visibleEntries(computer).flatMap(([path, { text }]) =>
+    ledger.wasPurged(hashOf(text)) && isUnshared(path) ? [] : hashOf(text),
+  );
 }
 
 function isUnknownBackup({ trackers, ledger }: Sim, { name }: Computer, path: string, hash: string): boolean {

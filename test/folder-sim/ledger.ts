@@ -102,6 +102,10 @@ export class Ledger {
     this.#purged.add(hashOf(text));
   }
 
+  wasPurged(hash: string): boolean {
+    return this.#purged.has(hash);
+  }
+
   /** A backup may list a content whose last copy a user has destroyed since, or a daemon when the group did not need it. */
   onRestore(): void {
     const present = hashesOnDisks(this.#sim);

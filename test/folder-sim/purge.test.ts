@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { noManifests } from '../../cluster/state/model/manifests.ts';
-import { hashOf } from './ledger.ts';
+import { hashOf, namedAsLost } from './ledger.ts';
 import { removePath } from './people.ts';
 import { type Script, scripted } from './script.ts';
 import { sh } from './shell.ts';
@@ -168,5 +168,31 @@ play("what happened while the trackers' clock was behind holds after a rejoin", 
   await sim.rest();
   assert.equal(ann.content(), { edited: 'ann edited', other: 'ann other', 'other (bob 2023-11-14)': 'bob other' });
 });
+
+const restoredAfterPurge = scripted({ keys: 'secret', other: 'old' }, async ({ sim, ann, bob }) => {
+  sim.trackers.takeBackup();
+  bob.computer.kill();
+  bob.write({ copy: 'secret' });
+  sim.nowMs += 1_000;
+  assert.ok(removePath(sim, 'keys') && sim.purges.purge('keys'));
+  await sim.rest();
+  bob.computer.start();
+  await sim.rest();
+  // Bob may not edit Ann's file, so his conflict copy stays on his computer.
+  sim.trackers.allowEdits(false);
+  ann.write({ copy: 'of ann' });
+  await sim.rest();
+  assert.ok(sim.trackers.recover(true));
+  await sim.settle();
+  assert.equal(ann.content(), { copy: 'of ann', other: 'old' });
+  assert.equal(namedAsLost(ann.computer), ['keys']);
+  bob.computer.fs.rename('copy (bob 2023-11-14)', 'shared');
+  await sim.settle();
+  assert.equal(ann.content(), { copy: 'of ann', keys: 'secret', other: 'old', shared: 'secret' });
+});
+test(
+  'a purged text that a restore lists again leaves a private conflict copy only when its user shares it',
+  restoredAfterPurge,
+);
 
 test.run();

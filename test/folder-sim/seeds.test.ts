@@ -192,6 +192,7 @@ const FOUND = {
   10794162: 'a file still waits for confirmation after its directory was ignored for a while',
   801059: 'an item that a crashed run installed is recognised after the disk has renumbered its inodes',
   11804051: 'a renumbered item that a limit keeps whole is not reported as replaced at each retry',
+  7806183: 'a restore lists a purged file again, whose only copy is a conflict copy that stays on its computer',
   10783528: 'a file waits when its user uncovers it just before another member removes the flawed .gitignore beside it',
 };
 for (const [seed, name] of Object.entries(FOUND))
