@@ -402,23 +402,27 @@ playGitignore("a deleted file's wait does not keep a keeper from fetching the gr
   assert.is(bob.content()['p/d/.env'], 'public');
 });
 
-playGitignore('an unread directory keeps the former patterns while it is away and deselected', async (script) => {
-  const { sim, ann, bob } = script;
-  const { fs } = bob.computer;
-  await uncover(script, () => fs.modify(fs.find('p/d'), { isUnreadable: true }));
-  const directory = fs.find('p/d');
-  fs.modify(directory, { isUnreadable: false });
-  fs.remove('p/d');
-  await sim.rest();
-  await bob.configure({ selection: { only: [], skip: ['p/d'] } });
-  ann.write({ 'p/d/g': 'g' });
-  await sim.rest();
-  await restart(script);
-  fs.add('p/d', directory);
-  await sim.rest();
-  await bob.configure({ selection: { only: [], skip: [] } });
-  assert.equal(named(bob), ['p/d/.env']);
-});
+for (const [name, change, back] of [
+  ['deselected', { selection: { only: [], skip: ['p/d'] } }, { selection: { only: [], skip: [] } }],
+  ['the folder only sends', { mode: 'send' }, { mode: 'two-way' }],
+] as const)
+  playGitignore(`an unread directory keeps the former patterns while it is away and ${name}`, async (script) => {
+    const { sim, ann, bob } = script;
+    const { fs } = bob.computer;
+    await uncover(script, () => fs.modify(fs.find('p/d'), { isUnreadable: true }));
+    const directory = fs.find('p/d');
+    fs.modify(directory, { isUnreadable: false });
+    fs.remove('p/d');
+    await sim.rest();
+    await bob.configure(change);
+    ann.write({ 'p/d/g': 'g' });
+    await sim.rest();
+    await restart(script);
+    fs.add('p/d', directory);
+    await sim.rest();
+    await bob.configure(back);
+    assert.equal(named(bob), ['p/d/.env']);
+  });
 
 playGitignore('nor does a repair that arrives before a new file is hashed', async (script) => {
   const { sim, ann, bob } = script;
