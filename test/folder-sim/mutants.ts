@@ -227,7 +227,7 @@ const MUTANTS: readonly Mutant[] = [
     name: "the group's ! rule overrides a local rule",
     start: 7_000_042,
     file: `${FOLDER}/engine/workspace/exclusions.ts`,
-    find: 'if (isLocal(rules, retained)) return false;',
+    find: 'if (isLocal(rules, reason)) return false;',
     replace: '',
   },
   {

@@ -89,6 +89,8 @@ export class IgnoreRules {
   readonly #hidden: Matcher;
   readonly #group: Matcher;
   readonly #local: Matcher;
+  /** Each rule for which `isPathRule` holds. */
+  readonly #byPath: readonly Matcher[];
   readonly #kept: readonly Matcher[];
   readonly #hasCustom: boolean;
   /** The verdicts on directories without .gitignore files, which every path below them needs. */
@@ -110,7 +112,9 @@ export class IgnoreRules {
       ...from('group', group),
       ...from('local', [...patternsOf(kept), ...sources.local]),
     ];
-    this.namedDirectories = new NamedDirectories(this.rules.map(({ pattern }) => pattern).filter(isPathRule));
+    const pathRules = this.rules.map(({ pattern }) => pattern).filter(isPathRule);
+    this.namedDirectories = new NamedDirectories(pathRules);
+    this.#byPath = pathRules.map((pattern) => new Matcher([pattern]));
     this.#mayMatchDefault = new RegExp([...junk, ...hidden].map(expressionOf).join('|') || '(?!)');
     this.#junk = new Matcher([
       ...junk.filter((pattern) => !custom.includes(`!${pattern}`)),
@@ -151,6 +155,23 @@ export class IgnoreRules {
       if (verdict === null && lookup) return gitignoreRuleOf(lookup, level, isLevelDirectory);
       return verdict || null;
     });
+  }
+
+  /** As `ignoredBy`, with the local rule first, and with every path rule that matches too: those are the ones that a rename can lose. */
+  allIgnoring(path: string, isDirectory: boolean, gitignores: GitignoreLookup, depth?: number): string[] {
+    const rule =
+      this.ignoredLocallyBy(path, isDirectory, depth) ?? this.ignoredBy(path, isDirectory, gitignores, depth);
+    if (rule === null) return [];
+    const byPath = this.#byPath.flatMap(
+      (matcher) =>
+        firstOfLevels(
+          path,
+          isDirectory,
+          (level, isLevelDirectory) =>
+            (isWithinDepth(level, path, depth) && matcher.judge(level, isLevelDirectory)) || null,
+        ) ?? [],
+    );
+    return [...new Set([rule, ...byPath])];
   }
 
   /** The rule by which the path is no part of this folder. */

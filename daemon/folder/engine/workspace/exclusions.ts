@@ -1,6 +1,6 @@
 // What this folder ignores, and that it stays ignored. Rules match paths, so a rename or another member's change of a .gitignore can leave
 // an ignored entry without a rule. Until the next scan has finished, a path is therefore also judged as it was before. Each entry that
-// only this catches is retained: it is stored with its old rule, which holds until a person says otherwise, even while the entry
+// only this catches is retained: it is stored with each old rule, which holds until a person says otherwise, even while the entry
 // is absent: editors save by deleting and renaming, and a directory may return from another disk or a backup.
 
 import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
@@ -10,29 +10,19 @@ import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, isSameFile, type Local, NO_BIRTH, type Row, type Unapplied } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { describeFlaw, flawOf, GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
-import { type IgnoreRules, isPathRule, isWithinDepth, type Rules } from '../../rules/ignore.ts';
+import { type IgnoreRules, isPathRule, type Rules } from '../../rules/ignore.ts';
 import type { ExclusionRecord } from '../../rules/inheritance.ts';
-import { firstOfLevels, Matcher } from '../../rules/matcher.ts';
+import { Matcher } from '../../rules/matcher.ts';
 import { PathRecords } from '../store/path-records.ts';
 import { Departures } from './departures.ts';
 import type { FolderContext } from './folder-context.ts';
 import { GitignoreFiles } from './gitignore-files.ts';
 import { IgnoredAncestors } from './ignored-ancestors.ts';
+import { isWait, type Reason, RetainedEntries } from './retained-entries.ts';
 import { isOnOneBranch, isUnreadable, UnreadPaths } from './unread-paths.ts';
 
 /** A name that only a rule for every name matches. */
 const ANY_NAME = '\ufffc';
-
-interface Retained {
-  readonly rule: string;
-  /** The path that the rule matched. */
-  readonly origin: string;
-  readonly isDirectory: boolean;
-  /** `uncovered`: by a .gitignore that another member has changed since, so it waits for `mt sync --confirm`. */
-  readonly cause: 'rules' | 'gitignore' | 'uncovered' | 'link';
-  /** Only this many of the origin's last levels count. Default: all. */
-  readonly depth?: number | undefined;
-}
 
 interface Move {
   readonly from: string;
@@ -46,7 +36,7 @@ export class Exclusions {
   readonly gitignores: GitignoreFiles;
   readonly departures: Departures;
   readonly #space: FolderContext;
-  readonly #retained: PathRecords<Retained>;
+  readonly #retained: RetainedEntries;
   /** By destination, the renames below which a scan has not finished. */
   readonly #moves: PathRecords<readonly Move[]>;
   readonly #unread: UnreadPaths;
@@ -64,7 +54,7 @@ export class Exclusions {
     this.#space = space;
     this.gitignores = new GitignoreFiles(space);
     this.departures = new Departures(space);
-    this.#retained = new PathRecords(space.db, 'retained');
+    this.#retained = new RetainedEntries(space.db);
     this.#moves = new PathRecords(space.db, 'move');
     this.#unread = new UnreadPaths(space, (directory) => this.#isRuledOut(directory, true));
     this.#ancestors = new IgnoredAncestors(space);
@@ -73,13 +63,10 @@ export class Exclusions {
 
   /** For another folder to inherit. @param rules a folder whose directory is missing has not adopted them. */
   records(rules: IgnoreRules | null): ExclusionRecord[] {
-    const isReleased = rules && this.#releasedBy(rules);
-    const listed = <T>({ kind, all }: PathRecords<T>, isOfRule = (_value: T) => false) =>
-      [...all].map(([path, value]) => ({ kind, path, value, isOfRule: isOfRule(value) }));
+    const listed = <T>({ kind, all }: PathRecords<T>) =>
+      [...all].map(([path, value]) => ({ kind, path, value, isOfRule: false }));
     return [
-      ...listed(this.#retained, ({ cause }) => cause === 'rules').filter(
-        ({ path, value }) => !isReleased?.(value, path),
-      ),
+      ...this.#retained.inheritable(rules ? this.#releasedBy(rules) : () => false),
       ...listed(this.#moves),
       ...listed(this.#unread.records),
     ];
@@ -98,7 +85,7 @@ export class Exclusions {
       },
       ignoredBy: (path, isDirectory) =>
         rules.ignoredBy(path, isDirectory, gitignores.current) ??
-        (this.#retainedAt(path) ?? this.#inherited(rules, path, isDirectory))?.rule ??
+        (this.#retained.covering(path)[0] ?? this.#inherited(rules, path, isDirectory).next().value)?.rule ??
         (gitignores.hasChanges ? rules.ignoredBy(path, isDirectory, gitignores.beforeAll) : null),
     };
   }
@@ -119,19 +106,14 @@ export class Exclusions {
   onMoved(from: string, to: string, wasIgnored = false): void {
     this.#moves.set(to, [...(this.#moves.all.get(to) ?? []), { from, order: ++this.#lastOrder, wasIgnored }]);
     this.#unread.onMoved(from, to);
-    // The scan would not pass a suspended wait on: it finds the rule first, or does not visit the entry.
-    const copies = new Map<string, Retained>();
-    for (const [path, retained] of this.#retained.all) {
-      const isMoved = retained.cause === 'uncovered' && (path === from || isBelow(path, from));
-      if (!isMoved || !this.#isSuspended(path, retained)) continue;
-      const inner = path.slice(from.length);
-      const depth = wasIgnored ? inner.split('/').length - 1 : undefined;
-      copies.set(
-        to + inner,
-        this.#isRuledOut(path, retained.isDirectory) ? { ...retained, origin: path, depth } : retained,
-      );
-    }
-    for (const [path, retained] of copies) if (!this.#retained.all.has(path)) this.#retained.set(path, retained);
+    // The scan would not pass these reasons on: it finds a rule first, or does not visit the entry.
+    const moved = (path: string): string => to + path.slice(from.length);
+    const hidden = [...this.#retained.all()].filter(
+      ([path, reason]) =>
+        (path === from ? isWait(reason) : isBelow(path, from) && reason.cause !== 'link') &&
+        (this.#isSuspended(path, reason) || this.#isRuledOut(moved(path), reason.isDirectory)),
+    );
+    for (const [path, reason] of hidden) this.#retained.add(moved(path), reason);
   }
 
   /** The scanner has found a directory. If the row did not have it, the user may have renamed it, or a run that crashed. */
@@ -150,32 +132,25 @@ export class Exclusions {
     // After a new rule or a directory's move, the row of an unchanged entry is still synced.
     const { state, base } = trees.get(path);
     if (state === 'synced' && base) trees.setState(path, 'dirty');
-    if (isDirectory && this.#rules.hasLocalPathRule) this.#keepFormerPaths(path);
-    const retained = this.#retained.all.get(path);
-    const inherited = this.#inherited(this.#rules, path, isDirectory);
+    if (isDirectory && this.#rules.hasPathRule) this.#keepFormerPaths(path);
+    const inherited = [...this.#inherited(this.#rules, path, isDirectory)];
     if (this.#rules.hasPathRule) {
       const own = [this.#rules.ignoredLocallyBy(path, isDirectory), this.#rules.ignoredBy(path, isDirectory)];
-      // Every rule follows a noted directory. With one such as `build/**`, nothing that is moved out of it would ever sync.
-      const mayHaveSynced = (): boolean =>
-        !this.#rules.ignoredBy(join(path, ANY_NAME), false, this.gitignores.current, 1);
-      for (const named of isDirectory ? this.#rules.namedDirectories.from(path, mayHaveSynced) : [])
-        this.#ancestors.note(named);
-      if ([...own, retained?.rule, inherited?.rule].some((rule) => rule && isPathRule(rule)))
-        this.#ancestors.note(parentOf(path));
+      for (const named of isDirectory ? this.#namedFrom(path) : []) this.#ancestors.note(named);
+      const former = [...this.#retained.covering(path, 1), ...inherited].map(({ rule }) => rule);
+      if ([...own, ...former].some((rule) => rule && isPathRule(rule))) this.#ancestors.note(parentOf(path));
     }
-    if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
+    const wait = this.#retained.waitOf(path);
+    if (!wait && inherited.length === 0) return;
     const rule = this.#rules.ignoredBy(path, isDirectory, this.gitignores.current);
-    if (retained || !inherited) {
-      if ((rule && !(retained && this.#isSuspended(path, retained))) || isSynced) this.#retained.delete(path);
-      return;
-    }
-    const isByLocalRule = isLocal(this.#rules, inherited);
-    const isCovered = isByLocalRule
-      ? this.#rules.ignoredLocallyBy(path, isDirectory) === inherited.rule
-      : rule !== null && (rule === inherited.rule || inherited.cause !== 'rules');
-    if (isCovered || (!isByLocalRule && this.#retainedAt(path)) || (isSynced && inherited.cause === 'uncovered'))
-      return;
-    this.#retained.set(path, inherited);
+    const above = this.#retained.covering(parentOf(path));
+    const isNeeded = (reason: Reason): boolean => {
+      if (reason.cause !== 'rules') return rule === null && above.length === 0 && !(isSynced && isWait(reason));
+      if (isLocal(this.#rules, reason)) return this.#rules.ignoredLocallyBy(path, isDirectory) !== reason.rule;
+      return rule !== reason.rule && !above.some((outer) => outer.rule === reason.rule);
+    };
+    for (const reason of inherited.filter(isNeeded)) this.#retained.add(path, reason);
+    if (wait && (isSynced || (rule && !this.#isSuspended(path, wait)))) this.#retained.endWait(path);
   }
 
   /** The row's local entry is about to be replaced by `next`. An ignored row loses its marks, so one that waits is retained. */
@@ -187,15 +162,15 @@ export class Exclusions {
     const parent = this.#space.trees.get(parentOf(path));
     const waitsWithParent =
       !parent.base && typeof parent.marks.unapplied === 'object' && this.#isRuledOut(parent.path, true);
-    if (this.#isRuledOut(path, isDirectory) && !waitsWithParent && !this.#retained.all.has(path))
-      this.#retained.set(path, { rule: MESSAGES.unappliedRule, origin: path, isDirectory, cause: 'uncovered' });
+    if (this.#isRuledOut(path, isDirectory) && !waitsWithParent)
+      this.#retained.add(path, { rule: MESSAGES.unappliedRule, origin: path, isDirectory, cause: 'uncovered' });
   }
 
   /** Whether a symlink led out of the folder before its directory was moved. It is retained then. */
   retainsLink(path: string, target: string): boolean {
     const origin = this.#formerPaths(path).find(({ from }) => !isInsideSymlink(from, target))?.from;
     if (origin === undefined) return false;
-    this.#retained.set(path, { rule: MESSAGES.outsideSymlinkRule, origin, isDirectory: false, cause: 'link' });
+    this.#retained.add(path, { rule: MESSAGES.outsideSymlinkRule, origin, isDirectory: false, cause: 'link' });
     return true;
   }
 
@@ -286,7 +261,7 @@ export class Exclusions {
     // What this scan could not read has no problem until it is reconciled.
     const isRead = (to: string): boolean =>
       trees.get(to).local?.kind !== 'unsettled' &&
-      !(trees.get(to).local?.kind === 'ignored' && this.#rules.hasLocalPathRule) &&
+      !(trees.get(to).local?.kind === 'ignored' && this.#needsFormerPaths(this.#moves.all.get(to) ?? [])) &&
       !unread.some(({ path }) => path === to || isBelow(path, to)) &&
       ![trees.get(to), ...trees.unscannedBelow(to)].some(isUnreadable);
     this.#ancestors.onScanned(isRead);
@@ -306,13 +281,12 @@ export class Exclusions {
   /** The entries that wait for `mt sync --confirm`. */
   *uncovered(): Generator<{ path: string; rule: string }> {
     if (this.#space.record.mode === 'receive') return;
-    for (const [path, retained] of this.#retained.all)
-      if (this.#waits(path, retained)) yield { path, rule: retained.rule };
+    for (const [path, reason] of this.#retained.all()) if (this.#waits(path, reason)) yield { path, rule: reason.rule };
   }
 
   /** Whether a waiting file is to be hashed, because the group may have its content at its path. */
   mayEqualGroup({ path, remote }: Row, size: number): boolean {
-    return remote?.kind === 'file' && remote.size === size && this.#retained.all.get(path)?.cause === 'uncovered';
+    return remote?.kind === 'file' && remote.size === size && this.#retained.waitOf(path) !== undefined;
   }
 
   /**
@@ -320,25 +294,23 @@ export class Exclusions {
    * @returns whether the path is to be scanned again.
    */
   reviewUncovered({ path, local, remote }: Row): boolean {
-    const retained = this.#retained.all.get(path);
-    if (retained?.cause !== 'uncovered' || !remote) return false;
+    const wait = this.#retained.waitOf(path);
+    if (!wait || !remote) return false;
     if (!local) {
       // A keeper's status names no wait, and it has nothing to publish.
-      const isOver = this.#space.record.mode === 'receive' && !this.#isSuspended(path, retained);
-      if (isOver) this.#retained.delete(path);
+      const isOver = this.#space.record.mode === 'receive' && !this.#isSuspended(path, wait);
+      if (isOver) this.#retained.endWait(path);
       if (isOver) this.#space.trees.wake(['ignored']);
       return false;
     }
-    if (this.#inherited(this.#rules, path, retained.isDirectory)) return false;
-    const isDirectory = retained.isDirectory && remote.kind === 'directory';
+    if (!this.#inherited(this.#rules, path, wait.isDirectory).next().done) return false;
+    const isDirectory = wait.isDirectory && remote.kind === 'directory';
     if (!isDirectory && !isSame(local, remote)) return remote.kind === 'file' && local.kind === 'ignored';
     const entries = isDirectory ? this.#entriesOf(path) : [];
     if (entries === null) return false;
-    for (const { name, isDirectory } of entries) {
-      const inner = { ...retained, origin: join(retained.origin, name), isDirectory, depth: undefined };
-      if (!this.#retained.all.has(join(path, name))) this.#retained.set(join(path, name), inner);
-    }
-    this.#retained.delete(path);
+    for (const { name, isDirectory } of entries)
+      this.#retained.add(join(path, name), { ...wait, origin: join(wait.origin, name), isDirectory, depth: undefined });
+    this.#retained.endWait(path);
     this.#space.trees.wake(['ignored']);
     return true;
   }
@@ -346,9 +318,9 @@ export class Exclusions {
   /** Lets the waiting entries sync. One that the status did not name stays retained. @returns their paths, which must be scanned again. */
   confirm(): string[] {
     const paths = [...this.uncovered()].map(({ path }) => path);
-    for (const [path, retained] of this.#retained.all) {
-      if (!this.#waits(path, retained)) continue;
-      this.#retained.delete(path);
+    for (const [path, reason] of this.#retained.all()) {
+      if (!this.#waits(path, reason)) continue;
+      this.#retained.endWait(path);
       this.#unread.records.delete(path);
     }
     this.#space.trees.wake(['ignored']);
@@ -357,24 +329,25 @@ export class Exclusions {
 
   /** After a rollback, or after records were inherited. */
   reload(): void {
-    for (const records of [this.gitignores, this.#retained, this.#moves]) records.reload();
-    for (const { records } of [this.#unread, this.departures, this.#ancestors]) records.reload();
+    for (const records of [this.gitignores, this.#moves]) records.reload();
+    for (const { records } of [this.#retained, this.#unread, this.departures, this.#ancestors]) records.reload();
     this.#noteOrders();
   }
 
-  #releasedBy(rules: IgnoreRules): (retained: Retained, path: string) => boolean {
+  #releasedBy(rules: IgnoreRules): (reason: Reason, path: string) => boolean {
     const { progress } = this.#space.db;
     const added = (source: 'group' | 'local', known: readonly string[] = []): Matcher =>
       new Matcher(rules.negationsOf(source).filter((pattern) => !known.includes(pattern)));
     const byGroup = added('group', progress.negations);
     const byUser = added('local', progress.localNegations ?? progress.negations);
-    return (retained, path) => {
-      const { cause, origin, isDirectory, depth } = retained;
+    return (reason, path) => {
+      const { cause, origin, isDirectory, depth } = reason;
       if (byUser.judge(path, isDirectory)) return true;
-      if (isLocal(rules, retained)) return false;
+      if (isLocal(rules, reason)) return false;
       if (byGroup.judge(path, isDirectory)) return true;
-      const hasRule = rules.ignoredBy(origin, isDirectory, undefined, depth) !== null;
-      return cause === 'rules' ? !hasRule : cause !== 'link' && !rules.usesGitignore && (!hasRule || origin === path);
+      return cause === 'rules'
+        ? rules.ignoredBy(origin, isDirectory, undefined, depth) === null
+        : cause !== 'link' && !rules.usesGitignore;
     };
   }
 
@@ -408,7 +381,7 @@ export class Exclusions {
     return this.#byBirth.get(birth) ?? [];
   }
 
-  /** An ignored directory is not read, so its renames count until it is: a local rule may name an entry in it by a former path. */
+  /** An ignored directory is not read, so its renames count until it is: a rule may name an entry in it by a former path. */
   #keepFormerPaths(path: string): void {
     const known = this.#moves.all.get(path) ?? [];
     const chain = (at: string, before?: number): Move[] =>
@@ -418,11 +391,24 @@ export class Exclusions {
       ]);
     const added = new Map(chain(path).map((move) => [move.from, move]));
     for (const { from } of known) added.delete(from);
-    if (added.size > 0)
+    if (added.size > 0 && this.#needsFormerPaths([...added.values()]))
       this.#moves.set(
         path,
         [...known, ...added.values()].sort((a, b) => a.order - b.order),
       );
+  }
+
+  /** For the group's rules only if one leads through a former path: a renamed directory may hold thousands of ignored ones. */
+  #needsFormerPaths(moves: readonly Move[]): boolean {
+    return this.#rules.hasLocalPathRule || moves.some(({ from }) => this.#namedFrom(from).size > 0);
+  }
+
+  /** The directories that path rules name at or below an ignored one. */
+  #namedFrom(directory: string): Set<string> {
+    // Every rule follows such a directory. With one such as `build/**`, nothing that is moved out of it would ever sync.
+    const mayHaveSynced = (): boolean =>
+      !this.#rules.ignoredBy(join(directory, ANY_NAME), false, this.gitignores.current, 1);
+    return this.#rules.namedDirectories.from(directory, mayHaveSynced);
   }
 
   /** The user has changed a .gitignore that could not be applied whole. The entries that waited for no other are judged anew. */
@@ -437,19 +423,19 @@ export class Exclusions {
   }
 
   /** An absent entry counts if the group has its path, because the group's entry is not fetched meanwhile. */
-  #waits(path: string, retained: Retained): boolean {
-    if (retained.cause !== 'uncovered' || this.#isSuspended(path, retained)) return false;
+  #waits(path: string, reason: Reason): boolean {
+    if (!isWait(reason) || this.#isSuspended(path, reason)) return false;
     return this.#isOnDisk(path) || this.#space.trees.get(path).remote !== null;
   }
 
-  /** A rule only suspends a wait, since whoever removes the rule may not know of it. The rule follows the entry's renames. */
-  #isSuspended(path: string, { origin, isDirectory, depth }: Retained): boolean {
-    return this.#isRuledOut(path, isDirectory) || this.#isRuledOut(origin, isDirectory, depth);
+  /** Whether the path is ignored apart from any wait. That only suspends a wait, since whoever removes the rule may not know of it. */
+  #isSuspended(path: string, { isDirectory }: Reason): boolean {
+    return this.#isRuledOut(path, isDirectory) || !this.#retained.covering(path).every(isWait);
   }
 
   /** Whether a rule that is in no .gitignore ignores the path. */
-  #isRuledOut(path: string, isDirectory: boolean, depth?: number): boolean {
-    return Boolean((this.#rules as IgnoreRules | undefined)?.ignoredBy(path, isDirectory, undefined, depth));
+  #isRuledOut(path: string, isDirectory: boolean): boolean {
+    return Boolean((this.#rules as IgnoreRules | undefined)?.ignoredBy(path, isDirectory));
   }
 
   /** An ignored entry in a bundle has no row. */
@@ -480,47 +466,39 @@ export class Exclusions {
     }
   }
 
-  #retainedAt(path: string, depth?: number): Retained | null {
-    const { all } = this.#retained;
-    if (all.size === 0) return null;
-    return firstOfLevels(path, false, (level) => (isWithinDepth(level, path, depth) && all.get(level)) || null);
-  }
-
   /**
-   * How the path was ignored before the changes that have not been scanned.
+   * Each reason for which the path was ignored before the changes that have not been scanned.
    * @param before only moves of a lower order count. @param depthMax only this many of the path's last levels count.
    */
-  #inherited(
+  *#inherited(
     rules: IgnoreRules,
     path: string,
     isDirectory: boolean,
     before = Number.POSITIVE_INFINITY,
     depthMax?: number,
-  ): Retained | null {
+  ): Generator<Reason, undefined> {
     const { gitignores } = this;
-    const found: Retained[] = [];
     for (const { from: origin, root, order, wasIgnored } of this.#formerPaths(path, before)) {
       const below = wasIgnored ? origin.split('/').length - root.split('/').length : null;
       const depth = below === null ? depthMax : Math.min(below, depthMax ?? below);
-      const rule =
-        rules.ignoredLocallyBy(origin, isDirectory, depth) ??
-        rules.ignoredBy(origin, isDirectory, gitignores.current, depth);
-      if (rule)
-        found.push({ rule, origin, isDirectory, depth, cause: this.#causeOf(rules, origin, isDirectory, root, depth) });
-      if (found.length > 0 && !rules.hasLocalPathRule) break;
-      const earlier = this.#retainedAt(origin, depth) ?? this.#inherited(rules, origin, isDirectory, order, depth);
-      if (earlier) found.push(earlier);
+      const reasons = rules.allIgnoring(origin, isDirectory, gitignores.current, depth).map((rule): Reason => {
+        return { rule, origin, isDirectory, depth, cause: this.#causeOf(rules, origin, isDirectory, root, depth) };
+      });
+      const earlier = this.#inherited(rules, origin, isDirectory, order, depth);
+      for (const some of [reasons, this.#retained.covering(origin, depth), earlier])
+        for (const reason of some) {
+          this.#hasInherited = true;
+          yield reason;
+        }
     }
-    this.#hasInherited ||= found.length > 0;
-    // A local rule outlasts the others, which the owner may change.
-    if (found.length > 0) return found.find((one) => isLocal(rules, one)) ?? found[0]!;
     const judge = (lookup: GitignoreLookup): string | null => rules.ignoredBy(path, isDirectory, lookup, depthMax);
     const rule = (gitignores.hasChanges ? judge(gitignores.beforeOthers) : null) ?? this.#unread.ruleOf(path, judge);
-    return rule === null ? null : { rule, origin: path, isDirectory, depth: depthMax, cause: 'uncovered' };
+    if (rule !== null && judge(gitignores.current) === null)
+      yield { rule, origin: path, isDirectory, depth: depthMax, cause: 'uncovered' };
   }
 
   /** A .gitignore inside the moved directory `root` has moved along, so it stops covering a path only if it was changed too. */
-  #causeOf(rules: IgnoreRules, origin: string, isDirectory: boolean, root: string, depth?: number): Retained['cause'] {
+  #causeOf(rules: IgnoreRules, origin: string, isDirectory: boolean, root: string, depth?: number): Reason['cause'] {
     if (rules.ignoredBy(origin, isDirectory, undefined, depth)) return 'rules';
     const outer: GitignoreLookup = (directory) =>
       isBelow(root, directory) ? this.gitignores.current(directory) : undefined;
@@ -543,7 +521,7 @@ export class Exclusions {
   }
 }
 
-function isLocal(rules: IgnoreRules, { origin, isDirectory, depth }: Retained): boolean {
+function isLocal(rules: IgnoreRules, { origin, isDirectory, depth }: Reason): boolean {
   return rules.ignoredLocallyBy(origin, isDirectory, depth) !== null;
 }
 
