@@ -392,6 +392,35 @@ for (const isRuleFirst of [false, true])
     assert.equal(named(bob), ['p/e/.env']);
   });
 
+playGitignore('a rename and its undoing hide no later wait', async ({ sim, ann, bob }) => {
+  ann.write({ '.gitignore': 'p/.env\n' });
+  await sim.rest();
+  bob.write({ 'p/.env': 'secret' });
+  for (const [from, to] of ['pq', 'qp']) {
+    await sim.rest();
+    ann.computer.fs.rename(from, to);
+  }
+  await sim.rest();
+  ann.write({ '.gitignore': '\n' });
+  await sim.rest();
+  assert.equal(named(bob), ['p/.env']);
+});
+
+playGitignore("a rule does not follow a later directory that takes a renamed one's name", async ({ sim, ann, bob }) => {
+  sim.trackers.setRules(['p/.env'], []);
+  bob.write({ 'p/.env': 'secret' });
+  for (const [from, to] of ['pq', 'qr', 'qs']) {
+    await sim.rest();
+    if (to === 's') ann.write({ 'q/f': 'f' });
+    await sim.rest();
+    ann.computer.fs.rename(from, to);
+  }
+  await sim.rest();
+  ann.write({ 's/.env': 'public' });
+  await sim.rest();
+  assert.equal([bob.content()['s/.env'], ann.content()['r/.env']], ['public', undefined]);
+});
+
 playGitignore("a deleted file's wait does not keep a keeper from fetching the group's", async (script) => {
   const { sim, ann, bob } = script;
   await uncover(script);

@@ -108,11 +108,14 @@ export class Exclusions {
     this.#unread.onMoved(from, to);
     // The scan would not pass these reasons on: it finds a rule first, or does not visit the entry.
     const moved = (path: string): string => to + path.slice(from.length);
-    const hidden = [...this.#retained.all()].filter(
-      ([path, reason]) =>
-        (path === from ? isWait(reason) : isBelow(path, from) && reason.cause !== 'link') &&
-        (this.#isSuspended(path, reason) || this.#isRuledOut(moved(path), reason.isDirectory)),
-    );
+    const isHidden = (path: string, reason: Reason): boolean => {
+      if (!isWait(reason) && (path === from || reason.cause === 'link')) return false;
+      if (this.#isRuledOut(moved(path), reason.isDirectory)) return true;
+      return isWait(reason)
+        ? this.#isSuspended(path, reason)
+        : this.#space.policy.ignoredBy(parentOf(moved(path)), true) !== null;
+    };
+    const hidden = [...this.#retained.all(from)].filter(([path, reason]) => isHidden(path, reason));
     for (const [path, reason] of hidden) this.#retained.add(moved(path), reason);
   }
 

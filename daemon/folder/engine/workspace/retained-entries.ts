@@ -1,6 +1,7 @@
 // The stored reasons for which an entry stays ignored although no rule may match its present path. An entry can have several, and each
 // ends by itself: otherwise the end of one rule would publish a file that another rule, or a wait for confirmation, still covers.
 
+import { isBelow } from '../../../../codec/group-path.ts';
 import { isWithinDepth } from '../../rules/ignore.ts';
 import type { ExclusionRecord } from '../../rules/inheritance.ts';
 import { firstOfLevels } from '../../rules/matcher.ts';
@@ -30,8 +31,10 @@ export class RetainedEntries {
     this.records = new PathRecords(db, 'retained');
   }
 
-  *all(): Generator<[path: string, reason: Reason]> {
-    for (const path of this.records.all.keys()) for (const reason of this.#of(path)) yield [path, reason];
+  /** @param root only the reasons at and below this path. */
+  *all(root = ''): Generator<[path: string, reason: Reason]> {
+    for (const path of this.records.all.keys())
+      if (path === root || isBelow(path, root)) for (const reason of this.#of(path)) yield [path, reason];
   }
 
   /** The reasons of the path's ancestors, outermost first, and its own. @param depth only this many of its last levels count. */
