@@ -421,6 +421,25 @@ playGitignore("a rule does not follow a later directory that takes a renamed one
   assert.equal([bob.content()['s/.env'], ann.content()['r/.env']], ['public', undefined]);
 });
 
+playGitignore('a former line follows a file through a rename of its ignored directory', async (script) => {
+  const { sim, ann, bob } = script;
+  const steps = [
+    () => ann.write({ '.gitignore': 'p/d/.env\n' }),
+    () => bob.write({ 'p/d/.env': 'secret' }),
+    () => ann.computer.fs.rename('p', 'q'),
+    () => ann.computer.fs.remove('q/d'),
+    () => sim.trackers.setRules(['q/d'], []),
+    () => bob.write({ 'q/d/other': 'other' }),
+    () => ann.computer.fs.rename('q', 'r'),
+    () => sim.trackers.setRules([], ['q/d']),
+  ];
+  for (const step of steps) {
+    step();
+    await sim.rest();
+  }
+  assert.equal(published(script), ['.gitignore', 'r/.gitignore', 'r/d/other', 'r/main']);
+});
+
 playGitignore("a deleted file's wait does not keep a keeper from fetching the group's", async (script) => {
   const { sim, ann, bob } = script;
   await uncover(script);

@@ -150,8 +150,8 @@ class History {
   }
 }
 
-/** In these, a path rule names a file inside a directory that is ignored while it is renamed. */
-const RARE = [279, 362, 1248];
+/** In these, a rule covers a rename's destination, or a directory that is ignored while it is renamed. */
+const RARE = [193, 197, 279, 362, 1248];
 const first = Array.from({ length: Number(process.env.SEEDS ?? 40) }, (_, index) => index + 1);
 for (const seed of process.env.SEED ? [Number(process.env.SEED)] : new Set([...first, ...RARE]))
   test(
