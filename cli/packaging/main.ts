@@ -6,8 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
+import {
+  LINUX_INSTALLER_NAME,
+  PACKAGE_INDEX_NAME,
+  PACKAGE_NAMES,
+  type PackageIndex,
+} from '../../codec/http/packages.ts';
 import manifest from '../../package.json' with { type: 'json' };
-import { zip } from './archives.ts';
+import { tar, zip } from './archives.ts';
 import { bundlePrograms, keepCompiled } from './bundles.ts';
 import { debianPackage } from './debian.ts';
 import { makeExecutable } from './executable.ts';
@@ -26,9 +32,7 @@ if (unknown) throw new Error(`"${unknown}" is none of ${TARGETS.map(({ name }) =
 if (chosen.length === 0) rmSync(OUTPUT, { recursive: true, force: true });
 const programs = await bundlePrograms();
 for (const target of TARGETS) if (chosen.length === 0 || chosen.includes(target.name)) await packageFor(target);
-const files = readdirSync(OUTPUT, { withFileTypes: true }).flatMap((entry) => (entry.isFile() ? [entry.name] : []));
-const sums = files.map((name) => `${hash('sha256', readFileSync(join(OUTPUT, name)))}  ${name}\n`);
-writeFileSync(join(OUTPUT, 'SHA256SUMS'), sums.join(''));
+writeIndex();
 
 async function packageFor(target: Target): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'mt-package-'));
@@ -61,6 +65,8 @@ async function pack(target: Target, executable: Buffer, licences: string): Promi
     debianPackage({ version, architecture: debian, executable, licences, seconds }),
   ]);
   save(`mt-${name}.gz`, alone);
+  const installer = { path: LINUX_INSTALLER_NAME, content: executable, mode: 0o755 };
+  save(`mini-torrent-${version}-${name}.tar.gz`, await promisify(gzip)(tar([installer], seconds)));
   save(`mini-torrent_${version}_${debian}.deb`, installed);
 }
 
@@ -68,4 +74,21 @@ function save(name: string, content: Buffer): void {
   if (content.length > DOWNLOAD_BYTES_MAX) throw new Error(`${name} has ${content.length} bytes: too many to download`);
   writeFileSync(join(OUTPUT, name), content);
   console.log(`${(content.length / 1e6).toFixed(1).padStart(5)} MB  ${join('dist/packages', name)}`);
+}
+
+/** Also lists what earlier runs have built for other systems. */
+function writeIndex(): void {
+  const { version } = manifest;
+  const built = readdirSync(OUTPUT, { withFileTypes: true })
+    .filter((entry) => entry.isFile() && entry.name !== 'SHA256SUMS' && entry.name !== PACKAGE_INDEX_NAME)
+    .map(({ name }) => {
+      const content = readFileSync(join(OUTPUT, name));
+      return { name, size: content.length, sha256: hash('sha256', content) };
+    });
+  writeFileSync(join(OUTPUT, 'SHA256SUMS'), built.map(({ name, sha256 }) => `${sha256}  ${name}\n`).join(''));
+  const files = Object.entries(PACKAGE_NAMES).flatMap(([system, nameOf]) =>
+    built.filter(({ name }) => name === nameOf(version)).map(({ name, ...rest }) => ({ name, system, ...rest })),
+  );
+  const index: PackageIndex = { version, files };
+  writeFileSync(join(OUTPUT, PACKAGE_INDEX_NAME), `${JSON.stringify(index, null, 2)}\n`);
 }
