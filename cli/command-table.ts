@@ -116,6 +116,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       'status',
       'doctor',
       'daemon',
+      'desktop',
       'server',
       'gateway',
       'limits',
