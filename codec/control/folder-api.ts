@@ -33,7 +33,7 @@ const holdSchema = v.strictObject({
 });
 export type Hold = v.InferOutput<typeof holdSchema>;
 
-/** An entry that waits for `mt sync --confirm`. docs/folders.md has the causes. */
+/** An entry that waits for `mt sync --confirm`. docs/folder-rules.md has the causes. */
 const waitingSchema = v.strictObject({ path: v.string(), cause: v.picklist(['uncovered', 'unapplied', 'purged']) });
 export type Waiting = v.InferOutput<typeof waitingSchema>;
 /** One list of waiting entries has at most this many. */

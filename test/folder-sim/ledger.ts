@@ -144,7 +144,7 @@ export class Ledger {
     );
   }
 
-  /** Invariant 9: one of the reasons in docs/undo.md must hold. @param whole what was unlinked: the file, or its bundle. */
+  /** Invariant 9: one of the reasons in docs/folder-rules.md must hold. @param whole what was unlinked: the file, or its bundle. */
   onDaemonDestroyed(computer: Computer, node: Node, whole: Node): void {
     const problem = this.#whyNot(computer, node, whole);
     if (problem) this.#sim.fail(`invariant 9: ${computer.name} destroyed ${node.text}, ${problem}`);
