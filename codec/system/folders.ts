@@ -1,7 +1,7 @@
 // The platform differences of synced folders: mount points, open files, file watching, and hiding a directory.
 
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { constants, lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { orNull } from '../or-null.ts';
 import { SYSTEM } from './kind.ts';
 import { CAN_HOLD } from './open-files.ts';
@@ -48,7 +48,7 @@ export interface OpenFiles {
 export function openFiles(): OpenFiles | null {
   if (!CAN_HOLD) return null;
   const byInode = new Map<string, (OpenFile & { link: string })[]>();
-  for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid))) {
+  for (const pid of otherProcesses()) {
     for (const fd of orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []) {
       const link = `/proc/${pid}/fd/${fd}`;
       // proc_pid_fdinfo(5). Unlike stat, it asks no file system, which might hang or be served by this very process. `ino` needs Linux 5.14.
@@ -73,6 +73,24 @@ export function openFiles(): OpenFiles | null {
     find,
     isComplete: process.geteuid!() === 0 && orNull(() => readlinkSync('/proc/self/ns/pid')) === HOST_PID_NAMESPACE,
   };
+}
+
+/**
+ * Whether another process of this user has a file of this name open for writing. The directory is not compared, because a sandbox may mount
+ * it elsewhere. It takes one system call for each handle, where `openFiles` takes five. True if this system cannot tell.
+ */
+export function mayHaveWriter(name: string): boolean {
+  if (!CAN_HOLD) return true;
+  // proc_pid_fd(5): the link's own mode shows how the file was opened.
+  const isWriter = (link: string): boolean =>
+    readlinkSync(link).endsWith(`/${name}`) && (lstatSync(link).mode & constants.S_IWUSR) !== 0;
+  return otherProcesses().some((pid) =>
+    orNull(() => readdirSync(`/proc/${pid}/fd`))?.some((fd) => orNull(() => isWriter(`/proc/${pid}/fd/${fd}`))),
+  );
+}
+
+function otherProcesses(): string[] {
+  return readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid));
 }
 
 /** A leading dot hides nothing on Windows. A failure leaves the directory visible, which does no harm. */

@@ -130,6 +130,10 @@ export class SimDisk implements Disk {
     return this.#fs.hidesHandles ? null : { find, isComplete: true };
   }
 
+  mayHaveWriter(path: string) {
+    return this.openHandles()?.find(path) !== null;
+  }
+
   inheritAccess() {}
   makePrivate() {}
 

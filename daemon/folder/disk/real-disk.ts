@@ -23,6 +23,7 @@ import {
 import {
   HAS_RECURSIVE_WATCH,
   hideDirectory,
+  mayHaveWriter,
   mountPoints,
   type OpenFile,
   openFiles,
@@ -274,6 +275,10 @@ export class RealDisk implements Disk {
       return stats && files.find(stats);
     };
     return { find, isComplete: files.isComplete };
+  }
+
+  mayHaveWriter(path: string): boolean {
+    return mayHaveWriter(lastName(path));
   }
 
   keepsName(directory: string, name: string): boolean {

@@ -362,8 +362,7 @@ export class Engine {
       // After a failure, another round tells the trackers that it is over.
       if ((await this.#maintenance.round(epoch !== null)) || space.failure) this.wake();
       space.failure = null;
-      const { bursts, debounce } = this.#parts.scanner;
-      this.#turns.wakeAt(Math.min(bursts.dueMs, debounce.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));
+      this.#turns.wakeAt(Math.min(this.#parts.scanner.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));
       this.#keeper.afterRound();
       this.onRound();
     } catch (error) {

@@ -81,6 +81,8 @@ export interface Disk {
   statsBelow(path: string): Stat[];
   /** The files that other programs have open now; null if this system does not show them. */
   openHandles(): OpenHandles | null;
+  /** Cheaper than `openHandles`, but it goes by the file's name. True also if this system does not show handles. */
+  mayHaveWriter(path: string): boolean;
 
   /** Whether a new entry in this directory would be listed under that name, in any Unicode form. It leaves nothing there. */
   keepsName(directory: string, name: string): boolean;

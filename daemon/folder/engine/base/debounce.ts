@@ -8,12 +8,18 @@ export const DEBOUNCE_MS = 2_000;
 const GRACE_MS = 100;
 /** After this time a file that keeps changing is reported, and a deletion stops waiting for further deletions. */
 const PATIENCE_MS = 30_000;
+/** The rest that a lone edit needs. It is at least ten ticks of the kernel's clock, so a later write always changes the stamp. */
+export const LONE_MS = 100;
+/** A file that has changed for longer than this is growing. */
+const SAVE_MS_MAX = 250;
 
 interface Pending {
   /** null: the path is missing. */
   readonly stat: Stat | null;
   readonly sinceMs: number;
   readonly dueMs: number;
+  /** When it may be released if nothing else is pending. */
+  readonly loneDueMs?: number | undefined;
 }
 
 export type Quiet = 'quiet' | 'waiting' | 'restless';
@@ -22,6 +28,8 @@ export class Debounce {
   readonly #clock: Clock;
   readonly #pending = new Map<string, Pending>();
   #lastMissingMs = Number.NEGATIVE_INFINITY;
+  /** When the latest change was made whose debounce has ended. */
+  #lastChangeMs = Number.NEGATIVE_INFINITY;
   #nextDueMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -31,6 +39,11 @@ export class Debounce {
   /** On the monotonic clock; it may be early. */
   get nextDueMs(): number {
     return this.#nextDueMs;
+  }
+
+  /** When `releaseLone` is to be called. */
+  get loneDueMs(): number {
+    return this.#lone()?.[1].loneDueMs ?? Number.POSITIVE_INFINITY;
   }
 
   get paths(): Iterable<string> {
@@ -48,12 +61,30 @@ export class Debounce {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#pending.get(path);
     const graceMs = stat.mtime.endsWith('000000000') ? 0 : GRACE_MS;
+    if (known && hasStamp(known.stat, stat)) return this.#decide(path, known, graceMs);
     const wallMs = this.#clock.wallMs();
     const [ctimeMs, mtimeMs] = [Number(stat.ctime) / 1e6, Number(stat.mtime) / 1e6];
     // A time in the future says nothing, so such a file is quiet once its stamp has stayed the same.
     const ageMs = Math.max(0, wallMs - Math.max(ctimeMs, mtimeMs > wallMs + DEBOUNCE_MS ? 0 : mtimeMs));
-    const dueMs = known && hasStamp(known.stat, stat) ? known.dueMs : nowMs + DEBOUNCE_MS - ageMs;
-    return this.#decide(path, { stat, sinceMs: known?.sinceMs ?? nowMs, dueMs }, graceMs);
+    const dueMs = nowMs + DEBOUNCE_MS - ageMs;
+    const sinceMs = known?.sinceMs ?? nowMs;
+    const changedMs = dueMs - DEBOUNCE_MS;
+    const loneDueMs = graceMs > 0 && changedMs - sinceMs <= SAVE_MS_MAX ? changedMs + LONE_MS : undefined;
+    return this.#decide(path, { stat, sinceMs, dueMs, loneDueMs }, graceMs);
+  }
+
+  /**
+   * Ends the wait of the only changed file, if it has rested and `isFinished` agrees. Call it when every event has been scanned.
+   * @returns its path, which is to be scanned again.
+   */
+  releaseLone(isFinished: (path: string, stat: Stat) => boolean): string | null {
+    const nowMs = this.#clock.monotonicMs();
+    const [path, pending] = this.#lone() ?? [];
+    if (path === undefined || pending?.loneDueMs === undefined || nowMs < pending.loneDueMs) return null;
+    const isReleased = isFinished(path, pending.stat!);
+    if (isReleased) this.#lastChangeMs = pending.dueMs - DEBOUNCE_MS;
+    this.#pending.set(path, { ...pending, loneDueMs: undefined, dueMs: isReleased ? nowMs : pending.dueMs });
+    return isReleased ? path : null;
   }
 
   /** Deletions wait for each other, so that `rm -r` of the whole folder reaches the marker before anything is published. */
@@ -85,9 +116,26 @@ export class Debounce {
     return paths;
   }
 
+  /**
+   * The only pending path, apart from files that keep changing, such as a log. It must follow the previous change by a debounce, so a
+   * program that writes in steps publishes at most its first step early.
+   */
+  #lone(): [path: string, pending: Pending] | null {
+    const nowMs = this.#clock.monotonicMs();
+    let found: [string, Pending] | null = null;
+    for (const entry of this.#pending) {
+      const { stat, sinceMs } = entry[1];
+      if (stat && nowMs - sinceMs >= PATIENCE_MS) continue;
+      if (found || sinceMs - this.#lastChangeMs < DEBOUNCE_MS - GRACE_MS) return null;
+      found = entry;
+    }
+    return found;
+  }
+
   #decide(path: string, pending: Pending, graceMs: number): Quiet {
     const nowMs = this.#clock.monotonicMs();
     if (pending.dueMs <= nowMs + graceMs) {
+      this.#lastChangeMs = Math.max(this.#lastChangeMs, pending.dueMs - DEBOUNCE_MS);
       this.#pending.delete(path);
       return 'quiet';
     }

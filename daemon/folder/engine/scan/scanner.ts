@@ -29,6 +29,7 @@ import { renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { Bursts } from './bursts.ts';
 import type { Hasher } from './hasher.ts';
+import { isFinishedSave } from './lone-edits.ts';
 import { needsListing, resolveNames } from './names.ts';
 import { type ObserverParts, observe, unreadable } from './observer.ts';
 import { formerRowOf } from './renames.ts';
@@ -76,6 +77,12 @@ export class Scanner {
     return this.#isUrgent || this.#space.fullScan.isRunning;
   }
 
+  /** When the next scan is needed, on the monotonic clock. */
+  get nextDueMs(): number {
+    const { bursts, debounce } = this;
+    return Math.min(bursts.dueMs, debounce.nextDueMs, this.hasRequests ? Number.POSITIVE_INFINITY : debounce.loneDueMs);
+  }
+
   /** @param path '' for the whole folder. */
   request(path: string, isDeep = false): void {
     this.#isUrgent = true;
@@ -118,10 +125,16 @@ export class Scanner {
         await this.#scanPath(path, requests.get(path)!);
         if (clock.isSliceOver()) await this.#pause();
       }
+      if (!this.hasRequests) await this.#scanLoneEdit();
     } finally {
       this.#listings.clear();
       this.#scannedAncestors.clear();
     }
+  }
+
+  async #scanLoneEdit(): Promise<void> {
+    const path = this.debounce.releaseLone((changed, stat) => isFinishedSave(this.#space, changed, stat));
+    if (path !== null) await this.#scanPath(path, false);
   }
 
   async #continueFullScan(isToEnd: boolean): Promise<void> {

@@ -88,6 +88,12 @@ export class InUse {
     return this.#listed.isPlain;
   }
 
+  /** Whether more writes are likely: the file is a database, a program has it open for writing, or this system does not show that. */
+  mayBeUnfinished(diskPath: string, size: number): boolean {
+    if (size % PAGE_BYTES_MIN === 0 && this.#head(diskPath, SQLITE_HEADER.length) === SQLITE_HEADER) return true;
+    return this.#space.disk.mayHaveWriter(diskPath);
+  }
+
   /** Why no file may arrive at a free name: SQLite would apply another database's journal to it. */
   obstacleToArrival(diskPath: string): string | null {
     const ending = this.#sidecarByMagic(diskPath);

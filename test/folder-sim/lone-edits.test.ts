@@ -1,0 +1,102 @@
+// Which changes reach another computer within a quarter of a second, and which wait for the debounce.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type Desk, type Script, scripted } from './script.ts';
+import { sh } from './shell.ts';
+
+const test = suite('lone edits');
+const CONTENT = { plan: 'the first text', other: 'another text', '.gitignore': 'one\n' };
+const EDITED = 'the second text';
+
+/** Every timer rings at its time. */
+async function pass({ sim }: Script, ms: number): Promise<void> {
+  const endMs = sim.nowMs + ms;
+  for (await sim.drain(); sim.nowMs < endMs; await sim.drain())
+    sim.nowMs = Math.ceil(Math.min(endMs, ...sim.computers.map(({ nextTimerMs }) => nextTimerMs)));
+}
+
+/** A shell command, files to write, or any other action. */
+type Action = string | Record<string, string> | ((desk: Desk) => unknown);
+
+/** The daemon gets 25 ms after each action. @returns whether the group changes within 250 ms. */
+async function isPublishedAtOnce(script: Script, actions: readonly Action[]): Promise<boolean> {
+  const { sim, ann } = script;
+  const { revision } = sim.trackers;
+  for (const action of actions) {
+    if (typeof action === 'string') sh(ann, action);
+    else if (typeof action === 'function') action(ann);
+    else ann.write(action);
+    await pass(script, 25);
+  }
+  await pass(script, 225);
+  return sim.trackers.revision !== revision;
+}
+
+const SAVES: Record<string, Action[]> = {
+  'in place': [{ plan: EDITED }],
+  'that truncates first': [{ plan: '' }, { plan: EDITED }],
+  'by a temporary file and a rename': [{ sedAb12: EDITED }, 'mv sedAb12 plan'],
+  'that moves the old file aside': ['put 4913', 'rm 4913; mv plan plan~', { plan: EDITED }, 'rm plan~'],
+};
+for (const [name, actions] of Object.entries(SAVES)) {
+  test(
+    `a save ${name} arrives at once, as one version`,
+    scripted(CONTENT, async (script) => {
+      assert.ok(await isPublishedAtOnce(script, actions));
+      assert.equal(script.bob.content(), { ...CONTENT, plan: EDITED });
+      await script.sim.rest();
+      assert.equal(script.bob.archived(), [CONTENT.plan]);
+    }),
+  );
+}
+
+const WAITING: Record<string, Action[]> = {
+  'a new file': ['put new'],
+  'a deletion': ['rm plan'],
+  'an edit among others': [{ plan: EDITED }, { other: EDITED }],
+  'an edit beside a deletion': [{ plan: EDITED }, 'rm other'],
+  'a rename onto another file': ['mv other plan'],
+  'a file that was cut short': [{ plan: 'the' }],
+  'a file that keeps growing': Array.from({ length: 20 }, (_, count) => ({ plan: EDITED + '.'.repeat(count) })),
+  'a large file': [{ plan: 'x'.repeat(2 ** 20 + 1) }],
+  'a database': [{ plan: 'SQLite format 3\0'.padEnd(512) }],
+  'a .gitignore': [{ '.gitignore': 'two\n' }],
+  'a file whose writer stalls': [
+    ({ computer: { fs } }) => Object.assign(fs, { handle: fs.find('plan') }),
+    { plan: EDITED },
+  ],
+  'an edit where open files are hidden': [
+    ({ computer: { fs } }) => Object.assign(fs, { hidesHandles: true }),
+    { plan: EDITED },
+  ],
+};
+for (const [name, actions] of Object.entries(WAITING)) {
+  test(
+    `${name} waits for the debounce`,
+    scripted(CONTENT, async (script) => {
+      const { sim, bob } = script;
+      const { revision } = sim.trackers;
+      bob.computer.kill();
+      assert.not.ok(await isPublishedAtOnce(script, actions));
+      await pass(script, 2_000);
+      assert.ok(sim.trackers.revision > revision);
+    }),
+  );
+}
+
+test(
+  'appending for a minute makes two versions, and stops delaying other files',
+  scripted(CONTENT, async (script) => {
+    const { ann, bob } = script;
+    for (let count = 1; count <= 120; count++) {
+      ann.write({ plan: CONTENT.plan + '.'.repeat(count) });
+      await pass(script, 500);
+    }
+    assert.ok(await isPublishedAtOnce(script, [{ other: EDITED }]));
+    await script.sim.rest();
+    assert.equal(bob.content(), ann.content());
+    assert.equal(bob.archived(), [CONTENT.other, CONTENT.plan, `${CONTENT.plan}.`]);
+  }),
+);
+
+test.run();
