@@ -14,7 +14,7 @@ const NOT_TAPES = 'mt() { /usr/local/bin/mt "$@"; }; ';
 
 /** The ```sh blocks below a heading, each as its lines; a line that ends with a backslash goes on in the next. */
 export function shellBlocks(file: string, heading: string): string[][] {
-  const text = readFileSync(join(PROJECT, file), 'utf8');
+  const text = `\n${readFileSync(join(PROJECT, file), 'utf8')}`;
   const start = text.indexOf(`\n${heading}\n`);
   if (start < 0) throw new Error(`${file} has no heading "${heading}"`);
   const rest = text.slice(start + heading.length + 2);

@@ -84,10 +84,8 @@ testOrSkip(test, 'three machines, word by word', reason, async () => {
 
 /** The README's first steps, on two computers with nothing but the package: a file saved on one appears on the other. */
 async function syncedFolder(machines: Machines): Promise<void> {
-  const [[start, join, group, invite], [joinByCode, sync]] = shellBlocks('README.md', '## A synced folder') as [
-    string[],
-    string[],
-  ];
+  const [start, join, group, invite] = shellBlocks('README.md', '## A synced folder')[0]!;
+  const [joinByCode, sync] = shellBlocks('README.md', '# mini-torrent')[0]!;
   const [first, second] = ['192.0.2.11', '192.0.2.12'] as const;
   machines.add(first);
   machines.add(second);

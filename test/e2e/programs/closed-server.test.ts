@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MadeLink } from '../../../codec/control/link-control.ts';
-import { RunningMt } from '../../cli/run-mt.ts';
 import { shellBlocks } from '../../containers/guide.ts';
+import { atTerminal, newAccount } from '../../harness/at-terminal.ts';
 import { clockOffBy } from '../../harness/clock.ts';
 import { basic, hostIn, MIB } from '../../harness/gateway.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
@@ -13,11 +13,9 @@ import { forSafety, safety } from '../../harness/safety.ts';
 import { type Computer, onLoopback, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
-import type { World } from '../../harness/world.ts';
 
 const test = suite('a closed server');
 const DAY_MS = 86_400_000;
-const NEW_ACCOUNT = { 'Your name here': 'ann', 'A password for ann': '12345678', Repeat: '12345678' };
 
 const [start, , , invite] = shellBlocks('README.md', '## A synced folder')[0]!.map((line) =>
   line
@@ -25,16 +23,6 @@ const [start, , , invite] = shellBlocks('README.md', '## A synced folder')[0]!.m
     .split(' ')
     .slice(1),
 );
-
-async function atTerminal(world: World, { env }: Computer, words: string[], answers: Record<string, string>) {
-  const running = new RunningMt(words, { env: { MT_SOCKET: '', ...world.env, ...env }, terminal: true });
-  for (const [question, answer] of Object.entries(answers)) {
-    await running.shows(question);
-    running.type(`${answer}\r`);
-  }
-  const { exit, stdout } = await running.done;
-  assert.is(exit, 0, stdout);
-}
 
 async function warningOf(server: Computer, code: string): Promise<string | undefined> {
   return (await server.status()).warnings.find((one) => one.code === code)?.message;
@@ -64,7 +52,7 @@ test(
     const { url } = await server.ok<{ url: string }>(...start!, ...onLoopback(server, world).options, '--spool', '8M');
     await forSafety(server.fails('FORBIDDEN', 'create_user', 'eve', 'pw-eve'));
     safety.not.match(readFileSync(server.state('server', 'options.json'), 'utf8'), 'registration');
-    await atTerminal(world, server, ['join', '--quiet'], NEW_ACCOUNT);
+    await atTerminal(world, server, ['join', '--quiet'], newAccount('ann'));
     await server.ok('create_group', 'lab', '--team');
     await server.ok('sync', 'lab', 'Team', '--skip', 'big');
     const { code } = await server.ok<{ code: string }>(...invite!);

@@ -1,0 +1,110 @@
+// Types the README's commands into bash. Only the addresses differ, and `npx` is a script that starts the built program directly.
+// from-checkout.test.ts runs the real npx with the project's own tracker_info.txt.
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { shellBlocks } from '../../containers/guide.ts';
+import { type Answers, atTerminal, newAccount } from '../../harness/at-terminal.ts';
+import { hostIn } from '../../harness/gateway.ts';
+import { BINS, PROJECT } from '../../harness/program.ts';
+import { safety } from '../../harness/safety.ts';
+import { type Computer, onLoopback, withComputers } from '../../harness/server.ts';
+import { until } from '../../harness/until.ts';
+import type { World } from '../../harness/world.ts';
+
+const test = suite("the README's lines");
+const PATIENT = { timeoutMs: 120_000 };
+
+function blocksOf(heading: string): string[][] {
+  return shellBlocks('README.md', heading).map((lines) => lines.map((line) => line.replace(/ +#.*/, '')));
+}
+
+/** A bash in a computer's home directory. It ends with that computer. */
+class Shell {
+  stdout = '';
+  #stderr = '';
+  readonly #bash: ChildProcessWithoutNullStreams;
+
+  constructor(world: World, computer: Computer) {
+    const install = (name: string, line: string): void =>
+      writeFileSync(computer.path('bin', name), `#!/bin/sh\n${line} "$@" < /dev/null\n`, { mode: 0o755 });
+    mkdirSync(computer.path('bin'));
+    install('npx', 'exec');
+    for (const bin of Object.values(BINS)) install(basename(bin, '.cjs'), `exec '${process.execPath}' '${bin}'`);
+    const PATH = `${computer.path('bin')}:${world.env.PATH}`;
+    const env = { ...world.env, ...computer.env, PATH, TMPDIR: computer.home };
+    this.#bash = spawn('bash', ['--norc'], { cwd: computer.home, env });
+    this.#bash.stdout.on('data', (chunk) => {
+      this.stdout += chunk;
+    });
+    this.#bash.stderr.on('data', (chunk) => {
+      this.#stderr += chunk;
+    });
+  }
+
+  /** Runs a line that must succeed. @returns its stdout. */
+  async type(line: string): Promise<string> {
+    const start = this.stdout.length;
+    this.#bash.stdin.write(`${line}\necho "[exit $?]"\n`);
+    const [, output, exit] = await until(line, () => /^(.*)\[exit (\d+)\]\n/s.exec(this.stdout.slice(start)), PATIENT);
+    assert.is(exit, '0', `${line}\n${output}${this.#stderr}`);
+    return output!;
+  }
+}
+
+test(
+  'a server, a synced folder, undo and a link',
+  withComputers(async (add, world) => {
+    const [server, laptop] = [add('server'), add('laptop')];
+    const { options } = onLoopback(server, world);
+    laptop.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
+    const [ann, bob] = [new Shell(world, server), new Shell(world, laptop)];
+    const answer = (computer: Computer, line: string, answers: Answers): Promise<void> =>
+      atTerminal(world, computer, line.split(' ').slice(1), answers);
+
+    // --domain would reach a certificate authority. --quiet leaves out the offer to start at login.
+    const [start, join, group, invite] = blocksOf('## A synced folder')[0]!;
+    await ann.type(start!.replace(/--domain \S+/, options.join(' ')));
+    await answer(server, `${join} --quiet`, newAccount('ann'));
+    await ann.type(group!);
+    const code = (await ann.type(invite!)).trim();
+    const [joinByCode, sync] = blocksOf('# mini-torrent')[0]!;
+    await answer(laptop, `${joinByCode!.replace('<code>', code)} --quiet`, newAccount('bob'));
+    await bob.type(`${sync} && mt wait lab`);
+
+    for (const line of blocksOf('## Undo and links')[0]!) {
+      if (line.startsWith('mt rewind')) {
+        safety.is(await bob.type('cat Team/plan.txt Team/junk.txt'), 'draft\njunk\n');
+        await answer(server, line, { 'Rewind for every member?': 'y' });
+      } else await ann.type(line);
+    }
+    await bob.type('mt wait lab');
+    assert.not(existsSync(laptop.path('Team', 'junk.txt')));
+    const url = /http\S+\/s\/\w+/.exec(ann.stdout)![0];
+    const response = await fetch(url.replace('/s/', '/d/'), { headers: { connection: 'close' } });
+    assert.is(await response.text(), 'draft\n');
+  }),
+);
+
+test(
+  'the core: three trackers, two daemons and one file',
+  withComputers(async (add, world) => {
+    const clone = add('clone');
+    const inOwnNet = (text: string): string => text.replaceAll('127.0.0.1', hostIn(world, 1));
+    for (const name of ['tracker_info.txt', 'README.md'])
+      writeFileSync(clone.path(name), inOwnNet(readFileSync(`${PROJECT}/${name}`, 'utf8')));
+    const shell = new Shell(world, clone);
+    const [starting, sharing] = blocksOf('## The core');
+
+    for (const line of starting!) await shell.type(inOwnNet(line));
+    await until('all five are ready', () => shell.stdout.match(/ ready on /g)?.length === 5, PATIENT);
+    for (const line of sharing!) await shell.type(line);
+    await shell.type('wait');
+    await shell.type('cmp README.md $T/copy.md');
+    assert.not(existsSync(clone.state()), "the trial leaves the user's own data alone");
+  }),
+);
+
+test.run();
