@@ -61,9 +61,12 @@ export class ContentIndex {
     return this.#storage.query(MISSING, JSON.stringify(rows.map(keyOf))).length === 0;
   }
 
-  /** The keys of a prefix, counted up to `limit`. */
-  count(prefix: number, limit: number): number {
-    return this.#storage.query(KEYS, prefix, prefix, limit).length;
+  /** Up to `limit` of the rows with a prefix, in order. */
+  rowids(prefix: number, limit: number): number[] {
+    return this.#storage
+      .query(KEYS, prefix, prefix, limit)
+      .map(([rowid]) => rowid as number)
+      .sort((a, b) => a - b);
   }
 
   /** The next distinct ranks of a prefix, in order. */
@@ -97,8 +100,8 @@ const DELETE = 'DELETE FROM contents WHERE level = ? AND prefix = ? AND rank = ?
 const isNotIn = (level: number): string => `NOT EXISTS (SELECT 1 FROM contents
   WHERE level = ${level} AND prefix = value ->> 0 AND rank = value ->> 1 AND entry = value ->> 2)`;
 const MISSING = `SELECT 1 FROM jsonb_each(?) WHERE ${LEVELS.map(isNotIn).join(' AND ')}`;
-const KEYS = `SELECT 1 FROM contents WHERE level = 0 AND prefix = ?
-  UNION ALL SELECT 1 FROM contents WHERE level = 1 AND prefix = ? ${LIMIT}`;
+const KEYS = `SELECT entry FROM contents WHERE level = 0 AND prefix = ?
+  UNION ALL SELECT entry FROM contents WHERE level = 1 AND prefix = ? ${LIMIT}`;
 const RANGE = 'level = 0 AND prefix BETWEEN ? AND ?';
 const NTH_PREFIX = 'SELECT prefix FROM contents WHERE level = 0 AND prefix >= ? ORDER BY prefix LIMIT 1 OFFSET ? + 0';
 const RANKS = `SELECT rank FROM contents WHERE level = 0 AND prefix = ? AND rank > ?

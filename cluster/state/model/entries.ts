@@ -341,7 +341,7 @@ export class Entries {
   #rowsAt({ dir, leaf }: Place): Rows {
     const cached = this.#places.get(dir.id)?.get(leaf);
     if (cached !== undefined) return cached;
-    const stored = this.#fullyCached.has(dir.id) ? [] : this.table.select('place', AT_PLACE, dir.id, storedName(leaf));
+    const stored = this.#fullyCached.has(dir.id) ? [] : this.#storedAt(dir.id, leaf);
     const found = stored.map((row) => this.#entryOf(row));
     const isComplete = found.length <= FEW;
     const current = found[0]?.retired === 0 ? found.shift() : undefined;
@@ -351,20 +351,37 @@ export class Entries {
     return rows;
   }
 
+  /** The current row first, then the versions by age. More than FEW stand for many. @throws StateDamageError */
+  #storedAt(dir: number, leaf: string): EntryRow[] {
+    const name = storedName(leaf);
+    const keys = this.#state.storage.query(AT_PLACE, dir, name, dir, name, dir, name);
+    if (keys.length === 0) return [];
+    const rows = this.table.withRowids(keys.map(([rowid]) => rowid as number));
+    if (rows.some((row) => row.dir !== dir || row.name !== leaf))
+      throw new StateDamageError('the index entries_place leads to another row');
+    return rows.sort((a, b) => a.retired - b.retired);
+  }
+
   #twinsOf(group: Group, hash: string): Twins {
     const cached = this.#twins.get(hash);
     if (cached?.group === group) return cached;
     if (cached !== undefined) this.write();
     const { isApplying } = this.#state;
-    const count = this.contents.count(prefixOf(group.number, hash), FEW + 1);
-    const isMany = count > FEW && !(isApplying && hasOldRules(this.#state));
-    const files = isMany ? null : count === 0 ? [] : this.#selectTwins(group, hash, -1, Number.MAX_SAFE_INTEGER);
+    const rowids = this.contents.rowids(prefixOf(group.number, hash), FEW + 1);
+    let files: File[] | null = null;
+    if (rowids.length <= FEW) files = this.#twinsAmong(this.table.withRowids(rowids), group, hash);
+    else if (isApplying && hasOldRules(this.#state))
+      files = this.#selectTwins(group, hash, -1, Number.MAX_SAFE_INTEGER);
     if (isApplying) this.#twins.set(hash, { group, files });
     return this.#twins.get(hash) ?? { group, files };
   }
 
-  #selectTwins({ number }: Group, hash: string, after: number, until: number): File[] {
-    const rows = this.table.select(null, IN_CONTENT_INDEX, prefixOf(number, hash), after, until);
+  #selectTwins(group: Group, hash: string, after: number, until: number): File[] {
+    const rows = this.table.select(null, IN_CONTENT_INDEX, prefixOf(group.number, hash), after, until);
+    return this.#twinsAmong(rows, group, hash);
+  }
+
+  #twinsAmong(rows: readonly EntryRow[], { number }: Group, hash: string): File[] {
     return rows.filter((row) => row.tree === number && row.hash === hash).map((row) => this.#entryOf(row) as File);
   }
 
@@ -390,7 +407,10 @@ function byRank(a: File, b: File): number {
   return rankOf(a) - rankOf(b) || a.dir.id - b.dir.id || compareText(a.leaf, b.leaf);
 }
 
-const AT_PLACE = `dir = ? AND stage IN (0, 1, 2) AND name = ? ORDER BY stage, name, retired LIMIT ${FEW + 1}`;
+// For `stage IN (0, 1, 2)`, SQLite builds a temporary table at every call.
+const atStage = (stage: number): string =>
+  `SELECT rowid FROM entries INDEXED BY entries_place WHERE dir = ? AND stage = ${stage} AND name = ?`;
+const AT_PLACE = `${[0, 1, 2].map(atStage).join(' UNION ALL ')} LIMIT ${FEW + 1}`;
 const SAMPLES = `rowid IN (SELECT entry FROM (SELECT rowid AS entry, min(revision) FROM entries NOT INDEXED
   WHERE ${IN_CONTENT_INDEX} AND tree = ? AND hash = unhex(?) GROUP BY retired > 0, sharers)) ORDER BY retired > 0, sharers`;
 const SUMMARY = 'SELECT count(*), coalesce(max(retired), 0) FROM entries WHERE dir = ? AND stage = 2 AND name = ?';

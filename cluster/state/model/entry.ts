@@ -23,6 +23,7 @@ export interface Stamp {
 /** See `Entry` for the meaning of each column. Those that do not apply to a row are 0 or empty. */
 export const ENTRIES = {
   name: 'entries',
+  keepsRecent: true,
   columns: {
     dir: 'count',
     /** 0: it exists; 1: a tombstone; 2: an earlier version. */

@@ -2,6 +2,7 @@
 // the table keeps two sums of them: one for the scrub, and its part of the digest that trackers compare.
 import { addChecksum, checksumOf } from './content-hash.ts';
 import { LIMIT, nameOfStored, type Parameter, StateDamageError, type Statement, storedName } from './database.ts';
+import { RecentRows } from './recent-rows.ts';
 import type { Storage } from './storage.ts';
 
 interface Values {
@@ -26,6 +27,8 @@ export interface Schema {
   readonly local: Columns;
   /** The indexed expressions by the index's name, optionally followed by ` WHERE condition`. */
   readonly indexes: Readonly<Record<string, string>>;
+  /** The latest written rows stay in memory, so nobody may change a row object. The scrub still reads the file. */
+  readonly keepsRecent?: true;
 }
 
 export type RowOf<S extends Schema> = {
@@ -67,12 +70,14 @@ export class Table<S extends Schema = Schema> {
   /** Rows are copies of it, because V8 makes a hash table of an object that gains many properties one by one. */
   readonly #blank: Receipt & Fields;
   readonly #statements = new Map<string | number, Statement>();
+  readonly #recent: RecentRows<Stored<S>> | undefined;
 
   constructor(storage: Storage, schema: S) {
     const columns = { ...schema.columns, ...schema.local };
     this.name = schema.name;
     this.#storage = storage;
     this.#schema = schema;
+    this.#recent = schema.keepsRecent && new RecentRows();
     this.#names = Object.keys(columns);
     this.#kinds = Object.values(columns);
     this.#replicatedCount = Object.keys(schema.columns).length;
@@ -106,6 +111,7 @@ export class Table<S extends Schema = Schema> {
       );
     values.push(stored.checksum);
     stored.rowid = Number(insert.run(values).lastInsertRowid);
+    this.#recent?.set(stored);
     this.#count(stored, 1);
     return stored;
   }
@@ -125,6 +131,7 @@ export class Table<S extends Schema = Schema> {
     if (mask === 0) return stored;
     values.push(stored.checksum, stored.rowid);
     (this.#statements.get(mask) ?? this.#prepareUpdate(mask)).run(values);
+    this.#recent?.set(stored);
     this.#count(before, -1);
     this.#count(stored, 1);
     return stored;
@@ -133,7 +140,19 @@ export class Table<S extends Schema = Schema> {
   delete(receipt: Receipt): void {
     const statement = this.#statements.get('delete');
     (statement ?? this.#prepare('delete', `DELETE FROM ${this.name} WHERE rowid = ?`)).run([receipt.rowid]);
+    this.#recent?.delete(receipt.rowid);
     this.#count(receipt, -1);
+  }
+
+  /** The rows that an index has named. The caller checks that they have the key. @throws StateDamageError */
+  withRowids(rowids: readonly number[]): Stored<S>[] {
+    const unknown = rowids.filter((rowid) => !this.#recent?.get(rowid));
+    const read = new Map(this.#readRowids(unknown).map((row) => [row.rowid, row]));
+    return rowids.map((rowid) => {
+      const row = read.get(rowid) ?? this.#recent?.get(rowid);
+      if (row === undefined) throw new StateDamageError(`row ${rowid} of the table ${this.name} is missing`);
+      return row;
+    });
   }
 
   /**
@@ -191,6 +210,11 @@ export class Table<S extends Schema = Schema> {
       this.#statements.get(condition) ??
       this.#prepare(condition, `SELECT ${this.#selected} FROM ${this.#from(index)} WHERE ${condition}`);
     return statement.all(parameters);
+  }
+
+  #readRowids(rowids: readonly number[]): Stored<S>[] {
+    if (rowids.length <= 1) return rowids.flatMap((rowid) => this.select(null, 'rowid = ?', rowid));
+    return this.select(null, 'rowid IN (SELECT value FROM json_each(?))', JSON.stringify(rowids));
   }
 
   #from(index: string | null): string {
