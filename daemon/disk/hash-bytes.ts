@@ -10,18 +10,18 @@ export interface Hashed {
   readonly manifest: Uint8Array;
 }
 
-export function hashBytes(bytes: Uint8Array): Hashed {
+export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.length)): Hashed {
   const size = bytes.length;
-  const pieceSize = pieceSizeFor(size);
   const pieceCount = Math.ceil(size / pieceSize);
-  const sha1 = digest('sha1', bytes, 'buffer');
+  // A digest as a buffer is allocated outside the heap, which costs as much as hashing a small file.
+  const sha1 = digest('sha1', bytes, 'hex');
   const rows = Buffer.allocUnsafe(pieceCount * ROW_SIZE);
   for (let index = 0; index < pieceCount; index++) {
     const piece = bytes.subarray(index * pieceSize, (index + 1) * pieceSize);
-    rows.set(pieceCount === 1 ? sha1 : digest('sha1', piece, 'buffer'), index * ROW_SIZE);
-    rows.set(digest('sha256', piece, 'buffer'), index * ROW_SIZE + SHA1_SIZE);
+    rows.write(pieceCount === 1 ? sha1 : digest('sha1', piece, 'hex'), index * ROW_SIZE, 'hex');
+    rows.write(digest('sha256', piece, 'hex'), index * ROW_SIZE + SHA1_SIZE, 'hex');
   }
-  return hashedFrom(encodeManifest({ size, pieceSize, pieceCount, sha1, rows }));
+  return hashedFrom(encodeManifest({ size, pieceSize, pieceCount, sha1: Buffer.from(sha1, 'hex'), rows }));
 }
 
 export function hashedFrom(manifest: Uint8Array): Hashed {
