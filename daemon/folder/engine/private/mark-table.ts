@@ -1,12 +1,11 @@
 // Stores each private mark under two keys: its path, which survives a copy of the folder, and its name in its directory, which survives any
 // move. The marks are held in memory. `flush` writes them in chunks, because one rule may mark 100,000 files.
 
-import { isDeepStrictEqual } from 'node:util';
 import { isBelow, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { NO_BIRTH } from '../../core/entries.ts';
 import type { FolderDb } from '../store/folder-db.ts';
-import { type Mark, merged } from './mark.ts';
+import { isSameMark, type Mark, merged } from './mark.ts';
 
 const CHUNK_MARKS = 500;
 /** A build may make its directory anew every minute, and a deleted directory cannot be told from one that has left the folder. */
@@ -26,6 +25,15 @@ interface Place {
   readonly marks: Map<string, Mark>;
 }
 
+/** The keys of a directory's places. */
+interface Keys {
+  readonly parent: string;
+  readonly directory: Identity | null;
+  readonly own: string;
+  /** Its key while its identity is not known. */
+  readonly unknown: string;
+}
+
 export class MarkTable {
   readonly #db: FolderDb;
   readonly #places = new Map<string, Place>();
@@ -33,6 +41,8 @@ export class MarkTable {
   readonly #unflushed = new Map<Place, number>();
   /** Neighbours mostly have equal marks, and then share one object. */
   #latest: Mark | null = null;
+  /** Of the directory that last got a mark. */
+  #keys: Keys | null = null;
 
   constructor(db: FolderDb) {
     this.#db = db;
@@ -57,11 +67,12 @@ export class MarkTable {
 
   /** @param mark null ends it. @param directory the one that has the entry; null if that is not known. */
   set(path: string, mark: Mark | null, directory: Identity | null): void {
-    const parent = parentOf(path);
-    const unknown = keyOf({ birth: '', inode: parent });
-    this.#set(parent, parent, lastName(path), mark);
-    if (parent !== '') this.#set(directory ? keyOf(directory) : unknown, parent, lastName(path), mark);
-    if (directory) this.#set(unknown, parent, lastName(path), null);
+    if (this.#keys?.parent !== parentOf(path) || this.#keys.directory !== directory)
+      this.#keys = keysOf(parentOf(path), directory);
+    const [{ parent, own, unknown }, name] = [this.#keys, lastName(path)];
+    this.#set(parent, parent, name, mark);
+    if (parent !== '') this.#set(own, parent, name, mark);
+    if (directory) this.#set(unknown, parent, name, null);
   }
 
   /** Changes every mark under both keys. */
@@ -148,10 +159,10 @@ export class MarkTable {
 
   #set(key: string, path: string, name: string, mark: Mark | null): void {
     const known = this.#places.get(key)?.marks.get(name) ?? null;
-    if (isDeepStrictEqual(known, mark)) return;
+    if (isSameMark(known, mark)) return;
     const place = this.#placeOf(key, path);
     this.#unflushed.set(place, known ? 0 : (this.#unflushed.get(place) ?? place.marks.size));
-    if (!isDeepStrictEqual(mark, this.#latest)) this.#latest = mark;
+    if (!isSameMark(mark, this.#latest)) this.#latest = mark;
     if (this.#latest) place.marks.set(name, this.#latest);
     else place.marks.delete(name);
   }
@@ -159,6 +170,11 @@ export class MarkTable {
 
 function keyOf({ birth, inode }: Identity): string {
   return `/${birth}/${inode}`;
+}
+
+function keysOf(parent: string, directory: Identity | null): Keys {
+  const unknown = keyOf({ birth: '', inode: parent });
+  return { parent, directory, own: directory ? keyOf(directory) : unknown, unknown };
 }
 
 function identityOf(key: string): Identity {

@@ -41,6 +41,23 @@ export function coverAt(origin: string, isDirectory: boolean, { source, rule }: 
   return { source, rule, parent: parentOf(origin), isDirectory };
 }
 
+/** Compared field by field, because one scan may compare 100,000 marks. */
+export function isSameMark(a: Mark | null, b: Mark | null): boolean {
+  if (a === b || !a || !b) return a === b;
+  const isSameEntry = a.isDirectory === b.isDirectory && a.absentSinceMs === b.absentSinceMs;
+  return (
+    isSameEntry &&
+    a.covers.length === b.covers.length &&
+    a.covers.every((cover, index) => isSameCover(cover, b.covers[index]!))
+  );
+}
+
+function isSameCover(a: Cover, b: Cover): boolean {
+  for (const field in a) if (a[field as keyof Cover] !== b[field as keyof Cover]) return false;
+  for (const field in b) if (!(field in a)) return false;
+  return true;
+}
+
 export function originOf({ parent, name }: Cover, path: string): string {
   return join(parent, name ?? lastName(path));
 }
@@ -65,6 +82,7 @@ export function coversInside(rules: IgnoreRules, directory: string): Cover[] {
 /** A later cover replaces an earlier one of the same rule. A .gitignore line is the same rule after its file has moved. */
 export function merged(covers: readonly Cover[]): readonly Cover[] {
   if (covers.length < 2) return covers;
+  if (covers.every((cover) => isSameCover(cover, covers[0]!))) return covers.slice(-1);
   const byRule = new Map<string, Cover>();
   for (const cover of covers) {
     const { source, rule, pattern, parent } = cover;
