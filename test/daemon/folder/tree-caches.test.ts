@@ -6,13 +6,17 @@ import { assumedRemote, type Base, NO_LOCAL } from '../../../daemon/folder/core/
 import { ArchiveStore } from '../../../daemon/folder/engine/store/archive-store.ts';
 import { Contents } from '../../../daemon/folder/engine/store/contents.ts';
 import { FolderDb } from '../../../daemon/folder/engine/store/folder-db.ts';
+import { hasStoredStamp } from '../../../daemon/folder/engine/store/row-codec.ts';
 import { Trees } from '../../../daemon/folder/engine/store/trees.ts';
+import { fileEntry, type Stat } from '../../../daemon/folder/ports/disk.ts';
 import { Prng } from '../../sim/prng.ts';
 
 const test = suite('tree caches');
 const SEED = Number(process.env.SEED ?? 1);
 const PATHS = ['a', 'b', 'p/a', 'p/b'];
 const KEYS = [1, 2, 3, 4];
+/** UTF-16 sorts the first two the other way round. */
+const ORDERED = ['\uff21', '😀', 'p/z', 'p-x/a', 'p/q/a'];
 const STATES = ['dirty', 'removing', 'waiting', 'problem', 'ignored'] as const;
 /** The first two have the same key in the index. */
 const HASHES = ['a'.repeat(64), 'a'.repeat(32) + 'b'.repeat(32), 'c'.repeat(64), 'd'.repeat(64)];
@@ -57,19 +61,99 @@ function afterRandomChanges(check: (trees: Trees, db: FolderDb, message: string)
 }
 
 function agreesWithNewTrees(ask: (trees: Trees) => unknown): void {
-  afterRandomChanges((trees, db, message) => assert.equal(ask(trees), ask(new Trees(db, new Contents(db))), message));
+  afterRandomChanges((trees, db, message) => {
+    const answer = ask(trees);
+    trees.flush();
+    assert.equal(answer, ask(new Trees(db, new Contents(db))), message);
+  });
 }
 
 test('which states have a row', () => {
   agreesWithNewTrees((trees) => STATES.filter((state) => trees.has(state)));
 });
 
+test('the first and the last rows in a state', () => {
+  const pathsIn = (trees: Trees, limit: number, order: 'ASC' | 'DESC'): string[] =>
+    trees.inState('dirty', limit, order).map(({ path }) => path);
+  agreesWithNewTrees((trees) => [pathsIn(trees, 1, 'ASC'), pathsIn(trees, 2, 'DESC')]);
+  const db = new FolderDb(new Database(':memory:'));
+  const trees = new Trees(db, new Contents(db));
+  for (const path of ORDERED.toReversed()) trees.update(path, { local: NO_LOCAL, state: 'dirty' });
+  assert.equal(pathsIn(trees, 9, 'ASC'), ORDERED);
+  trees.flush();
+  assert.equal(pathsIn(trees, 9, 'ASC'), ORDERED);
+  trees.setState(ORDERED[0]!, 'queued');
+  trees.update(ORDERED[4]!, { problem: null });
+  assert.equal(pathsIn(trees, 1, 'ASC'), [ORDERED[1]]);
+});
+
+test('rows that are read together equal those that are read one by one', () => {
+  const paths = [...PATHS, 'q/a', 'q/b'];
+  const read = (trees: Trees): unknown =>
+    paths.map((path) => trees.get(path)).map(({ state, local }) => [state, local]);
+  afterRandomChanges((trees, db, message) => {
+    trees.preload(paths);
+    const answer = read(trees);
+    trees.flush();
+    assert.equal(answer, read(new Trees(db, new Contents(db))), message);
+  });
+});
+
+test('a stored stamp matches no file that differs in one field', () => {
+  const db = new FolderDb(new Database(':memory:'));
+  const trees = new Trees(db, new Contents(db));
+  const stat: Stat = {
+    kind: 'file',
+    inode: '11',
+    size: 22,
+    mtime: '33',
+    ctime: '44',
+    birth: '',
+    mode: 0,
+    executable: false,
+    linkCount: 1,
+  };
+  const local = fileEntry(stat, HASHES[0]!);
+  const base = { local, remote: assumedRemote(local) };
+  trees.update('a]"', { base, ...base, state: 'synced' });
+  trees.update('marked', { base, ...base, state: 'synced', marks: { unverified: true } });
+  trees.update('new', { local, state: 'synced' });
+  const { stamps, others } = trees.stampedChildren('');
+  assert.equal(
+    others.map(({ path }) => path),
+    ['marked', 'new'],
+  );
+  assert.ok(hasStoredStamp(stamps.get('a]"')!, stat));
+  for (const change of [
+    { kind: 'link' },
+    { inode: '1' },
+    { size: 2 },
+    { mtime: '3' },
+    { ctime: '4' },
+    { executable: true },
+  ] as const)
+    assert.not(hasStoredStamp(stamps.get('a]"')!, { ...stat, ...change }), JSON.stringify(change));
+});
+
 test('which rows have an inode or an id', () => {
   agreesWithNewTrees((trees) => {
     const found = KEYS.flatMap((key) => [trees.withInode(String(key)), trees.withBaseId(key)]);
-    trees.flush();
     return found.map((rows) => rows.map(({ path, state, local }) => [path, state, local]));
   });
+});
+
+test('keys above the highest stored one are found once rows have them', () => {
+  const db = new FolderDb(new Database(':memory:'));
+  const trees = new Trees(db, new Contents(db));
+  const put = (path: string, inode: string): unknown =>
+    trees.update(path, { local: { ...NO_LOCAL, inode }, state: 'dirty' });
+  const find = (inode: string): string[] => trees.withInode(inode).map(({ path }) => path);
+  trees.update('old', { base: randomBase(new Prng(SEED)) });
+  put('old', '50');
+  for (let inode = 60; inode < 70; inode++) assert.equal(find(String(inode)), []);
+  put('one', '80');
+  for (const path of ['a', 'b', 'c']) put(path, '90');
+  assert.equal(['50', '80', '90'].map(find), [['old'], ['one'], ['a', 'b', 'c']]);
 });
 
 test('a content that is surely held has a row, also if another content has its key', () => {

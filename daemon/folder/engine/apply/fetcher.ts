@@ -159,7 +159,8 @@ export class Fetcher {
     const { trees } = this.#space;
     if (!trees.has('queued') && !trees.has('queued-large')) return;
     this.#budget.measure();
-    while (this.#batchCount < BATCHES_MAX && trees.has('queued')) {
+    const batches: Fetch[][] = [];
+    while (this.#batchCount + batches.length < BATCHES_MAX && trees.has('queued')) {
       let bytes = 0;
       const fits = ({ remote }: Row): boolean => {
         bytes += remote!.size;
@@ -171,6 +172,10 @@ export class Fetcher {
         .map((row) => this.#begin(row, null))
         .filter((fetch) => this.#admit(fetch, fetch.remote.size));
       if (fetches.length === 0) break;
+      batches.push(fetches);
+    }
+    // Only now, because a batch begins with a query, which would write the next one's rows as `queued`.
+    for (const fetches of batches) {
       this.#batchCount++;
       void this.#finish(fetches, this.#fetchBatch(fetches), () => this.#batchCount--);
     }

@@ -70,6 +70,7 @@ export async function readFeed(space: Workspace): Promise<void> {
     }
     if (page.settings) adoptSettings(space, page.settings);
     delete db.progress.isRemoteExact;
+    space.trees.preload(page.changes.map(({ path }) => path));
     for (const change of page.changes) setRemote(space, change.path, remoteOf(change));
     for (const change of page.changes) markLostCopies(space, change);
     recordLocks(space, page.changes, move);

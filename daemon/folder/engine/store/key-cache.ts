@@ -1,43 +1,67 @@
-// Remembers the lookups in one index of the table `entries` that found no row or one. The scanner, the guard and the reconciler each ask
-// whether a new file's inode or id belongs to another path.
+// Answers lookups in one index of the table `entries` from memory. The scanner, the guard and the reconciler each ask whether a new file's
+// inode or id belongs to another path. New ids are above all earlier ones, and new inodes often are, so most need no query.
 import type { Row } from '../../core/entries.ts';
 
 /** Several batches, in less than 1 MiB. */
 const KEYS_MAX = 8_192;
+/** Reading the highest key is a query too, which a single change would not repay. */
+const MISSES_BEFORE_CEILING = 4;
+const SEVERAL = Symbol('several rows may have the key');
+
+export interface KeyIndex {
+  readonly keysOf: (row: Row) => number[];
+  readonly rowAt: (path: string) => Row;
+  readonly select: (key: number) => Row[];
+  readonly highestKey: () => number;
+}
 
 export class KeyCache {
-  readonly #keysOf: (row: Row) => number[];
-  readonly #rowAt: (path: string) => Row;
+  readonly #index: KeyIndex;
   /** Invariant: no row at another path has the key. null: no row has it. */
-  readonly #paths = new Map<number, string | null>();
+  readonly #paths = new Map<number, string | null | typeof SEVERAL>();
+  /** Invariant: a higher key that a row has is in `#paths`. */
+  #ceiling = Number.POSITIVE_INFINITY;
+  #missCount = 0;
 
-  constructor(keysOf: (row: Row) => number[], rowAt: (path: string) => Row) {
-    this.#keysOf = keysOf;
-    this.#rowAt = rowAt;
+  constructor(index: KeyIndex) {
+    this.#index = index;
   }
 
-  /** The rows with this key. @param select reads them from the table. */
-  find(key: number, select: () => Row[]): Row[] {
-    const path = this.#paths.get(key);
+  /** The rows with this key. */
+  find(key: number): Row[] {
+    const { keysOf, rowAt, select, highestKey } = this.#index;
+    const path = this.#pathOf(key);
     if (path === null) return [];
-    const known = path === undefined ? null : this.#rowAt(path);
-    if (known && this.#keysOf(known).includes(key)) return [known];
-    const rows = select();
-    if (this.#paths.size >= KEYS_MAX) this.clear();
-    if (rows.length <= 1) this.#paths.set(key, rows[0]?.path ?? null);
+    const known = path === SEVERAL ? null : rowAt(path);
+    if (known && keysOf(known).includes(key)) return [known];
+    const rows = select(key);
+    if (rows.length <= 1) this.#set(key, rows[0]?.path ?? null);
+    if (rows.length === 0 && ++this.#missCount === MISSES_BEFORE_CEILING) this.#ceiling = highestKey();
     return rows;
   }
 
   /** Must be told of every row that is written. */
   onWritten(row: Row): void {
-    for (const key of this.#keysOf(row)) {
-      const path = this.#paths.get(key);
-      if (path === null) this.#paths.set(key, row.path);
-      else if (path !== row.path) this.#paths.delete(key);
+    for (const key of this.#index.keysOf(row)) {
+      const path = this.#pathOf(key);
+      if (path !== SEVERAL && path !== row.path) this.#set(key, path === null ? row.path : SEVERAL);
     }
   }
 
   clear(): void {
     this.#paths.clear();
+    this.#ceiling = Number.POSITIVE_INFINITY;
+    this.#missCount = 0;
+  }
+
+  #pathOf(key: number): string | null | typeof SEVERAL {
+    const path = this.#paths.get(key);
+    if (path !== undefined) return path;
+    return key > this.#ceiling ? null : SEVERAL;
+  }
+
+  #set(key: number, path: string | null | typeof SEVERAL): void {
+    if (this.#paths.size >= KEYS_MAX) this.clear();
+    this.#paths.set(key, path);
   }
 }

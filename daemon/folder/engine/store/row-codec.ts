@@ -1,6 +1,6 @@
 // How a row of the three trees is stored. A synced row stores its local and remote entries once, in the base.
 
-import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { isAscii, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { originalOf } from '../../../system/conflict-name.ts';
 import { heldBy, wantedBy, withheldBy } from '../../core/copies.ts';
 import {
@@ -16,6 +16,7 @@ import {
   type Row,
 } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
+import type { Stat } from '../../ports/disk.ts';
 
 export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem, woken';
 type Json = string | null;
@@ -51,6 +52,16 @@ export const BASE_REVISION = '$[1][2]';
 
 export function packLocal(l: Local): LocalTuple {
   return [l.kind, l.content, l.inode, l.size, l.mtime, l.ctime, Number(l.executable), l.note, l.birth];
+}
+
+/** Where the text of a file's base goes on after its hash. SQL counts from 1. */
+const STAMP_POSITION = `[["file","${'0'.repeat(64)}",`.length + 1;
+/** In SQL, the rest of a file's `LocalTuple` in the column `base`. Cutting the text is much cheaper than parsing it. */
+export const STORED_STAMP = `substr(base, ${STAMP_POSITION}, max(0, instr(base, ']') - ${STAMP_POSITION}))`;
+
+/** As `hasStamp`, for a value of STORED_STAMP. */
+export function hasStoredStamp(stored: string, { kind, inode, size, mtime, ctime, executable }: Stat): boolean {
+  return kind === 'file' && stored.startsWith(`"${inode}",${size},"${mtime}","${ctime}",${Number(executable)},`);
 }
 
 export function unpackLocal([
@@ -103,6 +114,15 @@ function unpackRemote(tuple: RemoteTuple): Remote {
 
 export function keyOf(path: string): [parent: string, name: string] {
   return [parentOf(path), lastName(path)];
+}
+
+/** Sorts paths as `ORDER BY parent, name` does, which compares UTF-8. */
+export function inTableOrder(paths: readonly string[]): string[] {
+  const keyed = paths.map((path) => {
+    const key = `${parentOf(path)}\0${lastName(path)}`;
+    return { path, key: isAscii(path) ? key : Buffer.from(key).toString('latin1') };
+  });
+  return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ path }) => path);
 }
 
 export function decodeRow([parent, name, state, baseText, local, remote, marks, problem]: Stored): Row {

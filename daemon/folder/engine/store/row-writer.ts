@@ -3,10 +3,12 @@
 import type { Statement } from 'better-sqlite3';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import type { Row } from '../../core/entries.ts';
+import type { RowState } from '../../core/states.ts';
 import type { FolderDb } from './folder-db.ts';
 import { encodeChanges, isStored, keyOf, VALUE_COLUMNS } from './row-codec.ts';
 
-const BUFFERED_ROWS_MAX = 1_000;
+/** More than the fetches that can finish together, so that their rows are installed before they are written. */
+const BUFFERED_ROWS_MAX = 2_000;
 
 interface Change {
   /** What the table has. null: no row, or one whose derived columns may be out of date. */
@@ -35,6 +37,16 @@ export class RowWriter {
     return this.#changes.get(path)?.row;
   }
 
+  get size(): number {
+    return this.#changes.size;
+  }
+
+  /** The paths of the buffered rows in a state other than `synced`. */
+  *inState(state: RowState): Generator<string> {
+    if (this.#failure) throw this.#failure;
+    for (const { row } of this.#changes.values()) if (row.state === state && isStored(row)) yield row.path;
+  }
+
   put(stored: Row | null, row: Row): void {
     const change = this.#changes.get(row.path);
     if (change) change.row = row;
@@ -42,7 +54,7 @@ export class RowWriter {
     if (this.#changes.size > BUFFERED_ROWS_MAX) this.flush();
   }
 
-  /** Must run before the table is queried or committed. */
+  /** Must run before the table is committed, and before a query that does not consult the buffer. */
   flush(): void {
     if (this.#failure) throw this.#failure;
     if (this.#changes.size === 0) return;

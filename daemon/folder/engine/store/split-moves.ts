@@ -18,9 +18,10 @@ export interface Split {
   readonly revision: number;
 }
 
+const IS_AGREED = `state = 'synced' AND local IS '=' AND remote IS '=' AND marks IS NULL AND problem IS NULL`;
 /** `isPlain` in SQL. */
-export const IS_PLAIN = `(state = 'synced' AND local IS '=' AND remote IS '=' AND marks IS NULL AND problem IS NULL
-  AND base ->> '$[0][0]' IN ('file', 'directory'))`;
+export const IS_PLAIN = `(${IS_AGREED} AND base ->> '$[0][0]' IN ('file', 'directory'))`;
+export const IS_PLAIN_FILE = `(${IS_AGREED} AND substr(base, 1, 8) IS '[["file"')`;
 
 /** A synced file or directory, about which nothing is known that depends on its path. */
 export function isPlain({ state, base, local, remote, marks, problem }: Row): boolean {

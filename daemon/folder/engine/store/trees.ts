@@ -15,7 +15,7 @@ import {
   type TreeView,
 } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
-import { isLegalChange, UNPUBLISHED } from '../../core/states.ts';
+import { isLegalChange, UNDER_WAY, UNPUBLISHED } from '../../core/states.ts';
 import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
 import { KeyCache } from './key-cache.ts';
@@ -26,14 +26,16 @@ import {
   decodeRow,
   inodeKey,
   inodeKeysOf,
+  inTableOrder,
   isStored,
   keyOf,
   READ_COLUMNS,
+  STORED_STAMP,
   type Stored,
 } from './row-codec.ts';
 import { RowWriter } from './row-writer.ts';
 import { CHANGED_HERE, STALLED } from './schema.ts';
-import { halvesOf, IS_PLAIN, isPlain, type Side, type Split, SplitMoves } from './split-moves.ts';
+import { halvesOf, IS_PLAIN, IS_PLAIN_FILE, isPlain, type Side, type Split, SplitMoves } from './split-moves.ts';
 
 const PAGE_ROWS = 1_000;
 /** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
@@ -46,6 +48,9 @@ const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
 const IS_UNPUBLISHED = `state <> 'synced' AND state IN (${UNPUBLISHED.map((state) => `'${state}'`)})`;
 /** '0' follows '/'. */
 const IS_BELOW = `(parent = @path OR (parent >= @path || '/' AND parent < @path || '0'))`;
+/** One text for a whole directory. A name has no slash, and a stamp needs none. */
+const STAMPS = `SELECT count(*), group_concat(name || '/' || replace(${STORED_STAMP}, '/', ''), '/') FILTER (WHERE ${IS_PLAIN_FILE})
+  FROM entries WHERE parent = ?`;
 const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
 
 type RowChange = Partial<Omit<Row, 'path'>>;
@@ -67,8 +72,18 @@ export class Trees implements TreeView {
   readonly #woken = new WeakSet<Row>();
   /** States that no row has. A round asks about each state many times. */
   readonly #emptyStates = new Set<RowState>();
-  readonly #byInode = new KeyCache(inodeKeysOf, (path) => this.get(path));
-  readonly #byBaseId = new KeyCache(baseIdsOf, (path) => this.get(path));
+  readonly #byInode = new KeyCache({
+    keysOf: inodeKeysOf,
+    rowAt: (path) => this.get(path),
+    select: (key) => this.#select(`(inode = ? OR new_inode = ?) LIMIT ${MATCHES_MAX}`, key, key),
+    highestKey: () => Math.max(this.#highest('inode'), this.#highest('new_inode')),
+  });
+  readonly #byBaseId = new KeyCache({
+    keysOf: baseIdsOf,
+    rowAt: (path) => this.get(path),
+    select: (id) => this.#select('base_id = ?', id),
+    highestKey: () => this.#highest('base_id'),
+  });
   #arrivals: Set<string> | null = null;
   /** No directory at or above this path has a problem to decide again. */
   #reviewedDirectory = '';
@@ -99,12 +114,32 @@ export class Trees implements TreeView {
     return this.#remember(row ?? emptyRow(path));
   }
 
+  /** Reads the rows that `get` is about to be asked for, with one statement. */
+  preload(paths: readonly string[]): void {
+    const unknown = paths.filter((path) => !this.#inMemory(path));
+    if (unknown.length < 2 || this.#splits.all.size > 0) return;
+    const where = `rowid IN (SELECT (SELECT rowid FROM entries WHERE entries.parent = value ->> 0 AND name = value ->> 1) FROM json_each(?))`;
+    const rows = this.#read(where, [JSON.stringify(unknown.map(keyOf))]).map(this.#decode, this);
+    const found = new Map(rows.map((row) => [row.path, row]));
+    for (const path of unknown) this.#remember(found.get(path) ?? emptyRow(path));
+  }
+
   children(path: string): Row[] {
     const rows = this.#select('parent = ?', path);
     const split = this.#splits.around(path);
     if (!split || !isBelow(`${path}/`, split.to)) return rows;
     const plain = this.#read(`parent = ? AND ${IS_PLAIN}`, [split.from + path.slice(split.to.length)]);
     return [...rows, ...plain.map((stored) => halvesOf(decodeRow(stored), split).arrived)];
+  }
+
+  /** As `children`, for a scan. Of a plain file it gives only the stored stamp, by name, since decoding a row costs more than a `stat`. */
+  stampedChildren(path: string): { stamps: Map<string, string>; others: Row[] } {
+    const stamps = new Map<string, string>();
+    if (this.#splits.around(path)) return { stamps, others: this.children(path) };
+    const [count, text] = this.#prepare(STAMPS).raw().get(path) as [number, string | null];
+    const parts = text?.split('/') ?? [];
+    for (let at = 0; at < parts.length; at += 2) stamps.set(parts[at]!, parts[at + 1]!);
+    return { stamps, others: count === stamps.size ? [] : this.#select(`parent = ? AND NOT ${IS_PLAIN_FILE}`, path) };
   }
 
   /** The empty row of a path that `children` did not list, without another query. */
@@ -144,10 +179,7 @@ export class Trees implements TreeView {
   }
 
   withInode(inode: string): Row[] {
-    const key = inodeKey(inode);
-    const rows = this.#byInode.find(key, () =>
-      this.#select(`(inode = ? OR new_inode = ?) LIMIT ${MATCHES_MAX}`, key, key),
-    );
+    const rows = this.#byInode.find(inodeKey(inode));
     if (this.#splits.all.size === 0) return rows;
     return rows.flatMap((row) => {
       const arrived = row.local ? undefined : this.#splitAt(row.path)?.arrived;
@@ -156,7 +188,7 @@ export class Trees implements TreeView {
   }
 
   withBaseId(id: number): Row[] {
-    return this.#byBaseId.find(id, () => this.#select('base_id = ?', id));
+    return this.#byBaseId.find(id);
   }
 
   /** Rows for which the trackers count this content. */
@@ -233,7 +265,18 @@ export class Trees implements TreeView {
   inState(state: RowState, limit: number, order: 'ASC' | 'DESC' = 'ASC'): Row[] {
     // Without the two `+`, SQLite prepares the statement again at every call.
     const where = `state = +? AND state <> 'synced' ORDER BY parent ${order}, name ${order} LIMIT ? + 0`;
-    return this.#select(where, state, limit).map((row) => this.#remember(row));
+    const buffered = [...this.#writer.inState(state)];
+    if (buffered.length === 0 && this.#emptyStates.has(state)) return [];
+    if (buffered.length === 0 || !UNDER_WAY.includes(state))
+      return this.#select(where, state, limit).map((row) => this.#remember(row));
+    // These rows are about to change again, so they stay in the buffer.
+    const stored = this.#statement(`SELECT ${PATH} FROM entries WHERE ${where}`)
+      .pluck()
+      .all(state, limit + this.#writer.size) as string[];
+    const sorted = inTableOrder([...stored.filter((path) => !this.#writer.get(path)), ...buffered]);
+    const paths = (order === 'ASC' ? sorted : sorted.reverse()).slice(0, limit);
+    this.preload(paths);
+    return paths.map((path) => this.get(path));
   }
 
   withProblem(): Row[] {
@@ -357,9 +400,9 @@ export class Trees implements TreeView {
 
   /** Marks all rows in these states dirty. @returns how many there were. */
   wake(states: readonly RowState[]): number {
-    const wake = this.#prepare(`UPDATE entries SET state = 'dirty', woken = 1 WHERE state = ? AND state <> 'synced'`);
     const waiting = states.filter((state) => this.has(state));
     if (waiting.length === 0) return 0;
+    const wake = this.#prepare(`UPDATE entries SET state = 'dirty', woken = 1 WHERE state = ? AND state <> 'synced'`);
     // A row that is stored as unselected is known to have no entry that a crashed run has installed.
     if (waiting.includes('unselected')) this.isRemoteChanged = true;
     this.#db.begin();
@@ -378,8 +421,10 @@ export class Trees implements TreeView {
   }
 
   has(state: RowState): boolean {
+    if (this.#emptyStates.has(state)) return false;
+    if (!this.#writer.inState(state).next().done) return true;
     const query = this.#prepare(`SELECT 1 FROM entries WHERE state = +? AND state <> 'synced' LIMIT 1`);
-    if (!this.#emptyStates.has(state) && query.get(state) === undefined) this.#emptyStates.add(state);
+    if (query.get(state) === undefined) this.#emptyStates.add(state);
     return !this.#emptyStates.has(state);
   }
 
@@ -599,6 +644,18 @@ export class Trees implements TreeView {
     return this.#read(where, values).map((stored) => this.#view(stored));
   }
 
+  #highest(column: 'inode' | 'new_inode' | 'base_id'): number {
+    return (
+      (this.#prepare(`SELECT max(${column}) FROM entries WHERE ${column} IS NOT NULL`).pluck().get() as
+        | number
+        | null) ?? 0
+    );
+  }
+
+  #inMemory(path: string): boolean {
+    return this.#cache.has(path) || this.#olderCache.has(path) || this.#writer.get(path) !== undefined;
+  }
+
   #stored(path: string): Row | undefined {
     return this.#writer.get(path) ?? this.#read('parent = ? AND name = ?', keyOf(path)).map(this.#decode, this)[0];
   }
@@ -625,6 +682,10 @@ export class Trees implements TreeView {
 
   #prepare(query: string): Statement<unknown[]> {
     this.flush();
+    return this.#statement(query);
+  }
+
+  #statement(query: string): Statement<unknown[]> {
     return getOrInsert(this.#statements, query, () => this.#db.sql.prepare(query));
   }
 }
