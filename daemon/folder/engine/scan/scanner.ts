@@ -2,6 +2,7 @@
 // changed dirty. A request for the whole folder is served in steps, one for each round. It changes nothing on the disk and publishes nothing.
 
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { orNull } from '../../../../codec/or-null.ts';
 import { originalOf } from '../../../system/conflict-name.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import {
@@ -24,6 +25,7 @@ import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
 import { Debounce } from '../base/debounce.ts';
 import type { Bundles } from '../bundles/bundles.ts';
+import { hasStoredStamp } from '../store/row-codec.ts';
 import { keepMarkIfIgnored, markOfMoved, passMarkDown } from '../workspace/former-directories.ts';
 import { renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -240,19 +242,35 @@ export class Scanner {
     const { trees, clock, fullScan } = this.#space;
     // The entries of a new directory have no events of their own.
     const isReported = path !== '' && fullScan.isReported(path) && !trees.get(path).base;
-    const known = new Map(trees.children(path).map((row) => [lastName(row.path), row]));
+    const { stamps, others } = trees.stampedChildren(path);
+    const known = new Map(others.map((row) => [lastName(row.path), row]));
     const directories: string[] = [];
+    const diskPath = this.#space.diskPath(path);
     this.#space.exclusions.onReading(path);
     for (const [name, spelling] of resolveNames(names)) {
-      const row = known.get(name) ?? trees.absent(join(path, name));
-      known.delete(name);
-      if (isReported) fullScan.report(row.path);
-      if (this.#visit(row, spelling, true)) directories.push(row.path);
+      const [child, stamp] = [join(path, name), stamps.get(name)];
+      if (isReported) fullScan.report(child);
+      if (stamp === undefined || name !== spelling || !this.#visitIfUnchanged(child, join(diskPath, name), stamp)) {
+        const row = known.get(name) ?? (stamp === undefined ? trees.absent(child) : trees.get(child));
+        if (this.#visit(row, spelling, true)) directories.push(child);
+      }
+      if (!stamps.delete(name)) known.delete(name);
       if (clock.isSliceOver()) await this.#pause();
     }
-    for (const row of known.values()) this.#visit(row, undefined, true);
+    const missing = [...known.values(), ...stamps.keys().map((name) => trees.get(join(path, name)))];
+    for (const row of missing) this.#visit(row, undefined, true);
     if (path !== '') passMarkDown(this.#space, path);
     return directories;
+  }
+
+  /** All that `#visit` does for a plain file that has its stored stamp. @returns false if the path needs a full visit. */
+  #visitIfUnchanged(path: string, diskPath: string, stamp: string): boolean {
+    const space = this.#space;
+    const stat = orNull(() => space.disk.stat(diskPath));
+    if (!stat || !hasStoredStamp(stamp, stat) || space.policy.ignoredBy(path, false)) return false;
+    this.#visitCount++;
+    this.debounce.forget(path);
+    return true;
   }
 
   /** Observes one path. @param spelling undefined: the directory has no such name. @returns whether its entries are to be scanned. */
