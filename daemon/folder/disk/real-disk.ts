@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { modeOfNewFileIn } from '../../../codec/system/default-acl.ts';
 import { blockBytesOf, freeBytes } from '../../../codec/system/disks.ts';
 import {
@@ -169,8 +170,11 @@ export class RealDisk implements Disk {
 
   read(path: string): Uint8Array {
     return this.#withFile(path, O_RDONLY, (fd) => {
-      this.#requireOwn(path, fd);
-      return fs.readFileSync(fd);
+      const size = this.#requireOwn(path, fd);
+      if (size > SMALL_FILE_BYTES_MAX) return fs.readFileSync(fd);
+      // The extra byte shows a file that has grown.
+      const bytes = Buffer.allocUnsafe(size + 1);
+      return fs.readSync(fd, bytes, 0, bytes.length, 0) === size ? bytes.subarray(0, size) : fs.readFileSync(fd);
     });
   }
 
@@ -333,7 +337,8 @@ export class RealDisk implements Disk {
     if (!HAS_MODES) return;
     this.#inheritAcl(staged, path, isUpdate);
     const old = this.#lstat(path);
-    const model = old?.isFile() ? old : this.#lstat(parentOf(path));
+    // By its own name, the descent would leave the directory and enter it again for each file.
+    const model = old?.isFile() ? old : this.#lstat(join(parentOf(path), '.'));
     if (!model || (model !== old && (model.mode & SET_GROUP_ID) === 0n)) return;
     const uid = model === old ? Number(model.uid) : -1;
     ifSupported(() => this.#withFile(staged, O_RDONLY, (fd) => takeOwner(fd, uid, Number(model.gid))));
@@ -505,11 +510,12 @@ export class RealDisk implements Disk {
     }
   }
 
-  /** Refuses a pipe or device that has taken a file's place, and a hard link that another user may have made to a private file. */
-  #requireOwn(path: string, fd: number): void {
+  /** Refuses a pipe or device that has taken a file's place, and a hard link that another user may have made to a private file. @returns its size. */
+  #requireOwn(path: string, fd: number): number {
     const stats = fs.fstatSync(fd, { bigint: true });
     if (!stats.isFile()) throw Object.assign(new Error('the file was replaced'), { code: 'ENOENT' });
     if (stats.nlink > 1n && mayBePlanted(stats, this.#lstat(parentOf(path))!)) throw planted(path);
+    return Number(stats.size);
   }
 
   /** A file gets an ACL only when it is created, so it is copied if its directory gives another mode than the staging area does. */

@@ -85,7 +85,7 @@ export class Executor {
     const { path } = row;
     const remote = staged?.remote ?? row.remote!;
     const before = this.#requireReplaceable(row);
-    if (remote.kind === 'file') this.#requireNoSidecar(row);
+    if (remote.kind === 'file') this.#requireNoSidecar(row, remote.size);
     const expected = staged && this.#statStaged(path, staged);
     const isUpdate = row.local?.kind === 'file' && remote.kind === 'file';
     if (isUpdate) {
@@ -265,7 +265,7 @@ export class Executor {
     const isOwnName =
       parentOf(from) === parentOf(to) && lastName(source.path).toLowerCase() === lastName(to).toLowerCase();
     if (disk.stat(to) && !isOwnName) throw this.#nameTaken(target.path);
-    if (source.local!.kind === 'file') this.#requireNoSidecar(target);
+    if (source.local!.kind === 'file') this.#requireNoSidecar(target, source.local!.size);
     if (source.local!.kind === 'directory' && !this.#mayMoveWhole(source.path, target.path)) {
       this.#space.trees.update(target.path, { marks: { ...target.marks, unmovable: true } });
       return;
@@ -373,8 +373,8 @@ export class Executor {
     return stat;
   }
 
-  #requireNoSidecar({ path }: Row): void {
-    const obstacle = this.#space.inUse.obstacleToArrival(this.#space.diskPath(path));
+  #requireNoSidecar({ path }: Row, size: number): void {
+    const obstacle = this.#space.inUse.obstacleToArrival(this.#space.diskPath(path), size);
     if (obstacle) throw new MtError('OVERLOADED', obstacle);
   }
 

@@ -19,6 +19,10 @@ const SIDECAR = /-(?:journal|wal)$/;
 const COMPANION = /-(?:journal|wal|shm)$|^\.~lock\.|^~\$/i;
 /** A larger directory takes longer to list after each pause than its files take to be probed one by one. */
 const LISTED_NAMES_MAX = 4_000;
+/** A listing costs about as much as the probes beside this many files. */
+const PROBED_IN_RUN_MAX = 2;
+/** As LISTED_NAMES_MAX, for a file that is published or arrives, which has fewer probes. */
+const RUN_NAMES_MAX = 500;
 
 /** `replace`: another version takes its name, or it is renamed or removed. `evict`: it leaves this computer. */
 export type Action = 'publish' | 'replace' | 'evict';
@@ -32,7 +36,9 @@ export class InUse {
   /** The directory that was last listed since `reset`, and whether it has neither a sidecar nor a lock file. */
   #listed: { readonly directory: string; readonly isPlain: boolean } | null = null;
   /** The last directory that had too many names. */
-  #large: string | null = null;
+  #large = { directory: '', nameCount: 0 };
+  /** The consecutive files of one directory that were published or have arrived since `reset`. */
+  #run = { directory: '', count: 0 };
 
   constructor(space: FolderContext) {
     this.#space = space;
@@ -42,6 +48,7 @@ export class InUse {
   reset(): void {
     this.#handles = undefined;
     this.#listed = null;
+    this.#run.count = 0;
   }
 
   /** How another program has a file open, or any file of a bundle. null also where the system does not show that. */
@@ -79,10 +86,25 @@ export class InUse {
     return this.obstacle(space.diskPath(path), 'replace');
   }
 
-  #isPlain(directory: string): boolean {
+  /** As `obstacle` for `publish`. The caller checks the stamp afterwards, and with it the size. */
+  obstacleToPublishing({ path, local }: Row): string | null {
+    const diskPath = this.#space.diskPath(path);
+    return this.#needsProbes(diskPath, local!.size) ? this.obstacle(diskPath, 'publish') : null;
+  }
+
+  /** One listing stands for the probes of a run of files. A sidecar may appear after it, so a file that may be a database is always probed. */
+  #needsProbes(diskPath: string, size: number): boolean {
+    const directory = parentOf(diskPath);
+    if (directory !== this.#run.directory) this.#run = { directory, count: 0 };
+    if (++this.#run.count <= PROBED_IN_RUN_MAX || size % PAGE_BYTES_MIN === 0) return true;
+    return !this.#isPlain(directory, RUN_NAMES_MAX);
+  }
+
+  #isPlain(directory: string, namesMax = LISTED_NAMES_MAX): boolean {
     if (this.#listed?.directory !== directory) {
-      const names = directory === this.#large ? null : this.#orNull(() => this.#space.disk.list(directory));
-      if (names && names.length > LISTED_NAMES_MAX) this.#large = directory;
+      const isLarge = directory === this.#large.directory && this.#large.nameCount > namesMax;
+      const names = isLarge ? null : this.#orNull(() => this.#space.disk.list(directory));
+      if (names && names.length > namesMax) this.#large = { directory, nameCount: names.length };
       this.#listed = { directory, isPlain: names !== null && !names.some((name) => COMPANION.test(name)) };
     }
     return this.#listed.isPlain;
@@ -95,8 +117,10 @@ export class InUse {
   }
 
   /** Why no file may arrive at a free name: SQLite would apply another database's journal to it. */
-  obstacleToArrival(diskPath: string): string | null {
-    const ending = this.#sidecarByMagic(diskPath);
+  obstacleToArrival(diskPath: string, size: number): string | null {
+    const ending = this.#needsProbes(diskPath, size) ? this.#sidecarByMagic(diskPath) : null;
+    // A keeper installs a sidecar like any other file.
+    if (COMPANION.test(lastName(diskPath))) this.#listed = null;
     return ending && MESSAGES.straySidecar(ending);
   }
 
