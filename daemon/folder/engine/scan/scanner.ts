@@ -257,7 +257,7 @@ export class Scanner {
       if (!stamps.delete(name)) known.delete(name);
       if (clock.isSliceOver()) await this.#pause();
     }
-    const missing = [...known.values(), ...stamps.keys().map((name) => trees.get(join(path, name)))];
+    const missing = [...known.values(), ...Array.from(stamps.keys(), (name) => trees.get(join(path, name)))];
     for (const row of missing) this.#visit(row, undefined, true);
     if (path !== '') passMarkDown(this.#space, path);
     return directories;
