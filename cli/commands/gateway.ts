@@ -31,6 +31,7 @@ Run it on a computer that stays on. Members log in to its page or use WebDAV, wi
     ),
     config: Flags.string({ description: 'TOML with these options (default: mt-gateway.toml)', helpValue: 'FILE' }),
     'at-login': Flags.boolean({ description: 'Start it with these options whenever you log in', allowNo: true }),
+    unattended: Flags.boolean({ description: 'Only warn of a fault in --packages, as a start at boot needs' }),
     stranded: Flags.boolean({ description: 'Instead of running, list the uploads that the trackers no longer know' }),
     'copy-to': Flags.string({ description: 'With --stranded: copy them to DIR/<group_id>/<path>', helpValue: 'DIR' }),
     discard: Flags.string({

@@ -1,7 +1,12 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
-import { decodeInvitation, extractInvitation, INVITATION_TEXT_LENGTH_MAX } from '../../codec/auth/invitation.ts';
+import {
+  decodeInvitation,
+  extractInvitation,
+  INVITATION_TEXT_LENGTH_MAX,
+  isServerCode,
+} from '../../codec/auth/invitation.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { idSchema, requireId, similarUserExists } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
@@ -84,10 +89,15 @@ It starts the daemon, creates your account and makes you a member of the group. 
     if (!isHere && name === undefined) {
       requireTerminal('A name', flags['no-input'], 'Say who joins: mt join <code> <user_id>');
     }
-    if (code !== null) await this.#announce(code, isHere || name !== undefined);
-    const user = isHere ? null : await this.#readUser(name, password, { argument: args.password, fromStdin });
-    const join = (user: { user_id: string; password: string } | null) =>
-      code === null ? this.#enter(user, here, cluster) : this.ask('join', { code, user });
+    const isLogin = invitation !== null && isServerCode(invitation);
+    // The daemon learns the server's addresses from the code, and then refuses it as an invitation.
+    if (isLogin) await this.ask('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
+    else if (code !== null) await this.#announce(code, isHere || name !== undefined);
+    const user = isHere ? null : await this.#readUser(name, password, { argument: args.password, fromStdin }, isLogin);
+    const join = (user: { user_id: string; password: string } | null) => {
+      if (isLogin) return this.#logIn(user, here);
+      return code === null ? this.#enter(user, here, cluster) : this.ask('join', { code, user });
+    };
     const joined = await (user ? tryPassword(user.password, (password) => join({ ...user, password })) : join(null));
     const { user_id, group_id } = joined;
     const there = flags.socket === undefined ? '' : ` --socket ${shellWord(flags.socket)}`;
@@ -119,8 +129,12 @@ It starts the daemon, creates your account and makes you a member of the group. 
       if (!(await this.ask('status', {})).cluster_keys?.includes(own.fingerprint)) throw error;
       await addAccount(user, this.signal);
     }
-    await this.ask('login', user);
-    return { user_id: user.user_id, group_id: null };
+    return await this.#logIn(user, here);
+  }
+
+  async #logIn(user: { user_id: string; password: string } | null, here: string | null) {
+    if (user !== null) await this.ask('login', user);
+    return { user_id: user?.user_id ?? here!, group_id: null };
   }
 
   /** Prints the invitation's author and group. @throws MtError INVALID_INVITATION before the user is prompted. */
@@ -160,11 +174,18 @@ It starts the daemon, creates your account and makes you a member of the group. 
     name: string | undefined,
     known: Password | undefined,
     source: { argument: string | undefined; fromStdin: boolean },
+    isLogin: boolean,
   ) {
     const user_id = name ?? requireId('user', await askLine('Your name here', suggestedName(), this.signal));
     const found = await unlessTooOld(this.ask('find_user', { user_id }));
     if (found?.user_id === null && found.similar !== null) throw similarUserExists(user_id, found.similar);
     const isNew = !found?.user_id;
+    if (isLogin && isNew)
+      throw new MtError(
+        'INVALID_INVITATION',
+        `There is no account "${user_id}", and this code creates none`,
+        'Check the name, or ask for an invitation.',
+      );
     const prompt = isNew
       ? `A password for ${user_id}${found ? '' : ' (yours, if you have an account)'}: `
       : `${user_id} has an account. Its password: `;

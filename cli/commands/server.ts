@@ -4,6 +4,7 @@ import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { termsQuestion } from '../../codec/control/acme.ts';
 import { EXIT_OF, isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
+import { PackageDirectory, requireIntact } from '../../codec/system/package-directory.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import { ownCluster, shouldMove } from '../client/joining.ts';
 import { unanswered } from '../client/unanswered.ts';
@@ -35,6 +36,7 @@ import { launchInBackground, launchInForeground } from '../server/launch.ts';
 import { flagsOf } from '../server/messages.ts';
 import { WAITING_FOR_NETWORK, waitsForNetwork } from '../server/network.ts';
 import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../server/options.ts';
+import { packageWarnings } from '../server/packages.ts';
 import { isFounding, requestRegistration, setRegistration } from '../server/registration.ts';
 import { renewCertificate } from '../server/renew.ts';
 import { alreadyRunning, askSupervisor } from '../server/socket.ts';
@@ -160,6 +162,9 @@ start returns when all three are ready, and a program that ends is restarted. Th
       if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));
       return this.done((await currentStatus()) ?? running, lines.join('\n'));
     }
+    // A container or a service repeats its options at every boot.
+    if (typeof typed.packages === 'string' && !(foreground && typed.packages === stored?.packages))
+      await requireIntact(new PackageDirectory(typed.packages));
     const options = await this.#withAgreement(merged);
     const isFirst = readDocument('last-start') === null;
     // A container or a script repeats its options at every boot, also when the disk is not mounted.
@@ -180,8 +185,9 @@ start returns when all three are ready, and a program that ends is restarted. Th
     const isBroken = ({ name, state }: ProgramStatus): boolean =>
       state === 'failed' || (name === 'tracker' && state !== 'running');
     if (status.programs.some(isBroken)) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    this.done(status, text);
-    for (const { message } of status.warnings) this.warning(message);
+    const warnings = [...status.warnings, ...(await packageWarnings())];
+    this.done({ ...status, warnings }, text);
+    for (const { message } of warnings) this.warning(message);
     await this.#warnOfDaemon();
     // The server runs, so nothing here makes the command fail.
     await this.#chooseAtLogin(atLogin, isFirst).catch((error: unknown) => {
@@ -246,7 +252,11 @@ start returns when all three are ready, and a program that ends is restarted. Th
     if (hasFailed) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
     const shown = {
       ...status,
-      warnings: [...status.warnings, ...(await fullFolderWarnings(status, () => this.client(), this.signal))],
+      warnings: [
+        ...status.warnings,
+        ...(await packageWarnings()),
+        ...(await fullFolderWarnings(status, () => this.client(), this.signal)),
+      ],
     };
     this.answer(
       shown,

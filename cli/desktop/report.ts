@@ -3,18 +3,19 @@ import type { FolderRow } from '../../codec/control/folder-api.ts';
 import type { Ask } from '../client/folders.ts';
 import { observe } from './observe.ts';
 import { type DesktopState, foldersOf, summarize } from './status.ts';
+import { findUpdate, type Update } from './update.ts';
 
 interface Report {
   readonly state: DesktopState;
   readonly text: string;
   readonly icon: 'shown' | 'unavailable' | 'off';
   readonly folders: readonly Pick<FolderRow, 'group_id' | 'path' | 'status'>[];
-  readonly update: { readonly version: string; readonly url: string } | null;
+  readonly update: Update | null;
 }
 
-export async function reportStatus(ask: Ask, _socket: string): Promise<Report> {
+export async function reportStatus(ask: Ask, socket: string): Promise<Report> {
   const observation = await observe(ask);
   const { state, text } = summarize(observation);
   const folders = foldersOf(observation).map(({ group_id, path, status }) => ({ group_id, path, status }));
-  return { state, text, icon: 'off', folders, update: null };
+  return { state, text, icon: 'off', folders, update: await findUpdate(ask, socket) };
 }

@@ -4,6 +4,7 @@ import { formatDuration } from '../render/units.ts';
 import { DAY_MS } from '../server/backup-names.ts';
 import { currentStatus, furtherWarnings } from '../server/current-status.ts';
 import { readDocument } from '../server/files.ts';
+import { packageWarnings } from '../server/packages.ts';
 import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf } from '../server/status.ts';
 import { checkAccounts } from './accounts.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
@@ -18,7 +19,7 @@ export async function checkServer(hasDaemon: boolean): Promise<Finding[]> {
     return [
       ...checkPrograms(status),
       ...(await checkAccounts(status)),
-      ...furtherWarnings(status).map(ofWarning),
+      ...[...furtherWarnings(status), ...(await packageWarnings())].map(ofWarning),
       ...(status.backup_problem ? [] : [checkBackup(status, Date.now())]),
     ];
   const [options, failure] = [readDocument('options'), readDocument('failure')];

@@ -21,7 +21,7 @@ import { runMt } from './run-mt.ts';
 
 /** The options that name a place of the old computer which the new one needs no copy of. */
 const NOT_RESTORED = ['data-dir', 'socket'];
-const NAMED_FILES = ['cert', 'key', 'config', 'backup'];
+const NAMED_FILES = ['cert', 'key', 'config', 'packages', 'backup'];
 
 /** What the running daemon says of itself. */
 export interface DaemonFacts {

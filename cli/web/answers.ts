@@ -30,3 +30,16 @@ export interface FolderSize {
   /** False: there are too many to count. */
   readonly is_all: boolean;
 }
+
+export interface AtLogin {
+  readonly is_on: boolean;
+  /** `mt server` starts at login, and starts this daemon. */
+  readonly is_by_server: boolean;
+  /** Why the last change will not have its effect. */
+  readonly warning: string | null;
+}
+
+export interface Update {
+  readonly version: string;
+  readonly url: string;
+}

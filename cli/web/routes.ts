@@ -3,7 +3,7 @@
 // {"error"}.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as v from 'valibot';
-import { decodeInvitation } from '../../codec/auth/invitation.ts';
+import { decodeInvitation, isServerCode } from '../../codec/auth/invitation.ts';
 import { controlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { revealFile } from '../../codec/system/open-file.ts';
@@ -11,7 +11,12 @@ import type { ControlMethod } from '../client/control-client.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 import { startDaemon } from '../client/daemon-process.ts';
 import { shouldMove, startElsewhere, startFor } from '../client/joining.ts';
-import { startAtLogin } from '../common/at-login.ts';
+import { socketPath } from '../client/socket-path.ts';
+import { startAtLogin, startsAtLogin, stopAtLogin } from '../common/at-login.ts';
+import { findUpdate } from '../desktop/update.ts';
+import { serverStartsAtLogin } from '../server/at-login.ts';
+import { readDocument } from '../server/files.ts';
+import type { AtLogin } from './answers.ts';
 import { locate, openDocument } from './content.ts';
 import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
@@ -46,8 +51,25 @@ const ROUTES: Readonly<Record<string, Route>> = {
     else await startForCode(code, daemon, signal);
     finish(response, {});
   },
-  'POST /at-login': async (_, response, { daemon, signal }) =>
-    finish(response, startAtLogin(await daemon.ask('status', {}, { signal }))),
+  /** Refuses a mistyped code, and asks nobody. */
+  'POST /read-code': async (request, response) => {
+    const { code = '' } = v.parse(startSchema, await readJson(request));
+    finish(response, { is_server_code: isServerCode(decodeInvitation(code)) });
+  },
+  'GET /at-login': async (_, response, { daemon }) => finish(response, atLoginOf(daemon.socketPath)),
+  'POST /at-login': async (_, response, { daemon, signal }) => {
+    const done = startAtLogin(await daemon.ask('status', {}, { signal }));
+    finish(response, { ...atLoginOf(daemon.socketPath), ...done });
+  },
+  'DELETE /at-login': async (_, response, { daemon }) => {
+    const text = stopAtLogin(daemon.socketPath);
+    const state = atLoginOf(daemon.socketPath);
+    finish(response, { ...state, warning: state.is_on ? text : null });
+  },
+  'GET /update': async (_, response, { daemon, signal }) =>
+    finish(response, {
+      update: await findUpdate((method, params) => daemon.ask(method, params, { signal }), daemon.socketPath),
+    }),
   /** From `mt web`, for the browser that it starts. */
   'POST /link': async (_, response, { launchTokens }) => finish(response, { once: launchTokens.make() }),
   /** From `mt daemon stop`. */
@@ -105,6 +127,12 @@ export function routeFor(request: IncomingMessage): Route {
   const route = `${request.method} ${pathname}`;
   if (Object.hasOwn(ROUTES, route)) return ROUTES[route]!;
   throw new MtError('USAGE', 'The page asked for something that its server does not know', 'Reload the page.');
+}
+
+function atLoginOf(socket: string): AtLogin {
+  const options = readDocument('options');
+  const isServers = options !== null && socketPath(options.socket as string | undefined, process.env) === socket;
+  return { is_on: startsAtLogin(socket), is_by_server: isServers && serverStartsAtLogin(), warning: null };
 }
 
 /** A running daemon switches to the code's cluster if it is unused. */

@@ -78,6 +78,22 @@ export function encodeInvitation({ trackers, fingerprint, id, secret }: Invitati
   return PREFIX + toBase58(Buffer.concat([body, checksumOf(body)]));
 }
 
+/** A server code has the form of an invitation, but only the trackers' addresses and the fingerprint. It admits nobody. */
+export function encodeServerCode(cluster: Pick<Invitation, 'trackers' | 'fingerprint'>): string {
+  return encodeInvitation({ ...cluster, id: '00'.repeat(ID_SIZE), secret: new Uint8Array(SECRET_SIZE) });
+}
+
+export function isServerCode({ id, secret }: Pick<Invitation, 'id' | 'secret'>): boolean {
+  return /^0+$/.test(id) && secret.every((byte) => byte === 0);
+}
+
+/** @throws MtError INVALID_INVITATION */
+export function refuseServerCode(code: Pick<Invitation, 'id' | 'secret'>): void {
+  if (!isServerCode(code)) return;
+  const message = 'This code is no invitation: it only tells the program where the server is';
+  throw new MtError('INVALID_INVITATION', message, 'Log in with your name and password.');
+}
+
 /** Browsers send no fragment, neither to a server nor as a referrer, so the code reaches no log. `decodeInvitation` reads the address too. */
 export function invitationUrlOf(gatewayUrl: string, code: string): string {
   return `${gatewayUrl}/#join=${code}`;

@@ -35,6 +35,11 @@ export const GATEWAY_OPTIONS = {
     value: 'IP',
     description: "Take visitors' addresses from the X-Forwarded-For of this proxy or network; commas separate several",
   },
+  packages: {
+    kind: 'path',
+    value: 'DIR',
+    description: 'Offer the installers in this directory at /get/; npm run package builds them',
+  },
   'tracker-info': {
     kind: 'path',
     value: 'FILE',

@@ -64,3 +64,18 @@ export interface UploadCheck {
     readonly changed_at: number | null;
   } | null;
 }
+
+/** One way to install the program: a file, or a line to paste into a terminal. */
+export type PackageOffer = { readonly title: string; readonly instructions: string } & (
+  | { readonly url: string; readonly size: number }
+  | { readonly command: string }
+);
+
+export interface PackageOffers {
+  readonly version: string | null;
+  /** For the system that the browser names. */
+  readonly own: PackageOffer | null;
+  readonly others: readonly PackageOffer[];
+  /** Why there is none for that system. */
+  readonly problem: { readonly text: string; readonly for_operator: string | null } | null;
+}

@@ -10,6 +10,7 @@ import {
   hashSecret,
   type Invitation,
   invitationUrlOf,
+  refuseServerCode,
 } from '../../codec/auth/invitation.ts';
 import { isLoopback } from '../../codec/auth/tracker-info.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
@@ -104,7 +105,7 @@ export function invitingHandlers(
 }
 
 /** The trackers' addresses, with loopback ones last, and the fingerprint of the cluster key. */
-function ownCluster(client: TrackerClient): Pick<Invitation, 'trackers' | 'fingerprint'> {
+export function ownCluster(client: TrackerClient): Pick<Invitation, 'trackers' | 'fingerprint'> {
   const trackers = client.members().map(({ address }) => address);
   const rank = ({ host }: { host: string }) => (isLoopback(host) ? 1 : 0);
   return { trackers: trackers.sort((a, b) => rank(a) - rank(b)), fingerprint: fingerprintOf(client.trust.keys[0]!) };
@@ -141,5 +142,6 @@ function secretOf(
     );
   }
   client.onInvitation(trackers, gatewayUrlIn(code));
+  refuseServerCode({ id, secret });
   return { invitation_id: id, secret };
 }

@@ -14,6 +14,7 @@ import { GATEWAY_PEER_PORT_DEFAULT } from '../../codec/control/gateway-options.t
 import { toMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { IS_SUPERVISED } from '../../codec/service/supervised.ts';
+import type { PackageDirectory } from '../../codec/system/package-directory.ts';
 import { ownServerDir } from '../../codec/system/places.ts';
 import { Copies } from '../copies/copies.ts';
 import { loadIdentity } from '../process/data-dir.ts';
@@ -74,7 +75,11 @@ export interface RunningGateway {
 }
 
 /** Resolves once it listens, even if no tracker is reachable. @throws MtError DATA_DIR_LOCKED, ADDRESS_IN_USE, PERMISSION … */
-export async function startGateway(args: GatewayArguments, log: Logger): Promise<RunningGateway> {
+export async function startGateway(
+  args: GatewayArguments,
+  packages: PackageDirectory | null,
+  log: Logger,
+): Promise<RunningGateway> {
   const { addresses, keyFingerprints } = readTrackerInfo(args.trackerInfoFile);
   const files = gatewayFiles(args.dataDir);
   const dataDir = openDataDir(args.dataDir);
@@ -119,7 +124,7 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
   const listening = await listenForBrowsers(server, args);
   const { port, notice } = listening;
   const url = args.url ?? new URL(`${certificate ? 'https' : 'http'}://${formatAddress({ host: name, port })}`).origin;
-  const parts = { url, browsers, links, downloads, thumbnails, spool, peers, presence, client, log };
+  const parts = { url, browsers, links, downloads, thumbnails, packages, spool, peers, presence, client, log };
   const router = makeRouter(parts, (context) => new DavRoutes(context, dataDir.db));
   server.serve(url, router);
 

@@ -4,6 +4,7 @@ import { exitOnUncaught, exitWith, stopOnSignal } from '../../codec/service/life
 import { createLog } from '../../codec/service/log.ts';
 import { notifySystemd } from '../../codec/service/notify.ts';
 import { tellSupervisor } from '../../codec/service/supervised.ts';
+import { PackageDirectory, requireIntact } from '../../codec/system/package-directory.ts';
 import { onReloadSignal } from '../../codec/system/signals.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { keepHeapSmall } from '../system/garbage.ts';
@@ -23,16 +24,18 @@ async function main(): Promise<void> {
     const result = await runStranded(args.dataDir, args.stranded);
     return void process.stdout.write(`${args.json ? JSON.stringify(result) : describeStranded(result)}\n`);
   }
-  if (args.atLogin === null) return await run(await withAgreement(args));
+  const packages = args.packages && new PackageDirectory(args.packages.path);
+  if (args.packages?.isTyped && args.atLogin !== false) await requireIntact(packages!);
+  if (args.atLogin === null) return await run(await withAgreement(args), packages);
   const text = setAtLogin(await withAgreement(args), process.env);
   process.stdout.write(`${args.json ? JSON.stringify({ at_login: args.atLogin }) : text}\n`);
 }
 
-async function run(args: GatewayArguments): Promise<void> {
+async function run(args: GatewayArguments, packages: PackageDirectory | null): Promise<void> {
   keepHeapSmall();
   const log = createLog(args.logLevel, {});
   const fatal = exitOnUncaught(log, 'the gateway cannot go on');
-  const gateway = await startGateway(args, log);
+  const gateway = await startGateway(args, packages, log);
   const monitor =
     args.metricsPort === null ? null : await monitorGateway(args.metricsPort, packageJson.version, gateway);
   stopOnSignal(log, () => Promise.all([monitor?.close(), gateway.close()]), fatal);

@@ -3,8 +3,9 @@ import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { isGateway } from './api/mode.ts';
-import { firstRun } from './folder/first-run.tsx';
+import { firstRun, followFirstRun } from './folder/first-run.tsx';
 import { AccountView } from './gateway/account.tsx';
+import { GetProgram } from './gateway/get-program.tsx';
 import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
 import { Invited, Login, LogOut } from './gateway/login.tsx';
 import { startSession } from './gateway/session.ts';
@@ -27,6 +28,7 @@ import { TransfersView } from './transfers/transfers.tsx';
 import { ComputerView } from './views/computer.tsx';
 import { GroupView } from './views/group.tsx';
 import { GroupList } from './views/groups.tsx';
+import { UpdateOffer } from './views/program.tsx';
 import { TroubleBar } from './views/trouble.tsx';
 import { Welcome } from './views/welcome.tsx';
 import { Icon, type IconName } from './widgets/icons.tsx';
@@ -58,6 +60,7 @@ function Page() {
           mini-torrent
         </a>
         <GroupList />
+        {isGateway && <GetProgram code={null} class="quiet-button get-program" />}
       </nav>
       <nav class="bar" aria-label="Views">
         <BarLink to="home" icon="group" text="Groups" isHere={view === 'home' || view === 'group'} />
@@ -82,6 +85,7 @@ function Page() {
       </nav>
       <main tabIndex={-1}>
         <TroubleBar />
+        {!isGateway && <UpdateOffer />}
         <UploadQueue verb={isGateway ? 'sent' : 'added'} />
         {isGateway && <RunningDownloads />}
         {view === 'group' && group !== undefined && <Group key={group} groupId={group} />}
@@ -164,5 +168,8 @@ userId.subscribe((user) => {
   uploader = user ?? uploader;
 });
 if (isGateway) startSession();
-else if (hasKey) void start();
+else if (hasKey) {
+  followFirstRun();
+  void start();
+}
 render(<Page />, document.getElementById('page')!);

@@ -6,7 +6,7 @@ import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:c
 import type { Logger } from 'pino';
 import * as v from 'valibot';
 import { fingerprintOf, makeDaemonIdentity } from '../../../codec/auth/identity.ts';
-import { decodeInvitation } from '../../../codec/auth/invitation.ts';
+import { decodeInvitation, refuseServerCode } from '../../../codec/auth/invitation.ts';
 import { keyFromSeed } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError, notLoggedIn } from '../../../codec/errors.ts';
 import { idSchema, passwordSchema, requireId } from '../../../codec/ids.ts';
@@ -134,6 +134,7 @@ export class Browsers {
   /** The code's addresses are ignored, so that no stranger can make the gateway dial anything. */
   invitationOf(code: string) {
     const { id, secret, fingerprint } = decodeInvitation(code);
+    refuseServerCode({ id, secret });
     if (!this.#parts.trackers.trust.isOther(fingerprint)) return { invitation_id: id, secret };
     throw new MtError(
       'INVALID_INVITATION',

@@ -1,5 +1,6 @@
 // What the routes work with.
 import type { Logger } from 'pino';
+import type { PackageDirectory } from '../../../codec/system/package-directory.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { Browsers } from '../access/browsers.ts';
 import type { Links } from '../access/links.ts';
@@ -18,6 +19,7 @@ export interface RouteContext {
   readonly links: Links;
   readonly downloads: Downloads;
   readonly thumbnails: ThumbnailRoutes;
+  readonly packages: PackageDirectory | null;
   readonly spool: Spool;
   readonly peers: PeerPort;
   readonly presence: Presence;

@@ -16,9 +16,9 @@ import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { SmallFiles } from './small-files.ts';
 
 /** Whose share of the downloads it takes. */
-export interface Downloader {
-  readonly kind: 'link' | 'member';
-  /** The link, or the user. */
+export interface Downloader<Kind = 'link' | 'member' | 'stranger'> {
+  readonly kind: Kind;
+  /** The link, the user, or the address. */
   readonly id: string;
 }
 
@@ -43,7 +43,11 @@ export class Downloads {
   readonly #reader: Reader;
   readonly #bundles: Bundles;
   readonly #spool: Spool;
-  readonly #slots = { link: new Slots(AT_ONCE.linkDownloads), member: new Slots(AT_ONCE.memberDownloads) };
+  readonly #slots = {
+    link: new Slots(AT_ONCE.linkDownloads),
+    member: new Slots(AT_ONCE.memberDownloads),
+    stranger: new Slots(AT_ONCE.packageDownloads),
+  };
   readonly #resumed = new Slots(AT_ONCE.resumedArchives);
   readonly #running = new Map<Exchange, { readonly by: Downloader; readonly ended: Promise<unknown> }>();
 
@@ -88,6 +92,14 @@ export class Downloads {
       if (node.kind === 'directory') return await this.#sendArchive(exchange, download);
       describe(exchange, 'application/octet-stream', attachment(name));
       await this.#sendFile(exchange, servableOf(this.treeOf(from), node), download.onProgress);
+    });
+  }
+
+  /** An installer of /get/. */
+  sendPackage(exchange: Exchange, name: string, file: Servable): Promise<void> {
+    return this.inSlot(exchange, { kind: 'stranger', id: exchange.visitor }, async () => {
+      describe(exchange, 'application/octet-stream', attachment(name));
+      await this.#sendFile(exchange, file);
     });
   }
 

@@ -65,6 +65,8 @@ export const AT_ONCE = {
   /** Each takes about 1.5 MiB. `each` is for one link, or one user. */
   linkDownloads: { total: 160, each: 128 },
   memberDownloads: { total: 128, each: 100 },
+  /** Of /get/. `each` is for one address, which a whole office may share. */
+  packageDownloads: { total: 64, each: 32 },
   /** ZIP downloads that resume, which read without sending. */
   resumedArchives: { total: 4, each: 1 },
   linkUploads: { total: 48, each: 16 },

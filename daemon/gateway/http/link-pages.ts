@@ -4,31 +4,11 @@ import type { FileNode, TreeNode } from '../../../codec/content/file-tree.ts';
 import { isViewable } from '../../../codec/http/file-types.ts';
 import { isMostlyPictures, isPicture, mayHaveThumbnail } from '../../../codec/http/pictures.ts';
 import { sendBody } from '../../../codec/http/send-file.ts';
-import { maskBidi } from '../../../codec/text/bidi.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
 import { FORGOTTEN, type IncompleteArchive } from './archives.ts';
 import type { Exchange } from './exchange.ts';
-
-/** Text that is markup. Every other value in a template is escaped. */
-class Markup {
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-}
-type Value = Markup | readonly Markup[] | string | number | false | null;
-
-function html(parts: TemplateStringsArray, ...values: readonly Value[]): Markup {
-  const textOf = (value: Value): string => {
-    if (value instanceof Markup) return value.text;
-    if (value === false || value === null) return '';
-    if (typeof value === 'object') return value.map(textOf).join('');
-    return maskBidi(String(value)).replaceAll(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
-  };
-  return new Markup(parts.reduce((text, part, at) => text + textOf(values[at - 1]!) + part));
-}
+import { html, type Markup, page } from './markup.ts';
 
 /** A place in a link's content. */
 interface Place {
@@ -162,15 +142,4 @@ function dayOf(unixMs: number): Markup {
 
 function hrefOf({ word }: Place, path: string): string {
   return [`/s/${word}`, ...(path === '' ? [] : path.split('/').map(encodeURIComponent))].join('/');
-}
-
-function page(title: string, body: Markup): Markup {
-  // cli/web/page/gateway/link-page.ts opens the viewer for these anchors.
-  const script = body.text.includes(' data-view="') && html`<script type="module" src="/visit.js"></script>`;
-  return html`<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark"><title>${title}</title>
-<link rel="icon" href="/icon.svg" type="image/svg+xml"><link rel="stylesheet" href="/page.css">${script}</head>
-<body><main class="visit">${body}</main></body></html>
-`;
 }

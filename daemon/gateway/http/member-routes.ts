@@ -1,7 +1,8 @@
 // The routes of the members' page, below /api/. A question is answered as the local page's server does, with one JSON line that has a
-// `result` or an `error`. Every route but the login and an invitation's description needs the session's cookie, and
+// `result` or an `error`. Every route but the login, an invitation's description and the list of installers needs the session's cookie, and
 // everything but a GET needs the gateway's own origin.
 import * as v from 'valibot';
+import { encodeServerCode } from '../../../codec/auth/invitation.ts';
 import { versionTagOf } from '../../../codec/content/file-tree.ts';
 import { controlApi, type DownloadRow } from '../../../codec/control/control-api.ts';
 import type { DownloadCheck, PageSession } from '../../../codec/control/page-api.ts';
@@ -11,6 +12,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import { zipOf } from '../../../codec/http/zip.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
+import { ownCluster } from '../../control/invitations.ts';
 import type { Browser } from '../access/browser.ts';
 import { accountHandlers } from './account-api.ts';
 import { IncompleteArchive, restUrlOf } from './archives.ts';
@@ -21,6 +23,7 @@ import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { Logins } from './logins.ts';
 import { memberHandlers } from './member-api.ts';
 import { isTusPath, MemberUploads } from './member-uploads.ts';
+import type { PackageRoutes } from './package-routes.ts';
 
 /** The page sees a finished download once or twice. */
 const FINISHED_MS = 2_500;
@@ -37,12 +40,15 @@ export class MemberRoutes {
   readonly #questions = new Slots(AT_ONCE.questions);
   readonly #uploads: MemberUploads;
   readonly #logins: Logins;
+  readonly #packages: PackageRoutes;
   readonly #withoutSession: ReadonlyMap<string, (exchange: Exchange) => Promise<object>> = new Map([
     ['POST /api/login', (exchange: Exchange) => this.#logins.logIn(exchange)],
     ['POST /api/ask/open_invitation', (exchange: Exchange) => this.#logins.openInvitation(exchange)],
+    ['GET /api/packages', (exchange: Exchange) => this.#packages.offers(exchange)],
   ]);
   readonly #routes: ReadonlyMap<string, Route> = new Map<string, Route>([
     ['GET /api/session', async (_, browser) => this.#sessionOf(browser)],
+    ['GET /api/server-code', async (_, { client }) => ({ code: encodeServerCode(ownCluster(client)) })],
     ['POST /api/logout', (exchange, browser) => this.#logins.logOut(exchange, browser)],
     ['POST /api/ask/join', (exchange, browser) => this.#logins.join(exchange, browser)],
     ['POST /api/ask/change_password', (exchange, browser) => this.#logins.changePassword(exchange, browser)],
@@ -55,7 +61,8 @@ export class MemberRoutes {
     ['PUT /api/upload', (exchange, browser) => this.#uploads.put(exchange, browser)],
   ]);
 
-  constructor(context: RouteContext) {
+  constructor(context: RouteContext, packages: PackageRoutes) {
+    this.#packages = packages;
     this.#context = context;
     this.#logins = new Logins(context);
     this.#uploads = new MemberUploads(context);

@@ -5,6 +5,7 @@
 //   /healthz         the process lives              /d/<secret>/…    its bytes, uploads
 //   /api/…           the page's questions and       /f/<secret>/…    one version's bytes
 //                    transfers   member-routes.ts   /dav/…           WebDAV              ../dav/routes.ts
+//   /get/…           installers  package-routes.ts
 
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -18,6 +19,7 @@ import { Guard } from './guard.ts';
 import { AT_ONCE, Slots } from './limits.ts';
 import { LinkRoutes } from './link-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
+import { PackageRoutes } from './package-routes.ts';
 
 // A link's address is its secret.
 const HEADERS = { ...pageHeaders({ hasForms: true }), 'x-robots-tag': 'noindex, nofollow' };
@@ -35,7 +37,8 @@ export function makeRouter(
   const headers = new Map(Object.entries({ ...HEADERS, ...hsts }));
   const files = loadPage(readPage());
   const requests = new Slots(AT_ONCE.requests);
-  const members = new MemberRoutes(context);
+  const packages = new PackageRoutes(context);
+  const members = new MemberRoutes(context, packages);
   const links = new LinkRoutes(context);
   const dav = makeDav(context);
 
@@ -47,6 +50,7 @@ export function makeRouter(
     }
     if (path.startsWith('/api/')) return await members.serve(exchange);
     if (/^\/[sdf]\//.test(path)) return await links.serve(exchange);
+    if (/^\/get(\/|$)/.test(path)) return await packages.serve(exchange);
     if (/^\/dav(\/|$)/.test(path) || (path === '/' && ['OPTIONS', 'PROPFIND'].includes(request.method!)))
       return await dav.serve(exchange);
     const file = files.get(path);

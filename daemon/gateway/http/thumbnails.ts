@@ -61,7 +61,7 @@ export class ThumbnailRoutes {
 }
 
 interface Wanted {
-  readonly by: Downloader;
+  readonly by: Downloader<'link' | 'member'>;
   readonly from: TreeChoice;
   readonly node: TreeNode;
 }

@@ -10,6 +10,7 @@ import { type Address, printable } from '../../../codec/ids.ts';
 import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
 import { parsePort } from '../../../codec/service/monitor.ts';
 import { loadSettings } from '../../../codec/service/settings.ts';
+import { IS_SUPERVISED } from '../../../codec/service/supervised.ts';
 import { knownTrackers, stateDir } from '../../../codec/system/places.ts';
 import { joinUnits, parseCacheSize, parseRoom } from '../../../codec/text/typed-size.ts';
 import { readLastStart } from '../../process/last-start.ts';
@@ -26,6 +27,8 @@ export interface GatewayArguments {
   readonly tls: { readonly certFile: string; readonly keyFile: string } | null;
   readonly acme: AcmeArguments | null;
   readonly proxies: readonly Network[];
+  /** `isTyped`: a person has just named the directory, so a fault in it is an error instead of a warning. */
+  readonly packages: { readonly path: string; readonly isTyped: boolean } | null;
   readonly trackerInfoFile: string;
   readonly clusterKeyFile: string | null;
   readonly dataDir: string;
@@ -63,6 +66,8 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   const stranded = strandedOf(flags);
   const trackerInfoFile = settings.get('tracker-info') ?? (atLogin === false || stranded ? '' : usualTrackerInfo(env));
   const told = NAMES.filter((name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)));
+  const packages = settings.get('packages');
+  const isTyped = settings.from('packages') === 'flag' && !flags.unattended && !IS_SUPERVISED;
   return {
     listen: settings.read('listen', parseAddress),
     peerListen: settings.read('peer-listen', parseAddress),
@@ -70,6 +75,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     tls: certFile && keyFile ? { certFile, keyFile } : null,
     acme,
     proxies: settings.read('trust-proxy', parseProxies) ?? [],
+    packages: packages === undefined ? null : { path: packages, isTyped },
     trackerInfoFile,
     clusterKeyFile: settings.get('cluster-key') ?? null,
     dataDir: settings.get('data-dir') ?? defaultDataDir(env),
@@ -86,6 +92,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
       ...told.flatMap((name) =>
         isSwitch(name) ? `--${settings.isOn(name) ? '' : 'no-'}${name}` : [`--${name}`, settings.get(name)!],
       ),
+      ...(told.includes('packages') ? ['--unattended'] : []),
     ],
   };
 }
@@ -129,10 +136,16 @@ function parse(argv: readonly string[]): Record<string, string | boolean | undef
     name,
     { type: 'string' },
   ]);
-  const switches = [...NAMES.filter(isSwitch), 'json', 'at-login', 'stranded', 'quiet', 'full', 'input'].map((name) => [
-    name,
-    { type: 'boolean' },
-  ]);
+  const switches = [
+    ...NAMES.filter(isSwitch),
+    'json',
+    'at-login',
+    'stranded',
+    'unattended',
+    'quiet',
+    'full',
+    'input',
+  ].map((name) => [name, { type: 'boolean' }]);
   const repeated = { type: 'string', multiple: true } as const;
   try {
     const { values } = parseArgs({

@@ -96,6 +96,10 @@ testOrSkip(
           await page.getByLabel('Password').fill('a password');
           await isAccessible(page);
           await page.getByRole('button', { name: 'Create account' }).click();
+          await page.getByLabel('whenever I log in').uncheck();
+          await page.getByRole('button', { name: 'Continue' }).click();
+          await page.getByText('After a restart, nothing syncs').waitFor();
+          await page.getByRole('button', { name: 'Done' }).click();
           await isAccessible(page);
           await page.getByRole('button', { name: 'Ask to join' }).click();
           await page.getByText('Waiting for ann').waitFor();
@@ -120,6 +124,9 @@ testOrSkip(
           await page.getByLabel('Name').fill('emil');
           await page.getByLabel('Password').fill('a password');
           await page.getByRole('button', { name: 'Join' }).click();
+          await page.getByRole('button', { name: 'Continue without a folder' }).click();
+          await page.getByLabel('whenever I log in').uncheck();
+          for (const name of ['Continue', 'Done']) await page.getByRole('button', { name }).click();
           await page.getByRole('heading', { name: 'lab' }).waitFor();
 
           const { origin } = new URL(url);

@@ -1,36 +1,82 @@
-// The steps after a new installation has joined a group: choose its folder, and start at login.
-import { signal } from '@preact/signals';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+// The set-up after a login on a computer that has no folder yet: choose a folder, and start at login.
+import { effect, signal } from '@preact/signals';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { AtLogin } from '../../answers.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
-import { computer } from '../state/store.ts';
+import { Loading } from '../state/live.tsx';
+import { computer, go, groups, groupsProblem, refreshDaemon, refreshGroups } from '../state/store.ts';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { type FirstSyncPlan, planFirstSync } from './team-folder.tsx';
 
-/** null: no first run is under way. `groupId` is null until the user has joined a group. */
-export const firstRun = signal<{
-  step: 'join' | 'folder' | 'login' | 'done';
-  groupId: string | null;
-  note?: string;
-} | null>(null);
+export const NOT_AT_LOGIN = 'After a restart, nothing syncs until you open mini-torrent.';
+/** Holds the unfinished step, so that closing the tab does not skip starting at login. */
+const STORAGE_KEY = 'mini-torrent set-up';
 
-export function FirstRunStep() {
-  const { step, groupId, note } = firstRun.value!;
-  if (step === 'folder') return <FolderStep groupId={groupId!} />;
-  if (step === 'login') return <LoginStep groupId={groupId} />;
-  return (
-    <Step key="done" title="You are set up" action="Done" onSubmit={async () => (firstRun.value = null)}>
-      <p>{note ?? 'mini-torrent keeps running when you close this page.'}</p>
-    </Step>
-  );
+interface FirstRun {
+  /** `entering` keeps the welcome on the screen while a login is under way. */
+  readonly step: 'entering' | 'folder' | 'at-login' | 'done';
+  /** The invitation's group. */
+  readonly groupId?: string | null;
+  readonly folder?: string;
+  readonly warning?: string | null;
 }
 
-function FolderStep({ groupId }: { groupId: string }) {
+/** null: no set-up is under way. */
+export const firstRun = signal<FirstRun | null>(null);
+
+/** Resumes an unfinished set-up. */
+export function followFirstRun(): void {
+  const stored = localStorage.getItem(STORAGE_KEY);
+  if (stored === 'folder' || stored === 'at-login') firstRun.value = { step: stored };
+  effect(() => localStorage.setItem(STORAGE_KEY, firstRun.value?.step ?? ''));
+}
+
+/** Runs a login, and begins the set-up unless the user has a folder here. @param logIn returns the group that it has joined. */
+export async function logInAndSetUp(logIn: () => Promise<string | null>): Promise<void> {
+  let next: FirstRun | null = null;
+  firstRun.value = { step: 'entering' };
+  try {
+    const groupId = await logIn();
+    const roots = await ask('list_folder_roots', {}).catch(() => null);
+    if (!roots?.folders.length) next = { step: 'folder', groupId };
+    await refreshDaemon();
+    await refreshGroups();
+    forgetErrors(null);
+    if (groupId !== null) go('group', groupId);
+  } finally {
+    firstRun.value = next;
+  }
+}
+
+function advance(change: FirstRun): void {
+  firstRun.value = { ...firstRun.value, ...change };
+}
+
+export function FirstRunStep() {
+  const { step, folder, warning } = firstRun.value!;
+  if (step === 'done') {
+    return (
+      <Step key="done" title="You are set up" action="Done" onSubmit={async () => (firstRun.value = null)}>
+        {folder && <p>Your team’s files appear in {folder}.</p>}
+        <p>mini-torrent keeps running when you close this page.</p>
+        {warning && <p>{warning}</p>}
+      </Step>
+    );
+  }
+  if (step === 'at-login') return <AtLoginStep />;
+  if (groups.value === null) return <Loading problem={groupsProblem.value} />;
+  const own = groups.value.filter(({ standing }) => standing === 'owner' || standing === 'member');
+  return own.length === 0 ? <AtLoginStep /> : <FolderStep groupIds={own.map(({ group_id }) => group_id)} />;
+}
+
+function FolderStep({ groupIds }: { groupIds: readonly string[] }) {
   const home = computer.value?.home ?? '';
-  const [path, setPath] = useState(`${home}${home.includes('\\') ? '\\' : '/'}${groupId}`);
+  const [groupId, setGroupId] = useState(firstRun.value?.groupId ?? groupIds[0]!);
+  const [typed, setPath] = useState<string | null>(null);
+  const path = typed ?? `${home}${home.includes('\\') ? '\\' : '/'}${groupId}`;
   /** Set once the user has been shown its warning. */
   const [shown, setShown] = useState<FirstSyncPlan | null>(null);
-  const next = () => (firstRun.value = { step: 'login', groupId });
   const sync = async () => {
     if (path.replace(/[\\/]+$/, '').length <= home.length && home.startsWith(path.replace(/[\\/]+$/, ''))) {
       const suggestion = 'Choose a folder inside it.';
@@ -43,10 +89,27 @@ function FolderStep({ groupId }: { groupId: string }) {
     const plan = shown ?? (await planFirstSync(groupId, path));
     if (shown === null && plan.warning !== null) return setShown(plan);
     await ask('sync', { group_id: groupId, path, selection: plan.selection, paused: null });
-    next();
+    go('group', groupId);
+    advance({ step: 'at-login', folder: path });
   };
   return (
     <Step title="Choose the folder" action={shown === null ? 'Continue' : 'Sync it'} onSubmit={sync}>
+      {groupIds.length > 1 && (
+        <label>
+          Group (you can add the others later)
+          <select
+            value={groupId}
+            onChange={({ currentTarget }) => {
+              setGroupId(currentTarget.value);
+              setShown(null);
+            }}
+          >
+            {groupIds.map((id) => (
+              <option key={id}>{id}</option>
+            ))}
+          </select>
+        </label>
+      )}
       <label>
         Folder for {groupId}
         <input
@@ -62,19 +125,25 @@ function FolderStep({ groupId }: { groupId: string }) {
       <p role="status">
         {shown?.warning ?? `The files of ${groupId} appear here, and what you put here goes to everybody.`}
       </p>
-      <button type="button" class="link" onClick={next}>
+      <button type="button" class="link" onClick={() => advance({ step: 'at-login' })}>
         Continue without a folder
       </button>
     </Step>
   );
 }
 
-function LoginStep({ groupId }: { groupId: string | null }) {
+/** It is skipped if the program starts at login already. */
+function AtLoginStep() {
+  const [isNeeded, setIsNeeded] = useState(false);
   const [isWanted, setIsWanted] = useState(true);
-  const finish = async () => {
-    const { warning } = isWanted ? await request<{ warning: string | null }>('POST', '/at-login') : { warning: null };
-    firstRun.value = { step: 'done', groupId, ...(warning !== null && { note: warning }) };
-  };
+  useEffect(() => {
+    void request<AtLogin>('GET', '/at-login')
+      .catch(() => null)
+      .then((now) => (now?.is_on || now?.is_by_server ? advance({ step: 'done' }) : setIsNeeded(true)));
+  }, []);
+  const finish = async () =>
+    advance({ step: 'done', warning: isWanted ? (await request<AtLogin>('POST', '/at-login')).warning : NOT_AT_LOGIN });
+  if (!isNeeded) return <Loading problem={null} />;
   return (
     <Step title="Start at login" action="Continue" onSubmit={finish}>
       <label class="check">

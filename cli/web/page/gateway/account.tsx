@@ -4,6 +4,8 @@ import { Invitations } from '../people/people.tsx';
 import { useAnswer } from '../state/live.tsx';
 import { groups, userId } from '../state/store.ts';
 import { ChangePassword } from '../widgets/passwords.tsx';
+import { canRunProgram, GetProgram } from './get-program.tsx';
+import { LogOut } from './login.tsx';
 import { renewSession } from './session.ts';
 
 const ADDRESS_MS = 600_000;
@@ -18,7 +20,14 @@ export function AccountView() {
           <PublicAddress />
         </div>
         <ChangePassword around={renewSession} />
+        <LogOut />
       </header>
+      {canRunProgram && (
+        <div class="program">
+          <GetProgram code={null} />
+          <p class="quiet">Have your team’s files in a folder on this computer, also when you are offline.</p>
+        </div>
+      )}
       <Computers groupId={null}>
         <p class="quiet">Have you lost a computer or a phone? Forget it here, then change your password.</p>
       </Computers>

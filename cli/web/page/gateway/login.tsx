@@ -7,6 +7,7 @@ import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
 import { PasswordField } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import { canRunProgram, GetProgram } from './get-program.tsx';
 import { type Invitation, invitation } from './invitation.ts';
 import { refreshSession } from './session.ts';
 
@@ -19,6 +20,8 @@ export function Login() {
   const host = invitation.value?.host;
   const opened = host?.is_over ? null : invitation.value;
   const code = opened?.code ?? typed;
+  // A code that is used up still leads the program to the server, where its user logs in.
+  const programCode = canRunProgram ? (invitation.value?.code ?? null) : null;
   const isJoining = code !== null;
   const { isBusy, submit } = useSubmit(async () => {
     forgetErrors(null);
@@ -37,6 +40,12 @@ export function Login() {
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>{opened ? titleOf(opened) : isJoining ? 'Join a group' : 'Your team’s files'}</h1>
       {host?.is_over && <p class="problem">{OVER} If you have used it, log in.</p>}
+      {programCode !== null && (
+        <div class="choice">
+          <GetProgram code={programCode} class="wide" />
+          <p class="quiet">Install mini-torrent, and have the files in a folder.</p>
+        </div>
+      )}
       <form onSubmit={submit}>
         {isJoining && !opened && (
           <label>
@@ -51,6 +60,7 @@ export function Login() {
             />
           </label>
         )}
+        {programCode !== null && <h2>Or use the files in this browser</h2>}
         {isJoining && <p>Choose a name and a password, or give those that you have.</p>}
         <NameField text="User name" autocomplete="username" value={name} onInput={setName} />
         <PasswordField text="Password" value={password} onInput={setPassword} isNew={isJoining} />
@@ -120,7 +130,7 @@ async function logOut(): Promise<void> {
 
 export function LogOut() {
   return (
-    <button type="button" class="link" onClick={logOut}>
+    <button type="button" class="quiet-button" onClick={logOut}>
       Log out
     </button>
   );

@@ -4,20 +4,24 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { isShortPassword } from '../../../../codec/text/new-password.ts';
 import { isGateway } from '../api/mode.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
-import { firstRun } from '../folder/first-run.tsx';
+import { logInAndSetUp } from '../folder/first-run.tsx';
 import { go, refreshDaemon, refreshGroups, userId } from '../state/store.ts';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
 import { PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
-const OVER = {
-  code: 'INVALID_INVITATION',
-  message: 'This invitation has expired or was used up',
-  suggestion: 'Ask for a new one. If you have an account already, log in with it.',
-};
+const OVER =
+  'This invitation has expired or was used up. If you have an account, log in. If not, ask for a new invitation.';
+const SERVER_CODE = 'Use the same name and password as in the browser.';
 
-export function JoinForm({ onJoined, isFirstRun = false }: { onJoined?: () => void; isFirstRun?: boolean }) {
+interface JoinFormProps {
+  readonly onJoined?: () => void;
+  /** The code admits nobody, but the daemon now knows its server. */
+  readonly onLoginNeeded?: (why: string) => void;
+}
+
+export function JoinForm({ onJoined, onLoginNeeded }: JoinFormProps) {
   const [code, setCode] = useState('');
   const [name, setName] = useState('');
   const [password, setPassword] = useState('');
@@ -37,24 +41,28 @@ export function JoinForm({ onJoined, isFirstRun = false }: { onJoined?: () => vo
       return ask('open_invitation', { code });
     }
   };
+  const examine = async () => {
+    const opened = await open().catch((error: unknown) => {
+      if (error instanceof AnswerError && error.code === 'INVALID_INVITATION') return null;
+      throw error;
+    });
+    // This throws for a mistyped code, which has the same error code as one that the trackers do not know.
+    const read = opened
+      ? null
+      : await request<{ is_server_code: boolean }>('POST', '/read-code', { body: JSON.stringify({ code }) });
+    forgetErrors(null);
+    if (opened && !opened.is_over) setHost(opened);
+    else onLoginNeeded?.(read?.is_server_code ? SERVER_CODE : OVER);
+  };
+  const enter = async () => {
+    if (isShortPassword(password) && (await ask('find_user', { user_id: name })).user_id === null)
+      requireNewPassword(password);
+    await logInAndSetUp(async () => (await ask('join', { code, user: { user_id: name, password } })).group_id);
+  };
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
-      if (isNew && host === null) {
-        const opened = await open();
-        // Fail before the user is asked for a name and a password.
-        if (opened.is_over) throw new AnswerError(OVER);
-        return setHost(opened);
-      }
-      if (isNew && isShortPassword(password) && (await ask('find_user', { user_id: name })).user_id === null)
-        requireNewPassword(password);
-      // The page must not leave the welcome as soon as the daemon reports the login.
-      if (isFirstRun) firstRun.value = { step: 'join', groupId: null };
-      const joined = await ask('join', { code, user: isNew ? { user_id: name, password } : null }).catch((error) => {
-        firstRun.value = null;
-        throw error;
-      });
-      if (isFirstRun)
-        firstRun.value = { step: joined.group_id === null ? 'login' : 'folder', groupId: joined.group_id };
+      if (isNew) return await (host === null ? examine() : enter());
+      const joined = await ask('join', { code, user: null });
       if (!isGateway) await refreshDaemon();
       await refreshGroups();
       forgetErrors(null);
@@ -69,10 +77,13 @@ export function JoinForm({ onJoined, isFirstRun = false }: { onJoined?: () => vo
         <textarea
           required
           rows={3}
-          placeholder="mt1…"
+          placeholder="Paste the code or the address of your invitation"
           spellcheck={false}
           value={code}
-          onInput={({ currentTarget }) => setCode(currentTarget.value)}
+          onInput={({ currentTarget }) => {
+            setCode(currentTarget.value);
+            setHost(null);
+          }}
           onKeyDown={(event) => {
             if (event.key !== 'Enter' || event.shiftKey) return;
             event.preventDefault();

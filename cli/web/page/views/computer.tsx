@@ -8,7 +8,7 @@ import { withoutCommands } from '../api/words.ts';
 import { LocalFolders } from '../folder/local-folders.tsx';
 import { Computers } from '../people/computers.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
-import { refreshDaemon, status, userId } from '../state/store.ts';
+import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { sharePath } from '../transfers/share.tsx';
 import { Chooser } from '../widgets/chooser.tsx';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
@@ -16,6 +16,7 @@ import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ChangePassword } from '../widgets/passwords.tsx';
 import { Some } from '../widgets/some.tsx';
+import { AtLoginSwitch } from './program.tsx';
 
 const SHARES_MS = 3_000;
 const GATEWAY_MS = 30_000;
@@ -41,6 +42,7 @@ export function ComputerView() {
         <div>
           <h1>This computer</h1>
           <p class="quiet">Logged in as {userId.value}</p>
+          {computer.value && <p class="quiet">mini-torrent {computer.value.version}</p>}
           {gatewayUrl && (
             <p class="quiet">
               On a phone or another browser:{' '}
@@ -67,6 +69,7 @@ export function ComputerView() {
         <Fact text="Fetched since the start" value={formatSize(status.value?.bytes_downloaded ?? 0)} />
         {onlyHere > 0 && <Fact text="Only on this computer" value={plural(onlyHere, 'file')} />}
       </div>
+      <AtLoginSwitch />
       <Limits />
       <LocalFolders />
       <Shares />

@@ -1,11 +1,11 @@
 // The view for a user who is not logged in: join with a code, log in, or create an account.
 
-import { useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { AnswerError, ask, request } from '../api/server.ts';
-import { FirstRunStep, firstRun } from '../folder/first-run.tsx';
+import { FirstRunStep, firstRun, logInAndSetUp } from '../folder/first-run.tsx';
 import { JoinForm, UserFields } from '../people/join.tsx';
-import { refreshDaemon, refreshGroups, status } from '../state/store.ts';
-import { attempt, forgetErrors } from '../widgets/notices.tsx';
+import { refreshDaemon, status, userId } from '../state/store.ts';
+import { attempt } from '../widgets/notices.tsx';
 import { requireNewPassword } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
@@ -14,13 +14,15 @@ const TITLES: Record<Way, string> = { join: 'Join a group', login: 'Log in', cre
 
 export function Welcome() {
   // Without a daemon only a code helps: it tells where the trackers are.
-  const [isFirstRun] = useState(status.value === null);
-  const [way, setWay] = useState<Way>(isFirstRun ? 'join' : 'login');
+  const [{ way, note }, setChoice] = useState<{ way: Way; note?: string }>({
+    way: status.value === null ? 'join' : 'login',
+  });
+  const setWay = (chosen: Way) => setChoice({ way: chosen });
   const start = async () => {
     if (await attempt(() => request('POST', '/start'))) setWay('login');
     await refreshDaemon();
   };
-  if (firstRun.value !== null && firstRun.value.step !== 'join') {
+  if (userId.value !== null && firstRun.value !== null && firstRun.value.step !== 'entering') {
     return (
       <section class="welcome">
         <img src="/icon.svg" alt="" width="56" height="56" />
@@ -33,7 +35,12 @@ export function Welcome() {
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>{TITLES[way]}</h1>
-      {way === 'join' ? <JoinForm isFirstRun={isFirstRun} /> : <EnterForm isNew={way === 'create'} />}
+      {note && <p>{note}</p>}
+      {way === 'join' ? (
+        <JoinForm onLoginNeeded={(why) => setChoice({ way: 'login', note: why })} />
+      ) : (
+        <EnterForm isNew={way === 'create'} />
+      )}
       <nav aria-label="Other ways">
         {way !== 'join' && <WayButton text="I have an invitation code" onClick={() => setWay('join')} />}
         {!hasDaemon && <WayButton text="I have used mini-torrent on this computer before" onClick={start} />}
@@ -57,23 +64,22 @@ function EnterForm({ isNew }: { isNew: boolean }) {
   const [password, setPassword] = useState('');
   /** The account that an earlier attempt created before its login failed. */
   const made = useRef('');
+  const form = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => form.current?.querySelector('input')?.focus(), []);
   const { isBusy, submit } = useSubmit(async () => {
     const user = { user_id: name, password };
-    const isIn = await attempt(async () => {
+    await attempt(async () => {
       if (isNew && made.current !== name) {
         requireNewPassword(password);
         await refuseSimilarName(name);
         await ask('create_user', user);
       }
       made.current = name;
-      await ask('login', user);
+      await logInAndSetUp(() => ask('login', user).then(() => null));
     });
-    if (isIn) forgetErrors(null);
-    await refreshDaemon();
-    await refreshGroups();
   });
   return (
-    <form onSubmit={submit}>
+    <form ref={form} onSubmit={submit}>
       <UserFields {...{ name, setName, password, setPassword, isNew }} />
       <button type="submit" disabled={isBusy}>
         {isNew ? 'Create account' : 'Log in'}

@@ -1,0 +1,33 @@
+// HTML templates for the pages that the gateway renders itself.
+import { maskBidi } from '../../../codec/text/bidi.ts';
+
+/** Text that is markup. Every other value in a template is escaped. */
+export class Markup {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+type Value = Markup | readonly Markup[] | string | number | false | null;
+
+export function html(parts: TemplateStringsArray, ...values: readonly Value[]): Markup {
+  const textOf = (value: Value): string => {
+    if (value instanceof Markup) return value.text;
+    if (value === false || value === null) return '';
+    if (typeof value === 'object') return value.map(textOf).join('');
+    return maskBidi(String(value)).replaceAll(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
+  };
+  return new Markup(parts.reduce((text, part, at) => text + textOf(values[at - 1]!) + part));
+}
+
+export function page(title: string, body: Markup): Markup {
+  // cli/web/page/gateway/link-page.ts opens the viewer for these anchors.
+  const script = body.text.includes(' data-view="') && html`<script type="module" src="/visit.js"></script>`;
+  return html`<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark"><title>${title}</title>
+<link rel="icon" href="/icon.svg" type="image/svg+xml"><link rel="stylesheet" href="/page.css">${script}</head>
+<body><main class="visit">${body}</main></body></html>
+`;
+}
