@@ -136,6 +136,8 @@ async function patch<D>(call: Call<D>, id: string, signal: AbortSignal): Promise
 }
 
 async function receive<D>(call: Call<D>, staged: Staged, signal: AbortSignal, isChecked: boolean): Promise<void> {
+  // A creation without bytes needs no file and no flush. If a power cut takes its row, the client creates the upload again.
+  if (contentLengthOf(call.exchange) === 0 && staged.offset_bytes < staged.size_bytes) return;
   async function* body(): AsyncGenerator<Buffer> {
     let leftBytes = staged.size_bytes - staged.offset_bytes;
     for await (const chunk of bodyOf(call.exchange)) {

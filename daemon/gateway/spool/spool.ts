@@ -20,7 +20,9 @@ import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { ContentKey, Holder, LocalCopy } from '../../copies/holder.ts';
 import { FileHasher } from '../../disk/hash.ts';
 import { HashPool } from '../../disk/hash-pool.ts';
+import { type PieceIo, pieceIoFor } from '../../disk/piece-io.ts';
 import { type DestroyReason, reserveOf } from '../../folder/core/retention.ts';
+import { prepared } from '../../store/prepared.ts';
 import { type Sqlite, syncStore, withoutFsync } from '../../store/store.ts';
 import { isDiskFull } from '../../system/disk-error.ts';
 import { type FileIdentity, identityOf } from '../../system/file-identity.ts';
@@ -31,6 +33,7 @@ import { diskFull, FILE_BYTES_MIN, full, STEP_BYTES, UNSYNCED_SHARE, unsyncedFul
 import { type Sender, type Staged, Staging } from './staging.ts';
 import { type Registrar, takeRequest } from './stored-requests.ts';
 import { SyncedGroups } from './synced-groups.ts';
+import { UploadWriter } from './upload-writer.ts';
 
 const COLUMNS = 'id, user_id, group_id, path, hash, size_bytes, stored_at, is_published';
 
@@ -71,6 +74,13 @@ export interface Publishing {
   readonly signal: AbortSignal;
 }
 
+interface Active {
+  readonly userId: string;
+  readonly groupId: string;
+  reservedBytes: number;
+  writtenBytes: number;
+}
+
 export class Spool implements Holder {
   readonly sizeBytesMax: number;
   readonly staging: Staging;
@@ -80,15 +90,13 @@ export class Spool implements Holder {
   readonly #db: Sqlite;
   readonly #directory: string;
   readonly #log: Logger;
+  readonly #io: Promise<PieceIo>;
   readonly #pool = new HashPool();
   readonly #earlyHashes = new EarlyHashes(new FileHasher(this.#pool, 1));
   /** By group. */
   readonly #storedBytes: Map<string, number>;
   /** The uploads that are under way. */
-  readonly #active = new Map<
-    string,
-    { readonly userId: string; readonly groupId: string; reservedBytes: number; writtenBytes: number }
-  >();
+  readonly #active = new Map<string, Active>();
   /** While the drain gives contents up, nothing is published. */
   #draining: Promise<unknown> = Promise.resolve();
 
@@ -102,11 +110,12 @@ export class Spool implements Holder {
     syncDirectorySync(join(directory, '..'));
     // Files are served through no symbolic link, and systemd makes the state directory of a dynamic user one.
     this.#directory = realpathSync.native(directory);
+    this.#io = pieceIoFor(this.#directory);
     const totals = db.prepare('SELECT group_id, total(max(size_bytes, ?)) FROM uploads GROUP BY group_id');
     this.#storedBytes = new Map(totals.raw().all(FILE_BYTES_MIN) as [string, number][]);
     this.fileCount = db.prepare('SELECT count(*) FROM uploads').pluck().get() as number;
     this.staging = new Staging({
-      ...{ db, directory: this.#directory, hashes: this.#earlyHashes },
+      ...{ db, directory: this.#directory, hashes: this.#earlyHashes, io: this.#io },
       makeRoom: (sizeBytes, file) => this.#makeRoom(sizeBytes, file, file.group_id),
       onReceived: (bytes) => (this.receivedBytes += bytes),
     });
@@ -191,24 +200,11 @@ export class Spool implements Holder {
     const temporary = join(this.#directory, 'incoming', id);
     const active = { userId, groupId, reservedBytes: Math.max(sizeBytes ?? 0, FILE_BYTES_MIN), writtenBytes: 0 };
     this.#active.set(id, active);
-    let file: FileHandle | undefined;
     let upload: Upload | undefined;
     let mayBePublished = false;
     try {
-      file = await open(temporary, 'wx+', 0o600);
-      for await (const chunk of incoming.body()) {
-        const lacking = active.writtenBytes + chunk.length - active.reservedBytes;
-        if (lacking > 0) {
-          this.#makeRoom(Math.max(lacking, STEP_BYTES), sender, groupId);
-          active.reservedBytes += Math.max(lacking, STEP_BYTES);
-        }
-        await file.writeFile(chunk);
-        active.writtenBytes += chunk.length;
-        this.receivedBytes += chunk.length;
-      }
+      const manifest = await this.#receive(incoming, { id, path: temporary });
       const size = active.writtenBytes;
-      const [manifest] = await Promise.all([this.#manifestOf(id, file, size, signal), file.sync()]);
-      await file.close();
       upload = this.#insert({ id, user_id: userId, group_id: groupId, path, size_bytes: size }, manifest);
       this.#count(upload, 1);
       active.reservedBytes = active.writtenBytes = 0;
@@ -224,13 +220,39 @@ export class Spool implements Holder {
       this.markPublished(upload);
       return size;
     } catch (error) {
-      await file?.close();
+      this.#earlyHashes.forget(id);
       await rm(temporary, { force: true });
       if (upload && !mayBePublished) await this.destroy(upload, 'refused');
       throw isDiskFull(error) ? diskFull() : error;
     } finally {
       this.#active.delete(id);
     }
+  }
+
+  /** Writes an active upload's body to a new file, durably. @returns its manifest. */
+  async #receive(incoming: Incoming, { id, path }: { id: string; path: string }): Promise<Uint8Array<ArrayBuffer>> {
+    const { groupId, sizeBytes, signal, sender } = incoming;
+    const active = this.#active.get(id)!;
+    await using file = await open(path, 'wx+', 0o600);
+    let isFirst = true;
+    const flushTo = async (offsetBytes: number): Promise<void> => {
+      await file.sync();
+      if (sizeBytes !== null) this.#earlyHashes.onFlushed(id, { path, sizeBytes, offsetBytes, isFirst });
+      isFirst = false;
+    };
+    await using writer = new UploadWriter({ file, io: await this.#io, offsetBytes: 0, flushTo });
+    for await (const chunk of incoming.body()) {
+      const lacking = active.writtenBytes + chunk.length - active.reservedBytes;
+      if (lacking > 0) {
+        this.#makeRoom(Math.max(lacking, STEP_BYTES), sender, groupId);
+        active.reservedBytes += Math.max(lacking, STEP_BYTES);
+      }
+      await writer.write(chunk);
+      active.writtenBytes += chunk.length;
+      this.receivedBytes += chunk.length;
+    }
+    await writer.flush();
+    return await this.#manifestOf(id, file, active.writtenBytes, signal);
   }
 
   /**
@@ -281,7 +303,7 @@ export class Spool implements Holder {
   }
 
   async #sendAgain(staged: Staged, { publish }: Publishing): Promise<void> {
-    const row = this.#db.prepare(`SELECT ${COLUMNS}, manifest FROM uploads WHERE id = ?`).get(staged.id);
+    const row = prepared(this.#db, `SELECT ${COLUMNS}, manifest FROM uploads WHERE id = ?`).get(staged.id);
     const upload = row as Upload & { manifest: Buffer };
     await this.#draining;
     try {
@@ -305,7 +327,7 @@ export class Spool implements Holder {
         request: null,
         ...(state === 'published' && { touched_at: Date.now() }),
       });
-      this.#db.prepare(`${sql} WHERE id = ?`).run(upload.id);
+      prepared(this.#db, `${sql} WHERE id = ?`).run(upload.id);
     });
     if (state === 'open') this.#count(upload, -1);
   }
@@ -336,13 +358,14 @@ export class Spool implements Holder {
   /** A page of the uploads, by group and content. */
   list(after: Upload | undefined, limit: number): Upload[] {
     const sql = `SELECT ${COLUMNS} FROM uploads WHERE (group_id, hash, id) > (?, ?, ?) ORDER BY group_id, hash, id LIMIT ?`;
-    return this.#db.prepare(sql).all(after?.group_id ?? '', after?.hash ?? '', after?.id ?? '', limit) as Upload[];
+    return prepared(this.#db, sql).all(after?.group_id ?? '', after?.hash ?? '', after?.id ?? '', limit) as Upload[];
   }
 
   withContent(groupId: string, hash: string): Upload[] {
-    return this.#db
-      .prepare(`SELECT ${COLUMNS} FROM uploads WHERE group_id = ? AND hash = ?`)
-      .all(groupId, hash) as Upload[];
+    return prepared(this.#db, `SELECT ${COLUMNS} FROM uploads WHERE group_id = ? AND hash = ?`).all(
+      groupId,
+      hash,
+    ) as Upload[];
   }
 
   /** The drain leaves it alone. One whose outcome is unknown may be sent again, and then needs its file. */
@@ -356,13 +379,13 @@ export class Spool implements Holder {
 
   hasAnyOf(userId: string): boolean {
     const isActive = [...this.#active.values()].some((one) => one.userId === userId);
-    return isActive || this.#db.prepare('SELECT 1 FROM uploads WHERE user_id = ? LIMIT 1').get(userId) !== undefined;
+    return isActive || prepared(this.#db, 'SELECT 1 FROM uploads WHERE user_id = ? LIMIT 1').get(userId) !== undefined;
   }
 
   /** The drain repeats it if it is lost. */
   markPublished({ id }: Pick<Upload, 'id'>): void {
     try {
-      withoutFsync(this.#db, () => this.#db.prepare('UPDATE uploads SET is_published = 1 WHERE id = ?').run(id));
+      withoutFsync(this.#db, () => prepared(this.#db, 'UPDATE uploads SET is_published = 1 WHERE id = ?').run(id));
     } catch (error) {
       if (!isDiskFull(error)) throw error;
     }
@@ -370,7 +393,7 @@ export class Spool implements Holder {
 
   /** The trackers list it under this user's spool now. The drain repeats it if it is lost. */
   passTo({ id }: Upload, userId: string): void {
-    withoutFsync(this.#db, () => this.#db.prepare('UPDATE uploads SET user_id = ? WHERE id = ?').run(userId, id));
+    withoutFsync(this.#db, () => prepared(this.#db, 'UPDATE uploads SET user_id = ? WHERE id = ?').run(userId, id));
   }
 
   fileOf({ id }: Upload): string {
@@ -388,7 +411,7 @@ export class Spool implements Holder {
   async destroy(upload: Upload, reason: DestroyReason | 'refused' | 'missing'): Promise<void> {
     await rm(join(this.#directory, upload.id), { force: true });
     const { changes } = withoutFsync(this.#db, () =>
-      this.#db.prepare('DELETE FROM uploads WHERE id = ?').run(upload.id),
+      prepared(this.#db, 'DELETE FROM uploads WHERE id = ?').run(upload.id),
     );
     if (changes > 0) this.#count(upload, -1);
     this.#log.debug({ group: upload.group_id, upload: upload.id, reason }, 'an upload left the spool');
@@ -427,7 +450,7 @@ export class Spool implements Holder {
   #insert(file: Omit<Upload, 'hash' | 'stored_at' | 'is_published'>, manifest: Uint8Array, is_published = 0): Upload {
     const upload = { ...file, hash: hexOf(manifestHash(manifest)), stored_at: Date.now(), is_published };
     const values = `${COLUMNS}, manifest`.replaceAll(/\w+/g, '@$&');
-    this.#db.prepare(`INSERT INTO uploads (${COLUMNS}, manifest) VALUES (${values})`).run({ ...upload, manifest });
+    prepared(this.#db, `INSERT INTO uploads (${COLUMNS}, manifest) VALUES (${values})`).run({ ...upload, manifest });
     return upload;
   }
 
@@ -451,8 +474,9 @@ export class Spool implements Holder {
       const identity = this.#identityOf(upload);
       if (identity?.sizeBytes !== upload.size_bytes) continue;
       const manifest = () =>
-        (this.#db.prepare('SELECT manifest FROM uploads WHERE id = ?').pluck().get(upload.id) as Buffer | undefined) ??
-        null;
+        (prepared(this.#db, 'SELECT manifest FROM uploads WHERE id = ?').pluck().get(upload.id) as
+          | Buffer
+          | undefined) ?? null;
       yield {
         ...identity,
         path: join(root, upload.id),

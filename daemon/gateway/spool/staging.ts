@@ -13,16 +13,17 @@ import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { syncDirectory } from '../../../codec/system/durable.ts';
 import { errnoOf } from '../../../codec/system/errno.ts';
+import type { PieceIo } from '../../disk/piece-io.ts';
 import { unlessAborted } from '../../reader/read-ahead.ts';
+import { prepared } from '../../store/prepared.ts';
 import { type Sqlite, syncStore, withoutFsync } from '../../store/store.ts';
 import { isDiskFull } from '../../system/disk-error.ts';
 import type { EarlyHashes } from './early-hashes.ts';
 import { diskFull, FILE_BYTES_MIN, STEP_BYTES } from './room.ts';
+import { UploadWriter } from './upload-writer.ts';
 
 /** A staged file's life after its last progress. */
 export const STAGED_LIFE_MS = 24 * 60 * 60_000;
-/** The most that a crash loses of a long request. */
-const FLUSH_BYTES = 32 * 1024 * 1024;
 
 /** Whose file it is: a browser's, a link's visitor's, or a WebDAV client's. `disposable`: a WebDAV client's, and nothing is lost with it. */
 export interface Sender {
@@ -64,6 +65,7 @@ interface StagingParts {
   readonly db: Sqlite;
   readonly directory: string;
   readonly hashes: EarlyHashes;
+  readonly io: Promise<PieceIo>;
   /** @throws MtError DISK_FULL */
   readonly makeRoom: (sizeBytes: number, file: NewStaged) => void;
   readonly onReceived: (bytes: number) => void;
@@ -106,7 +108,7 @@ export class Staging {
   /** Who has partial uploads. */
   senders(): (Sender & Pick<Staged, 'group_id'>)[] {
     const sql = "SELECT DISTINCT kind, owner, group_id FROM staged WHERE state = 'open' AND kind IN ('member', 'link')";
-    return this.#db.prepare(sql).all() as Staged[];
+    return prepared(this.#db, sql).all() as Staged[];
   }
 
   /** The open ones, or those of one owner: what they count against the spool, and how much of their size is not on the disk yet. */
@@ -118,13 +120,13 @@ export class Staging {
   } {
     const sql = `SELECT count(*) AS count, total(size_bytes) AS sizeBytes, total(max(size_bytes, ?)) AS reservedBytes,
       total(size_bytes - offset_bytes) AS unwrittenBytes FROM staged WHERE state = 'open' AND owner = coalesce(?, owner)`;
-    return this.#db.prepare(sql).get(FILE_BYTES_MIN, owner) as never;
+    return prepared(this.#db, sql).get(FILE_BYTES_MIN, owner) as never;
   }
 
   /** What the open ones count against the spool. */
   reservedByGroup(): [groupId: string, bytes: number][] {
     const sql = "SELECT group_id, total(max(size_bytes, ?)) FROM staged WHERE state = 'open' GROUP BY group_id";
-    return this.#db.prepare(sql).raw().all(FILE_BYTES_MIN) as never;
+    return prepared(this.#db, sql).raw().all(FILE_BYTES_MIN) as never;
   }
 
   fileOf({ id }: Pick<Staged, 'id'>): string {
@@ -194,19 +196,18 @@ export class Staging {
    */
   async append(id: string, body: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {
     const [staged, held] = [this.get(id)!, this.#held.get(id)!];
-    let { size_bytes: sizeBytes, offset_bytes: writtenBytes } = staged;
+    const { offset_bytes: offsetBytes } = staged;
+    let { size_bytes: sizeBytes } = staged;
     /** null: the file's name may not be durable. */
-    let flushedBytes = writtenBytes > 0 ? writtenBytes : null;
+    let flushedBytes = offsetBytes > 0 ? offsetBytes : null;
     try {
       // The row comes first, since a file without one is never deleted.
       if (flushedBytes === null) await syncStore(this.#db);
       await using file = await open(this.fileOf(staged), constants.O_RDWR | constants.O_CREAT, 0o600);
       const { size } = await file.stat();
-      if (size < writtenBytes) throw this.lost(staged);
-      if (size > writtenBytes) await file.truncate(writtenBytes);
-      let flushing = Promise.resolve();
-      const flushNow = async (): Promise<void> => {
-        const offset_bytes = writtenBytes;
+      if (size < offsetBytes) throw this.lost(staged);
+      if (size > offsetBytes) await file.truncate(offsetBytes);
+      const flushTo = async (offset_bytes: number): Promise<void> => {
         if (offset_bytes === flushedBytes) return;
         await Promise.all([file.sync(), flushedBytes === null && syncDirectory(this.#parts.directory)]);
         if (offset_bytes > 0) this.update(id, { offset_bytes, touched_at: Date.now() });
@@ -215,29 +216,25 @@ export class Staging {
         flushedBytes = offset_bytes;
         this.#parts.hashes.onFlushed(id, flushed);
       };
-      // After a failed flush every later one fails too, since the kernel may have dropped the bytes.
-      const flush = (): Promise<void> => (flushing = flushing.then(flushNow));
-      held.flush = flush;
+      const writer = new UploadWriter({ file, io: await this.#parts.io, offsetBytes, flushTo });
+      held.flush = () => writer.flush();
       const chunks = body[Symbol.asyncIterator]();
       try {
         for (;;) {
           const { done: isOver, value: chunk } = await unlessAborted(chunks.next(), signal);
           if (isOver) break;
-          const lacking = writtenBytes + chunk.length - sizeBytes;
+          const lacking = writer.offsetBytes + chunk.length - sizeBytes;
           if (lacking > 0) {
             this.#parts.makeRoom(Math.max(lacking, STEP_BYTES), staged);
             sizeBytes += Math.max(lacking, STEP_BYTES);
             this.update(id, { size_bytes: sizeBytes });
           }
-          for (let done = 0; done < chunk.length; )
-            done += (await file.write(chunk, done, chunk.length - done, writtenBytes + done)).bytesWritten;
-          writtenBytes += chunk.length;
+          await writer.write(chunk);
           this.#parts.onReceived(chunk.length);
-          if (writtenBytes - (flushedBytes ?? 0) >= FLUSH_BYTES) await flush();
         }
       } finally {
         void chunks.return?.().catch(() => {});
-        await flush().finally(() => (held.flush = undefined));
+        await writer.flush().finally(() => (held.flush = undefined));
       }
     } catch (error) {
       throw isDiskFull(error) ? diskFull() : error;
@@ -276,10 +273,10 @@ export class Staging {
   }
 
   #select(where: string, ...values: unknown[]): Staged[] {
-    return this.#db.prepare(`SELECT * FROM staged WHERE ${where}`).all(...values) as Staged[];
+    return prepared(this.#db, `SELECT * FROM staged WHERE ${where}`).all(...values) as Staged[];
   }
 
   #run(sql: string, values: object): void {
-    withoutFsync(this.#db, () => this.#db.prepare(sql).run(values));
+    withoutFsync(this.#db, () => prepared(this.#db, sql).run(values));
   }
 }

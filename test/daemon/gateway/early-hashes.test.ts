@@ -1,4 +1,4 @@
-// A staged file is hashed while it arrives, and always gets the manifest of its bytes.
+// An upload is hashed while it arrives, and always gets the manifest of its bytes.
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -12,6 +12,7 @@ import * as assert from 'uvu/assert';
 import { hashBytes, hashedFrom } from '../../../daemon/disk/hash-bytes.ts';
 import { gatewayFiles, openDataDir } from '../../../daemon/gateway/process/data-dir.ts';
 import { Spool } from '../../../daemon/gateway/spool/spool.ts';
+import { FLUSH_BYTES } from '../../../daemon/gateway/spool/upload-writer.ts';
 import { until } from '../../harness/until.ts';
 
 const test = suite('daemon/gateway early hashes');
@@ -119,6 +120,32 @@ test('only the 32 latest uploads keep their hashes', async () => {
   }
   await upload.finishAndCheck();
   assert.is(reads.callCount(), 1 + 5);
+});
+
+/** Sends a file in one request, with `between` after the bytes that begin its first flush. */
+async function acceptLarge(between: () => Promise<unknown>) {
+  const content = randomBytes(FLUSH_BYTES + MIB);
+  const hashes: string[] = [];
+  async function* body() {
+    yield content.subarray(0, FLUSH_BYTES);
+    await between();
+    yield content.subarray(FLUSH_BYTES);
+  }
+  const publish = async (manifest: Uint8Array) => void hashes.push(hashedFrom(manifest).hash);
+  await spool.accept({ userId: 'ann', groupId: 'g', path: 'b', sizeBytes: content.length, body, publish, signal });
+  assert.equal(hashes, [hashBytes(content).hash]);
+}
+
+test('an upload in one request is hashed before it ends, and only once', async () => {
+  const reads = mock.method(handles, 'read').mock;
+  await acceptLarge(() => until('the flushed bytes are read', () => reads.callCount() === FLUSH_BYTES / MIB));
+  assert.is(reads.callCount(), FLUSH_BYTES / MIB + 1);
+});
+
+test('a flush that fails in the background fails its upload, although the next flush would succeed', async () => {
+  const flush = Promise.withResolvers<void>();
+  mock.method(handles, 'sync', () => flush.promise.then(failure), { times: 1 });
+  assert.is(await acceptLarge(async () => flush.resolve()).catch(({ code }) => code), 'EIO');
 });
 
 test.run();

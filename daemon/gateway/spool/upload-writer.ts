@@ -1,0 +1,52 @@
+// Writes a request's body to a file of the spool. It flushes in the background, so that the network and the disk work at the same time.
+import type { FileHandle } from 'node:fs/promises';
+import type { PieceIo } from '../../disk/piece-io.ts';
+
+/** A flush begins after this many new bytes, once the previous flush has ended. So a crash loses at most twice as many. */
+export const FLUSH_BYTES = 16 * 1024 * 1024;
+
+interface WriterParts {
+  readonly file: FileHandle;
+  readonly io: PieceIo;
+  /** Where the writing begins. */
+  readonly offsetBytes: number;
+  /** Makes the bytes before this offset durable. Calls never overlap. */
+  readonly flushTo: (offsetBytes: number) => Promise<void>;
+}
+
+export class UploadWriter {
+  /** The end of what is written. */
+  offsetBytes: number;
+  readonly #parts: WriterParts;
+  #flushing: Promise<void> = Promise.resolve();
+  #flushAtBytes: number;
+
+  constructor(parts: WriterParts) {
+    this.#parts = parts;
+    this.offsetBytes = parts.offsetBytes;
+    this.#flushAtBytes = parts.offsetBytes + FLUSH_BYTES;
+  }
+
+  /** @throws NodeJS.ErrnoException, also that of an earlier flush. */
+  async write(chunk: Buffer): Promise<void> {
+    const { file, io } = this.#parts;
+    for (let done = 0; done < chunk.length; )
+      done += await io.write(file.fd, chunk.subarray(done), this.offsetBytes + done);
+    this.offsetBytes += chunk.length;
+    if (this.offsetBytes < this.#flushAtBytes) return;
+    this.#flushAtBytes = this.offsetBytes + FLUSH_BYTES;
+    await this.#flushing;
+    this.flush().catch(() => {});
+  }
+
+  /** After a failed flush every later one fails too, since the kernel may have dropped the bytes. */
+  flush(): Promise<void> {
+    this.#flushing = this.#flushing.then(() => this.#parts.flushTo(this.offsetBytes));
+    return this.#flushing;
+  }
+
+  /** Waits for the flush in progress. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#flushing.catch(() => {});
+  }
+}
