@@ -27,6 +27,8 @@ export class ShareFiles {
   readonly #repairs = new Map<string, string>();
   /** Shares that a repair is writing. Their timestamps are ignored meanwhile. */
   readonly #held = new Set<string>();
+  /** Shares whose repair could not be flushed. A read may return the repaired bytes although the disk lacks them. */
+  readonly #unflushed = new Set<string>();
   /** Cached by manifest hash in hex, since decoding a manifest is slow. */
   readonly #pieceCounts = new Map<string, number>();
   readonly #manifest: (record: ShareRecord) => Uint8Array | null;
@@ -89,11 +91,20 @@ export class ShareFiles {
     this.#repairs.set(userFileKey(record.userId, record), note);
   }
 
+  isUnflushed(record: ShareRecord): boolean {
+    return this.#unflushed.has(userFileKey(record.userId, record));
+  }
+
+  setUnflushed(record: ShareRecord, isUnflushed: boolean): void {
+    this.#unflushed[isUnflushed ? 'add' : 'delete'](userFileKey(record.userId, record));
+  }
+
   forget(record: ShareRecord): void {
     const key = userFileKey(record.userId, record);
     this.#setProblem(key, null);
     this.#notes.delete(key);
     this.#repairs.delete(key);
+    this.#unflushed.delete(key);
   }
 
   pieceCount(record: ShareRecord): number {

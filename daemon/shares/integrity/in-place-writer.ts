@@ -34,6 +34,8 @@ interface OpenPlace {
 export class InPlaceWriter {
   /** Paths of the copies that hold what was overwritten. */
   readonly copies = new Set<string>();
+  /** Also writes bytes that read as correct, because an earlier write of them may not have reached the disk. */
+  writesAll = false;
   readonly #record: ShareRecord;
   /** Ascending, without gaps. */
   readonly #places: readonly Place[];
@@ -89,8 +91,9 @@ export class InPlaceWriter {
     const opened = this.#open?.number === number ? this.#open : await this.#openFile(number);
     await requireSame(opened);
     const found = await readOrEmpty(opened.handle, bytes.length, position);
-    if (found.equals(bytes)) return;
-    this.copies.add(await saveDamagedCopy(opened, this.#record.path, { position, bytes: found }));
+    const isCorrect = found.equals(bytes);
+    if (isCorrect && !this.writesAll) return;
+    if (!isCorrect) this.copies.add(await saveDamagedCopy(opened, this.#record.path, { position, bytes: found }));
     await requireSame(opened); // it may have been edited during the read
     try {
       for (let done = 0; done < bytes.length; ) {

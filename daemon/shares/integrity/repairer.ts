@@ -155,6 +155,7 @@ export class Repairer {
     const release = shares.hold(record);
     try {
       const inPlace = new InPlaceWriter(record, (change) => shares.change(record, change));
+      inPlace.writesAll = shares.files.isUnflushed(record);
       try {
         const buffer = Buffer.alloc(COPY_SIZE);
         for (const piece of pieces) {
@@ -166,6 +167,10 @@ export class Repairer {
           }
         }
         await inPlace.sync();
+        shares.files.setUnflushed(record, false);
+      } catch (error) {
+        if (inPlace.copies.size > 0) shares.files.setUnflushed(record, true);
+        throw error;
       } finally {
         copies.push(...inPlace.copies);
         await inPlace.close();

@@ -227,7 +227,9 @@ export class ShareScrub implements ScrubSource {
   }
 }
 
+/** Whether this result changes nothing. Only a repair clears a piece whose flush has failed. */
 function isNoted({ files }: Shares, record: ShareRecord, piece: number, isRight: boolean): boolean {
+  if (isRight && files.isUnflushed(record)) return true;
   return (files.corruptPiecesOf(record)?.has(piece) ?? false) === !isRight;
 }
 

@@ -15,8 +15,10 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -217,6 +219,27 @@ test('corrupt pieces are repaired in place, and the file is whole after a restar
   const again = daemon(directory);
   assert.ok(await again.isShared(path));
   assert.equal(await again.scrub(), { pieces: 5, damaged: 0 });
+});
+
+test('after a failed flush, a piece that reads as correct stays corrupt until it is written again', async () => {
+  const directory = temporary();
+  const path = join(directory, 'home', 'files', 'f');
+  const { shares, scrub, state, keeper } = daemon(directory, everybody);
+  shareFile(shares, path);
+  rot(shares, path, 1);
+  await using probe = await open(path);
+  const { datasync } = Object.getPrototypeOf(probe);
+  let flushCount = 0;
+  mock.method(Object.getPrototypeOf(probe), 'datasync', async function (this: typeof probe) {
+    if ((await this.stat()).ino !== statSync(path).ino || ++flushCount > 1) return await datasync.call(this);
+    throw Object.assign(new Error(), { code: 'EIO', syscall: 'fdatasync' });
+  });
+  using _mock = { [Symbol.dispose]: () => mock.reset() };
+  await scrub();
+  await until('the repair has failed', () => flushCount > 0 && keeper.scrub.damage().repairing === 0);
+  await scrub();
+  await until('repaired', async () => (await state()).state === 'pending');
+  assert.is(flushCount, 2);
 });
 
 test('a file that its user writes to during the repair is left as it is', async () => {
