@@ -41,6 +41,7 @@ export function readyText(started: Started): string {
     !warns('ADDRESS_CHANGED') && has_groups && changedAddress(started),
     !options.domain && fingerprint && `The SHA-256 fingerprint of its certificate: ${fingerprint}`,
     !warns('BACKUP') && aboutBackups(options),
+    !has_groups && aboutPackages(options, url!),
     !has_groups && (replacedCluster(started) ?? FIRST_STEPS),
   ];
   return lines.filter(Boolean).join('\n');
@@ -60,6 +61,11 @@ export function addressChanged(formerUrl: string): string {
 function aboutBackups({ backup }: ServerOptions): string {
   if (backup === undefined) return 'It makes no backups without --backup DIR.';
   return `Backups go to ${backup}. They contain the cluster key: keep them secret.`;
+}
+
+function aboutPackages({ packages }: ServerOptions, url: string): string {
+  if (packages === undefined) return 'It offers members no installer without --packages DIR.';
+  return `Members download the program at ${url}/get/`;
 }
 
 function replacedCluster({ reported, last }: Started): string | null {

@@ -1,14 +1,16 @@
 // The whole story of a lost server, with the README's commands and every default: it dies, and another computer replaces it.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { backupName } from '../../../cli/server/backup-names.ts';
+import type { ServerStatus } from '../../../cli/server/status.ts';
 import { RunningMt } from '../../cli/run-mt.ts';
 import { runTool, uploadPath, whyNo } from '../../harness/gateway.ts';
 import { Homes, homesRefusal } from '../../harness/homes.ts';
 import { safety } from '../../harness/safety.ts';
 import { type Computer, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
+import { writePackages } from '../../harness/stand-in-packages.ts';
 import type { World } from '../../harness/world.ts';
 
 const test = suite('a lost server');
@@ -64,7 +66,16 @@ async function story(homes: Homes, add: (name: string, netns?: string) => Comput
     return (await typing.done).stdout;
   };
 
-  const { url } = await old.ok<{ url: string }>('server', 'start');
+  const packages = old.path('packages');
+  writeFileSync(old.path('packages', writePackages(packages, '0.1.0').files[0]!.name), 'damaged');
+  assert.match(await old.fails('INVALID_ARGUMENT', 'server', 'start', '--packages', 'packages'), 'SHA-256');
+  assert.match(
+    await old.fails('INVALID_ARGUMENT', 'gateway', '--tracker-info', world.trackerInfo, '--packages', '.'),
+    'index.json is missing',
+  );
+  writePackages(packages, '0.1.0');
+  const { url, warnings } = await old.ok<ServerStatus>('server', 'start', '--packages', 'packages');
+  assert.match(warnings.find(({ code }) => code === 'PACKAGES')!.message, 'have version 0.1.0');
   safety.is(url, `https://${homes.address(10)}:8443`);
   assert.match(await joinHere(old), 'mt create_group');
   await old.ok('create_group', 'lab', '--team');
@@ -84,6 +95,7 @@ async function story(homes: Homes, add: (name: string, netns?: string) => Comput
   writeFileSync(bob.path('Team', 'after.txt'), 'after');
   await bob.ok('wait', 'lab', '--everyone');
   await old.die();
+  rmSync(packages, { recursive: true });
   homes.move('tracker', 10, 11);
 
   const automatic = backupName('old', 'daily', Date.now());
@@ -100,6 +112,10 @@ async function story(homes: Homes, add: (name: string, netns?: string) => Comput
   homes.move('dave', 30, 10);
   said.push(await next.text('server', 'start'), await joinHere(next), await next.text('sync', 'lab', 'Team'));
   safety.not.match(said.join(), /create_group|Make a group/);
+  assert.match(said[0]!, `Provide ${packages}`);
+  assert.match(said[1]!, 'No download is offered');
+  const index = writePackages(packages, '99.0.0');
+  assert.equal(JSON.parse((await curl(`${url}/get/index.json`)).stdout), index);
 
   writeFileSync(bob.path('Team', 'later.txt'), 'later');
   await bob.ok('wait', 'lab', '--everyone');

@@ -28,7 +28,7 @@ const SHARE_STATES: Record<ShareRow['state'], string> = {
   changed: 'The file was changed',
   damaged: 'Damaged, being repaired',
   not_shared: 'Not shared',
-  pending: 'Waiting for the trackers',
+  pending: 'Waiting for the server',
 };
 
 export function ComputerView() {
@@ -61,8 +61,8 @@ export function ComputerView() {
       </header>
       <div class="facts">
         <Fact
-          text="Trackers"
-          value={trackers.length === 0 ? 'Asking …' : `${reachable} of ${trackers.length} answer`}
+          text={trackers.length > 1 ? 'Servers' : 'Server'}
+          value={connectionText({ reachable, total: trackers.length })}
           isGood={trackers.length === 0 || reachable > 0}
         />
         <Fact text="Sent since the start" value={formatSize(status.value?.bytes_uploaded ?? 0)} />
@@ -76,6 +76,12 @@ export function ComputerView() {
       <Computers groupId={null} />
     </section>
   );
+}
+
+function connectionText({ reachable, total }: { reachable: number; total: number }): string {
+  if (total === 0) return 'Asking …';
+  if (total === 1) return reachable === 1 ? 'Connected' : 'Cannot be reached';
+  return `${reachable} of ${total} answer`;
 }
 
 /** Advice about commands is left out: there are buttons. */

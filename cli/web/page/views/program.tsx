@@ -27,7 +27,7 @@ export function AtLoginSwitch() {
         Start mini-torrent whenever I log in
       </label>
       <p class="quiet" role="status">
-        {state.warning ?? (state.is_on ? 'Syncing continues after a restart.' : NOT_AT_LOGIN)}
+        {state.warning ?? (state.is_on ? 'Files sync only while it runs.' : NOT_AT_LOGIN)}
       </p>
     </div>
   );
