@@ -28,8 +28,6 @@ import { UnknownCommandError } from './state/log/commands.ts';
 import { Supervisor } from './supervisor.ts';
 import { helpText, subcommandHelp, VERSION } from './usage.ts';
 
-const HEAP_CHECK_MS = 100;
-
 async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
   const [first, ...rest] = argv;
   if (first === '--help' || first === '-h') return void process.stdout.write(helpText());
@@ -120,7 +118,8 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const tracker = await supervisor.start();
   await beginRegistration(tracker.engine!, registration);
   registration = null;
-  setInterval(limitHeapGrowth, HEAP_CHECK_MS).unref();
+  limitHeapGrowth();
+  new PerformanceObserver(limitHeapGrowth).observe({ type: 'gc' });
   const publicAddress = () => server?.otherAddresses?.(supervisor.tracker?.engine?.state.gateway.url ?? null).at(-1);
   relay?.offer({ number: args.number, bound: tracker.address, addresses, publicAddress }).catch(fatal);
   if (args.isOwn && IS_SUPERVISED) noteLocalAddress(info, tracker.address, process.env);

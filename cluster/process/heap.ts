@@ -14,7 +14,7 @@ export function holdYoungGeneration(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
 }
 
-/** Adapts the settings to the current size of the heap. Call it often: under load the young generation can double twice in a second. */
+/** Adapts the settings to the current size of the heap. Call it after each collection: under load the young generation can double twice in a second. */
 export function limitHeapGrowth(): void {
   const spaces = getHeapSpaceStatistics();
   const sizeOf = (name: string): number => spaces.find((space) => space.space_name === name)?.space_size ?? 0;

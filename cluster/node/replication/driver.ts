@@ -34,6 +34,11 @@ import { APPLY_BYTES_MAX, APPLY_MS_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from '../ba
 /** After a save that found the disk full. Each try may cost a replay. */
 const SAVE_AGAIN_MS_MIN = 500;
 
+/** A tracker that is alone and idle sends no heartbeat and needs no election, so one timer serves this many ticks. */
+const IDLE_TICKS_AT_ONCE = 25;
+/** It is idle after this many ticks without other work. */
+const IDLE_AFTER_TICKS = 5;
+
 /** What the driver needs from the rest of the tracker. */
 export interface DriverHost {
   send(message: Message): void;
@@ -70,6 +75,9 @@ export class Driver {
   #stopped = false;
   #ticker: NodeJS.Timeout | undefined;
   #ticksDueMs: number;
+  /** The ticks in one period of the timer; 0 before the start. */
+  #ticksPerPeriod = 0;
+  #idleTicks = 0;
   /** Not yet durable, in order. More than one only while the disk is full. */
   #writes: Write[] = [];
   #afterDurable: Message[] = [];
@@ -133,7 +141,7 @@ export class Driver {
   }
 
   start(): void {
-    this.#ticker = setInterval(() => this.#tick(), TICK_MS);
+    this.#setPeriod(1);
     if (!this.#store.isBootRecorded) this.#onDiskFull();
     if (isSoleVoter(this.#appliedMembership, this.#raft.status().id)) this.campaign(); // nobody to wait for
     this.wake();
@@ -210,6 +218,12 @@ export class Driver {
 
   /** Schedules a step for the host's pending work, after all I/O of this event loop turn. */
   wake(): void {
+    this.#idleTicks = 0;
+    if (this.#ticksPerPeriod > 1) this.#setPeriod(1);
+    this.#schedule();
+  }
+
+  #schedule(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
     setImmediate(this.#run);
@@ -347,7 +361,8 @@ export class Driver {
     let ticks = Math.floor((nowMs - this.#ticksDueMs) / TICK_MS) + 1;
     if (ticks < 1) return;
     this.#ticksDueMs += ticks * TICK_MS;
-    ticks = Math.min(ticks, TICKS_AT_ONCE_MAX);
+    ticks = Math.min(ticks, this.#ticksPerPeriod * TICKS_AT_ONCE_MAX);
+    this.#idleTicks += ticks;
     for (let i = 0; i < ticks; i++) this.#inputs.push({ type: 'tick' });
     try {
       if (this.#diskFull) this.#retryDisk();
@@ -355,7 +370,21 @@ export class Driver {
     } catch (error) {
       this.fail(error);
     }
-    this.wake();
+    this.#setPeriod(this.#isIdleAlone() ? IDLE_TICKS_AT_ONCE : 1);
+    this.#schedule();
+  }
+
+  #isIdleAlone(): boolean {
+    const { voters, learners } = this.#appliedMembership;
+    if (this.#idleTicks < IDLE_AFTER_TICKS || voters.length + learners.length > 1 || this.#diskFull) return false;
+    return this.status().role === 'leader';
+  }
+
+  #setPeriod(ticks: number): void {
+    if (ticks === this.#ticksPerPeriod || this.#stopped) return;
+    this.#ticksPerPeriod = ticks;
+    clearInterval(this.#ticker);
+    this.#ticker = setInterval(() => this.#tick(), ticks * TICK_MS);
   }
 
   /** Retries, in order, the writes that failed on a full disk. */
