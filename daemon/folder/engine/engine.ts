@@ -24,6 +24,7 @@ import { Keeper } from './keeper/keeper.ts';
 import { inherit } from './private/inherit.ts';
 import { Loop } from './round/loop.ts';
 import { Maintenance } from './round/maintenance.ts';
+import { Notifications } from './round/notifications.ts';
 import type { Parts } from './round/parts.ts';
 import { buildParts } from './round/parts.ts';
 import { Turns } from './round/turns.ts';
@@ -55,6 +56,7 @@ export class Engine {
   readonly #loop: Loop;
   readonly #turns: Turns;
   readonly #maintenance: Maintenance;
+  readonly #notifications: Notifications;
   readonly #keeper: Keeper;
   readonly #importer: Importer;
   readonly #move: MoveRunner;
@@ -69,6 +71,7 @@ export class Engine {
     this.#loop = new Loop(this.#parts);
     this.#turns = new Turns(this.#loop, () => this.#round());
     this.#maintenance = new Maintenance(this.#loop);
+    this.#notifications = new Notifications(ports.clock, (revision) => this.#onRevision(revision));
     this.#importer = new Importer(this.#loop);
     this.#move = new MoveRunner(this.#loop, this.#turns, (error) => this.#onFailure(error));
     this.#keeper = new Keeper(this.#parts, this.#turns, () => this.isMoving);
@@ -129,12 +132,17 @@ export class Engine {
   /** An event of `watch_tree`. */
   onTreeEvent({ revision, sources }: { revision: number; sources: boolean }): void {
     if (this.signal.aborted) return;
-    const isChanged = revision !== this.#space.db.progress.revision;
-    if (isChanged) this.#parts.committer.isFeedCurrent = false;
     if (sources) this.#turns.wakeAt(this.#maintenance.onSources());
     if (sources) this.#keeper.onSources();
-    if (isChanged || !this.#loop.isSettled) this.wake();
+    this.#notifications.add(revision, !this.#loop.isSettled);
     this.#turns.notify();
+  }
+
+  #onRevision(revision: number): void {
+    if (this.signal.aborted) return;
+    const isChanged = revision !== this.#space.db.progress.revision;
+    if (isChanged) this.#parts.committer.isFeedCurrent = false;
+    if (isChanged || !this.#loop.isSettled) this.wake();
   }
 
   /** Notifications may have been missed, also about the end of the membership. */
