@@ -4,6 +4,7 @@
 
 import { printable } from '../../../../codec/ids.ts';
 import { BATCH_ITEMS_MAX, type Commit, type CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
+import { heldBy } from '../../core/copies.ts';
 import { assumedRemote, lastingMarks } from '../../core/entries.ts';
 import { UNJUDGED } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
@@ -95,8 +96,11 @@ export class Committer {
     const replaced = isPublishing || this.#mayPublish() ? db.progress.replaced?.slice(0, BATCH_ITEMS_MAX) : undefined;
     // In the middle of a large deletion nearly all claims are releases, which have to wait for its end.
     const isDeleting = batch.steps.length > 0 && batch.steps.every(({ op }) => op === 'remove');
-    const claims = isDeleting ? NO_CLAIMS : this.#claims();
+    // A `put` makes this daemon a holder under one name. With `hold` in the same commit it is one under every name, and needs no claim.
+    const put = contentsPut(batch.effects);
+    const claims = isDeleting ? NO_CLAIMS : this.#claims(BATCH_ITEMS_MAX - put.size);
     const { held, released, isWithheld } = claims;
+    for (const hash of released) put.delete(hash);
     const next = db.progress.token + 2 * space.ports.newToken();
     db.progress.intent = { next, effects: batch.effects };
     // A backup from before this commit must not pass for the state after it. Advancing the marker also proves the root once more.
@@ -104,7 +108,7 @@ export class Committer {
     await space.checkpoint();
     if (batch.steps.length > 0) this.isFeedCurrent = false;
     const report = this.#report();
-    const [hold, release] = [held.map(hashBytesOf), released.map(hashBytesOf)];
+    const [hold, release] = [[...new Set([...held, ...put])].map(hashBytesOf), released.map(hashBytesOf)];
     const { effects: _, ...body } = batch;
     const result = await this.#commit(next, report, {
       ...body,
@@ -121,8 +125,10 @@ export class Committer {
       else if (replaced) this.isFeedCurrent = false;
       if (db.progress.replaced?.length === 0) delete db.progress.replaced;
       this.#recordClaims(claims);
-      if (!db.progress.hasStaleClaims && contents.claims(1).length === 0) delete db.progress.isCorrectingClaims;
-      this.#apply(batch.effects, result.revision);
+      if (db.progress.isCorrectingClaims && !db.progress.hasStaleClaims && contents.claims(1).length === 0)
+        delete db.progress.isCorrectingClaims;
+      contents.withDeclared(put, () => this.#apply(batch.effects, result.revision));
+      this.#recordPut(put, batch.effects);
     } else if (result.outcome === 'other_token') {
       this.#takeOver(result.token);
     }
@@ -180,9 +186,9 @@ export class Committer {
   }
 
   /** The claims for one commit, whose releases all have one reason (core/copies.ts). */
-  #claims(): Claims {
+  #claims(limit = BATCH_ITEMS_MAX): Claims {
     const { contents, trees, db } = this.#space;
-    const claims = this.#mayClaim() ? contents.claims(BATCH_ITEMS_MAX) : [];
+    const claims = this.#mayClaim() ? contents.claims(limit) : [];
     const inRows = trees.surelyHeld(db.progress.isWithdrawn ? [] : claims);
     const { held = [], lacking = [] } = Object.groupBy(claims, (hash) =>
       inRows.has(hash) || this.#holds(hash) ? 'held' : 'lacking',
@@ -209,6 +215,15 @@ export class Committer {
         this.#holdings.deleteManifest(hash);
       else if (!contents.setClaimed([hash], index < held.length)) this.#rehash(hash);
     }
+  }
+
+  /** The trackers count these contents now. One that has lost its row or its manifest gets a claim after all. */
+  #recordPut(put: ReadonlySet<string>, effects: readonly Effect[]): void {
+    if (put.size === 0) return;
+    const { contents, trees } = this.#space;
+    const held = new Set(effects.map(({ path }) => heldBy(trees.get(path))));
+    const haveManifests = contents.setClaimed([...put], true);
+    for (const hash of put) if (!haveManifests || !held.has(hash)) contents.claim(hash);
   }
 
   /** What a reader or a keeper has replaced on its disk concerns no link until it publishes. */
@@ -308,6 +323,11 @@ export class Committer {
     const { versions } = record.keep;
     return { mode, applied, state, ...(versions > 0 && { versions }) };
   }
+}
+
+function contentsPut(effects: readonly Effect[]): Set<string> {
+  const locals = effects.flatMap((effect) => ('base' in effect && effect.isNewVersion && effect.base?.local) || []);
+  return new Set(locals.filter(({ kind }) => kind === 'file').map(({ content }) => content));
 }
 
 function reportKey({ mode, applied, state, versions }: Report): string {

@@ -26,6 +26,8 @@ export class Contents {
   readonly #unclaim: Statement<unknown[]>;
   readonly #originOf: Statement<unknown[]>;
   readonly #isSuspected: Statement<unknown[]>;
+  /** Contents for which `claim` does nothing at present. */
+  #declared: ReadonlySet<string> | null = null;
   /** Read once, since it takes a scan of the table. */
   #bundles: Set<string> | null = null;
 
@@ -128,7 +130,18 @@ export class Contents {
     this.abandoned.add(hash);
   }
 
+  /** Runs changes of rows that need no claim for these contents, because the trackers have just been told of them. */
+  withDeclared(hashes: ReadonlySet<string>, change: () => void): void {
+    this.#declared = hashes;
+    try {
+      change();
+    } finally {
+      this.#declared = null;
+    }
+  }
+
   claim(hash: string): void {
+    if (this.#declared?.has(hash)) return;
     this.#db.begin();
     this.#claim.run(hash);
   }
