@@ -75,6 +75,7 @@ export class Computer {
       const { running } = this;
       // A step that a limit refuses is tried again for ever, and each attempt advances the marker.
       if (!entry.startsWith('.folder-')) sim.activity++;
+      if (running?.disk.isSilent) return;
       for (const [path, node] of running?.disk.watched ?? []) {
         if (node === directory) running!.events.push(path === '' ? entry : `${path}/${entry}`);
       }

@@ -15,6 +15,8 @@ export interface Node {
   isReadOnly?: boolean;
   /** Reading it fails with EACCES. */
   isUnreadable?: boolean;
+  /** Its next flush fails with EIO. */
+  failsFlush?: boolean;
   /** When the daemon took it out of the folder. */
   archivedAtMs?: number | undefined;
   readonly children: Map<string, Node>;

@@ -66,8 +66,8 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'a file is published before it is durable',
     start: 34,
-    file: `${FOLDER}/engine/workspace/workspace.ts`,
-    find: 'if (isFileContent) this.#unflushedFiles.add(diskPath);',
+    file: `${FOLDER}/engine/workspace/flushes.ts`,
+    find: 'if (isFileContent) this.#files.add(diskPath);',
     replace: '',
   },
   {
@@ -80,9 +80,9 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'the base is stored before the names are durable',
     start: 59,
-    file: `${FOLDER}/engine/workspace/workspace.ts`,
-    find: 'await disk.flush(this.#unflushedFiles, this.#unflushedDirectories);',
-    replace: 'await disk.flush(this.#unflushedFiles, []);',
+    file: `${FOLDER}/engine/workspace/flushes.ts`,
+    find: 'flush(this.#files, this.#directories,',
+    replace: 'flush(this.#files, [],',
   },
   {
     name: 'an unanswered commit counts as not applied',

@@ -3,7 +3,13 @@ import { encodeManifest } from '../../codec/content/manifest.ts';
 import { decodeTree } from '../../codec/content/tree.ts';
 import { hashBytes } from '../../daemon/disk/hash-bytes.ts';
 import { readTreeIndex } from '../../daemon/disk/tree/tree-index.ts';
-import { type Attributes, type Disk, RootChanged, type Stat } from '../../daemon/folder/ports/disk.ts';
+import {
+  type Attributes,
+  type Disk,
+  type FlushListener,
+  RootChanged,
+  type Stat,
+} from '../../daemon/folder/ports/disk.ts';
 import { sha256 } from '../state/world.ts';
 import { errno, type FileSystem, type Node } from './file-system.ts';
 
@@ -19,6 +25,8 @@ export interface Process {
 }
 
 export const BLOCK_BYTES = 4096;
+/** Beyond this many paths a checkpoint flushes everything. Fewer than on a real disk, so that small scenarios get there. */
+const FLUSHES_MAX = 6;
 const isArchived = (path: string) => /^\.mt-kept\/g\/[0-9a-f]{64}-/.test(path);
 const isPrivate = (path: string) => path.startsWith('.mt-kept');
 export const ns = (ms: number) => `${Math.floor(ms)}000001`;
@@ -29,6 +37,8 @@ export class SimDisk implements Disk {
   readonly root = '/folder';
   readonly events = 'exact';
   readonly isAtWatchLimit = false;
+  /** The change that is being made causes no event. */
+  isSilent = false;
   readonly #fs: FileSystem;
   readonly #process: Process;
   #opened: Node | null = null;
@@ -200,10 +210,15 @@ export class SimDisk implements Disk {
     }
   }
 
-  hardLink(from: string, to: string) {
+  hardLink(from: string, to: string, isSilent = false) {
     if (!this.#fs.hasHardLinks) return false;
     this.#process.step(`link ${from} ${to}`);
-    this.#fs.add(to, this.#require(from, 'file'));
+    this.isSilent = isSilent;
+    try {
+      this.#fs.add(to, this.#require(from, 'file'));
+    } finally {
+      this.isSilent = false;
+    }
     return true;
   }
 
@@ -224,13 +239,23 @@ export class SimDisk implements Disk {
     if (this.#fs.find(path)) this.#remove(path);
   }
 
-  async flush(files: Iterable<string>, directories: Iterable<string>) {
+  async flush(files: Iterable<string>, directories: Iterable<string>, listener?: FlushListener) {
+    const [paths, directoryCount] = [[...files], [...directories].length];
+    const failing = paths.find((path) => this.#fs.find(path)?.failsFlush);
+    if (failing) {
+      this.#fs.find(failing)!.failsFlush = false;
+      listener?.onFailed(this.stat(failing)!);
+      throw errno('EIO', failing);
+    }
+    const isWhole = listener && paths.length + directoryCount > FLUSHES_MAX;
     // The files are opened at once, and the wait comes after that.
-    const nodes = [...files].flatMap((path) => this.#fs.find(path) ?? []);
-    const hasDirectories = [...directories].length > 0;
+    const nodes = isWhole
+      ? this.#fs.entries().map(([, node]) => node)
+      : paths.flatMap((path) => this.#fs.find(path) ?? []);
     await this.#process.gate();
     for (const node of nodes) node.durableText = node.text;
-    if (hasDirectories) this.#fs.flushNames();
+    if (directoryCount > 0) this.#fs.flushNames();
+    if (isWhole) listener.onWhole();
   }
 
   /** The real disk notices another root at every call. Here only the marker's write does, so that the engine relies on no more. */

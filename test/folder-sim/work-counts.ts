@@ -70,7 +70,7 @@ function countSql({ computers, trackers }: Sim, counts: Counts): void {
 function countFlushes({ computers }: Sim, counts: Counts): void {
   for (const disk of computers.flatMap(({ running }) => running?.disk ?? [])) {
     wrap(disk, 'flush', (call, _, lists) => {
-      for (const paths of lists) counts.flushes += [...(paths as Iterable<string>)].length;
+      for (const paths of lists.slice(0, 2)) counts.flushes += [...(paths as Iterable<string>)].length;
       return call();
     });
     wrap(disk, 'overwrite', (call) => {

@@ -35,6 +35,7 @@ export const MESSAGES = {
   lost: 'No computer has its current version any more. Save a new version here, bring an earlier one back with mt restore_file, or remove it with mt remove_file',
   missingThere:
     'Every computer that has its current version reports that its copy is missing. Bring one back, or remove the file with mt remove_file',
+  failedFlush: 'The disk failed to store it, so it is not published. Check the disk and the file, then save it again',
   inUse: 'A program has it open for writing. It stays on this computer until that program closes it',
   unpurged:
     'It was purged, and its copy in the archive is deleted as soon as it can be read and no program writes to it',

@@ -17,6 +17,7 @@ import { blockBytesOf, freeBytes } from '../../../codec/system/disks.ts';
 import {
   FOR_SYNC,
   HAS_DIRECTORY_SYNC,
+  isFailedFlush,
   syncDirectorySync,
   syncFileSync,
   syncWholeDisk,
@@ -41,7 +42,7 @@ import { isDiskFull } from '../../system/disk-error.ts';
 import { isLocal, mayRenumberInodes } from '../../system/local-disks.ts';
 import { mayBePlanted, planted } from '../../system/other-users.ts';
 import type { Mode } from '../core/steps.ts';
-import type { DiskSpace, OpenHandles } from '../ports/disk.ts';
+import type { DiskSpace, FlushListener, OpenHandles } from '../ports/disk.ts';
 import { type Attributes, type Disk, errnoOf, RootChanged, type Stat } from '../ports/disk.ts';
 import { GIT_EXCLUSION, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import type { Watcher } from './watcher.ts';
@@ -89,6 +90,8 @@ interface Handles {
 export class RealDisk implements Disk {
   /** Whether only this computer writes to the root's volume, so that the kernel reports every change. */
   #isLocal = false;
+  /** syncfs(2) reports a failure once and names no file, so afterwards only each file's own flush tells. */
+  #hasFailedWhole = false;
   mayRenumber = false;
   /** A scan has met a mount point below the root. */
   hasMounts = false;
@@ -389,9 +392,10 @@ export class RealDisk implements Disk {
     }
   }
 
-  hardLink(from: string, to: string): boolean {
+  hardLink(from: string, to: string, isSilent = false): boolean {
     try {
       fs.linkSync(...this.#both(from, to));
+      if (isSilent && this.events === 'exact') this.#watcher.skipCreation(to);
       return true;
     } catch (error) {
       if (NO_HARD_LINKS.has(errnoOf(error))) return false;
@@ -411,17 +415,36 @@ export class RealDisk implements Disk {
     fs.rmSync(this.#at(path), { recursive: true, force: true });
   }
 
-  async flush(files: Iterable<string>, directories: Iterable<string>): Promise<void> {
+  async flush(files: Iterable<string>, directories: Iterable<string>, listener?: FlushListener): Promise<void> {
     const paths = [...files].map((path) => ({ path, flags: FOR_SYNC }));
     if (HAS_DIRECTORY_SYNC) for (const path of directories) paths.push({ path, flags: O_RDONLY });
     this.release();
-    if (paths.length > FSYNCS_MAX && this.#isLocal && !this.hasMounts && (await syncWholeDisk(this.root))) return;
+    const isWhole = paths.length > FSYNCS_MAX && this.#isLocal && !this.hasMounts && !this.#hasFailedWhole;
+    try {
+      if (isWhole && (await syncWholeDisk(this.root))) return listener?.onWhole();
+    } catch (error) {
+      this.#hasFailedWhole = true;
+      await this.#flushEach(paths, listener);
+      throw error;
+    }
+    await this.#flushEach(paths, listener);
+  }
+
+  async #flushEach(paths: readonly { path: string; flags: number }[], listener?: FlushListener): Promise<void> {
     const queue = fastq.promise(async ({ path, flags }: (typeof paths)[number]) => {
       const fd = fs.openSync(
         path === '' ? this.#open().first.directory('') : this.#at(path),
         path === '' ? flags : flags | SAFELY,
       );
-      await fsync(fd).finally(() => fs.closeSync(fd));
+      try {
+        await fsync(fd);
+      } catch (error) {
+        const stat = isFailedFlush(error) ? statOf(fs.fstatSync(fd, { bigint: true })) : null;
+        if (stat?.kind === 'file') listener?.onFailed(stat);
+        throw error;
+      } finally {
+        fs.closeSync(fd);
+      }
     }, FSYNCS_AT_ONCE);
     const outcomes = await Promise.allSettled(paths.map((entry) => queue.push(entry)));
     this.release();

@@ -3,7 +3,7 @@
 
 import { type FSWatcher, watch } from 'node:fs';
 import { basename, sep } from 'node:path';
-import { isBelow, join } from '../../../codec/group-path.ts';
+import { isBelow, join, parentOf } from '../../../codec/group-path.ts';
 import { HAS_RECURSIVE_WATCH } from '../../../codec/system/folders.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
@@ -22,6 +22,8 @@ export class Watcher {
   isAtLimit = false;
   readonly #onEvent: OnEvent;
   readonly #watchers = new Map<string, FSWatcher>();
+  /** The paths whose next event of a new name is the engine's own. */
+  readonly #created = new Set<string>();
 
   constructor(onEvent: OnEvent) {
     this.#onEvent = onEvent;
@@ -35,8 +37,9 @@ export class Watcher {
     const target = at();
     const before = this.#watchers.get(path);
     try {
-      const watcher = watch(target, { persistent: false, recursive: HAS_RECURSIVE_WATCH }, (_, name) => {
+      const watcher = watch(target, { persistent: false, recursive: HAS_RECURSIVE_WATCH }, (type, name) => {
         Watcher.#count();
+        if (type === 'rename' && name && this.#created.delete(join(path, name))) return;
         // An event about the directory itself carries the last name of `target`.
         if (name === null || (!HAS_RECURSIVE_WATCH && name === basename(target))) this.#onEvent(path, true);
         const isPrivate = path === '' && name?.startsWith(`${PRIVATE_DIRECTORY}${sep}`);
@@ -50,6 +53,14 @@ export class Watcher {
     }
     // Closed last: if it is the same directory, the kernel's watch stays without a gap.
     before?.close();
+  }
+
+  /** The engine has just linked a file there, which queues one inotify event. Any change by a user queues another. */
+  skipCreation(path: string): void {
+    if (!this.#watchers.has(parentOf(path))) return;
+    // The event loop reads the queue between two immediates. If the watch is of a replaced directory, no event has come by then.
+    if (this.#created.size === 0) setImmediate(() => setImmediate(() => this.#created.clear()));
+    this.#created.add(path);
   }
 
   remove(path: string, withDescendants: boolean): void {

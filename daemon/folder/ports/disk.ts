@@ -44,6 +44,13 @@ export interface DiskSpace {
   readonly blockBytes: number;
 }
 
+export interface FlushListener {
+  /** The whole disk was flushed instead of each path. */
+  onWhole(): void;
+  /** This file's bytes could not be written. The flush then throws. */
+  onFailed(file: Stat): void;
+}
+
 export interface Disk {
   /** Absolute, without symlinks. */
   readonly root: string;
@@ -108,14 +115,17 @@ export interface Disk {
   copy(from: string, to: string): void;
   /** Creates a private copy of a file's bytes in the background, as a reflink where the disk can. It is not durable. */
   clone(from: string, to: string, signal: AbortSignal): Promise<void>;
-  /** Gives a file a second name; EEXIST if that is taken. @returns false if this disk cannot. */
-  hardLink(from: string, to: string): boolean;
+  /**
+   * Gives a file a second name; EEXIST if that is taken.
+   * @param isSilent the caller needs no event for the new name. @returns false if this disk cannot.
+   */
+  hardLink(from: string, to: string, isSilent?: boolean): boolean;
   unlink(path: string): void;
   removeDirectory(path: string): void;
   removeTree(path: string): void;
 
   /** Makes the content of these files and the entries of these directories durable. Paths that have gone are skipped. */
-  flush(files: Iterable<string>, directories: Iterable<string>): Promise<void>;
+  flush(files: Iterable<string>, directories: Iterable<string>, listener?: FlushListener): Promise<void>;
   /** Creates or overwrites a short file in place, durably. */
   overwrite(path: string, bytes: Uint8Array): Promise<void>;
 

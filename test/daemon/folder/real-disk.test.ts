@@ -9,11 +9,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Disk } from '../../../daemon/folder/ports/disk.ts';
 import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
 
 const test = suite('real disk');
 
 /** The inodes that were flushed. */
 const flushed = new Set<number>();
+const events: string[] = [];
 let failure: Error | null = null;
 const { fsync, fsyncSync } = fs;
 Object.assign(fs, {
@@ -37,7 +39,8 @@ function onDisk(body: (disk: Disk, at: (path: string) => string) => Promise<void
     fs.mkdirSync(at('d'), { recursive: true });
     fs.writeFileSync(at('d/f'), 'text');
     const identity = { path: at(''), inode: fs.statSync(at(''), { bigint: true }).ino };
-    const disk = new RealDisk(() => identity, new Watcher(() => {}), null as never);
+    const watcher = new Watcher((path) => events.push(path));
+    const disk = new RealDisk(() => identity, watcher, null as never);
     flushed.clear();
     failure = null;
     try {
@@ -45,6 +48,7 @@ function onDisk(body: (disk: Disk, at: (path: string) => string) => Promise<void
       await body(disk, at);
     } finally {
       disk.release();
+      watcher.close();
       fs.rmSync(parent, { recursive: true });
     }
   };
@@ -66,10 +70,13 @@ test(
 );
 
 test(
-  'a flush that fails is an error',
+  'a flush that fails is an error, and names its file',
   onDisk(async (disk) => {
-    failure = Object.assign(new Error('EIO'), { code: 'EIO' });
-    assert.is(await disk.flush(['d/f'], []).catch((error) => error), failure);
+    failure = Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'fsync' });
+    const failed: unknown[] = [];
+    const listener = { onWhole() {}, onFailed: (stat: unknown) => failed.push(stat) };
+    assert.is(await disk.flush(['d/f'], ['d'], listener).catch((error) => error), failure);
+    assert.equal(failed, [disk.stat('d/f')]);
   }),
 );
 
@@ -105,9 +112,11 @@ testOrSkip(
     await once(program, 'spawn');
     disk.rename('d/f', 'moved');
     const found = ['read', 'moved'].map((path) => disk.openHandles()!.find(path)?.isWriting);
+    const writers = ['read', 'moved'].map((path) => disk.mayHaveWriter(path));
     program.kill();
     await once(program, 'close');
     assert.equal([found, disk.openHandles()!.find('moved')], [[false, true], null]);
+    assert.equal([writers, disk.mayHaveWriter('moved')], [[false, true], false]);
   }),
 );
 
@@ -123,6 +132,26 @@ test(
       disk.rename(from, to);
       assert.equal([disk.stat(`${from}/f`), disk.stat(`${to}/f`)?.size], [null, 4]);
     }
+  }),
+);
+
+testOrSkip(
+  test,
+  "a silent link causes no event, and hides none of the user's",
+  process.platform === 'linux' ? null : 'only inotify has one event for each change',
+  onDisk(async (disk, at) => {
+    disk.watch('');
+    for (const name of ['untouched', 'edited', 'deleted', 'replaced']) {
+      fs.writeFileSync(at(`d/${name}`), 'text');
+      disk.hardLink(`d/${name}`, name, true);
+      disk.unlink(`d/${name}`);
+    }
+    fs.appendFileSync(at('edited'), '!');
+    fs.rmSync(at('deleted'));
+    fs.renameSync(at('d/f'), at('replaced'));
+    fs.mkdirSync(at('last'));
+    await until('the last event has come', () => events.includes('last'));
+    assert.equal([...new Set(events)], ['edited', 'deleted', 'replaced', 'last']);
   }),
 );
 

@@ -18,6 +18,7 @@ import { MESSAGES } from '../../core/messages.ts';
 import { isBundleSupplanted } from '../../core/moves.ts';
 import type { Displace, LocalStep } from '../../core/steps.ts';
 import { directoryEntry, errnoOf, fileEntry, StaleScan, type Stat, symlinkEntry } from '../../ports/disk.ts';
+import { GITIGNORE } from '../../rules/gitignore.ts';
 import { type Archive, freeConflictName, newName } from '../archive/archive.ts';
 import { type Extra, extrasIn, mustUnpack } from '../bundles/contents.ts';
 import { bundleEntry } from '../bundles/stamp.ts';
@@ -192,10 +193,13 @@ export class Executor {
     const { disk, trees } = this.#space;
     const diskPath = this.#space.diskPath(path);
     const remote = trees.get(path).remote!;
+    // Only a scan reads the rules of a .gitignore.
+    const isSilent = lastName(path) !== GITIGNORE;
     try {
       if (remote.kind === 'directory') disk.makeDirectory(diskPath, this.#modeBeforeMove(remote));
       else if (remote.kind === 'link') disk.makeSymlink(diskPath, spellTarget(trees, path, remote.content));
-      else if (remote.kind === 'file' && disk.hardLink(staged!.diskPath, diskPath)) disk.unlink(staged!.diskPath);
+      else if (remote.kind === 'file' && disk.hardLink(staged!.diskPath, diskPath, isSilent))
+        disk.unlink(staged!.diskPath);
       else if (disk.stat(diskPath)) throw this.#nameTaken(path);
       else disk.rename(staged!.diskPath, diskPath);
     } catch (error) {

@@ -87,7 +87,7 @@ export class Publisher {
     this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
     for (const path of queued.paths) {
       trees.setState(path, 'publishing');
-      this.#space.relyOn(this.#space.diskPath(path), trees.get(path).local?.kind === 'file');
+      this.#space.flushes.addScanned(trees.get(path));
     }
   }
 
@@ -97,10 +97,10 @@ export class Publisher {
     return queue;
   }
 
-  /** Commits what is queued. @throws MtError */
-  async flush(): Promise<void> {
+  /** Commits what is queued. @returns its paths if it was applied, and has neither a move nor a removal. @throws MtError */
+  async flush(): Promise<string[]> {
     const queue = this.clear();
-    if (queue.length === 0) return;
+    if (queue.length === 0) return [];
     const { trees } = this.#space;
     const isRetry = queue.some(({ paths }) => trees.get(paths[0]!).problem?.retry === 'tracker');
     const steps = queue.map(({ step }) => step);
@@ -111,7 +111,10 @@ export class Publisher {
     );
     if (result.outcome === 'refused')
       for (const refusal of decisive(queue, result.refusals)) this.#onRefused(queue, refusal);
+    const areWrites = queue.every(({ effect }) => effect && 'base' in effect && effect.base);
+    if (areWrites && !isRetry && result.outcome === 'applied') return effects.map(({ path }) => path);
     trees.wake(isRetry && result.outcome === 'applied' ? ['publishing', 'problem'] : ['publishing']);
+    return [];
   }
 
   #describe(row: Row, step: PublishStep): Queued {

@@ -35,10 +35,18 @@ const STEPS_PER_ROW_MAX = 80;
 /** For an entry that the group has. These marks would otherwise pass to the next entry at its path. */
 const NO_DOUBT = { lost: undefined, unverified: undefined, listedAtMs: undefined } as const;
 
-/** @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones. */
-export async function runBatch(parts: Parts, removals: boolean): Promise<void> {
+/**
+ * @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones.
+ * @returns the published paths that only wait for the feed's echo.
+ */
+export async function runBatch(parts: Parts, removals: boolean): Promise<string[]> {
   await parts.guard.review();
-  await new Batch(parts, removals).run();
+  return await new Batch(parts, removals).run();
+}
+
+/** Records the feed's echo of a commit. It changes nothing on the disk, so it needs no checkpoint first. A row with another step stays dirty. */
+export function recordEcho(parts: Parts, paths: readonly string[]): void {
+  new Batch(parts, false).recordEcho(paths);
 }
 
 class Batch {
@@ -61,7 +69,7 @@ class Batch {
     this.#strays = new Strays(parts.space);
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<string[]> {
     const { space, publisher, preconditions, guard, directoryMoves } = this.#parts;
     preconditions.reset();
     space.inUse.reset();
@@ -72,10 +80,22 @@ class Batch {
     };
     const isOver = !this.#removals && !space.fullScan.isRunning && (await directoryMoves.run(stepper));
     if (!isOver && !directoryMoves.expandStuck()) await this.#reconcileRows();
-    if (guard.admitsCommit() && !this.#hasStalePart) await publisher.flush();
+    let published: string[] = [];
+    if (guard.admitsCommit() && !this.#hasStalePart) published = await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
     if (this.#asked.length > 0) await askAboutCopies(this.#parts, this.#asked);
     if (this.#suspects.length > 0) await this.#checkSuspects();
+    return published;
+  }
+
+  recordEcho(paths: readonly string[]): void {
+    const { space, preconditions } = this.#parts;
+    preconditions.reset();
+    space.inUse.reset();
+    for (const path of paths) {
+      const { state, local, remote } = space.trees.get(path);
+      if (state === 'dirty' && isSame(local, remote)) this.#reconcile(path, isEcho);
+    }
   }
 
   async #reconcileRows(): Promise<void> {
@@ -124,7 +144,8 @@ class Batch {
     return true;
   }
 
-  #reconcile(path: string): void {
+  /** @param isAllowed it stops before the first step for which this is false. */
+  #reconcile(path: string, isAllowed?: (step: Step) => boolean): void {
     const { space, fetcher } = this.#parts;
     if (space.fullScan.isRunning && this.#awaitsScan(space.trees.get(path))) return;
     const staleCount = space.stale.size;
@@ -132,6 +153,7 @@ class Batch {
       for (let count = 0; count < STEPS_PER_ROW_MAX; count++) {
         const row = space.trees.get(path);
         const step = space.isActive ? reconcile(row, space.trees, space.policy) : onlySeed(row);
+        if (isAllowed?.(step) === false) return;
         if (step.op !== 'pull' && step.op !== 'record' && !(step.op === 'rest' && step.state === 'waiting'))
           fetcher.drop(path);
         if (!this.#apply(row, step)) return;
@@ -301,6 +323,10 @@ class Batch {
     if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');
     space.trees.update(row.path, { base, marks: { ...marks, ...former } });
   }
+}
+
+function isEcho(step: Step): boolean {
+  return step.op === 'record' || (step.op === 'rest' && step.state === 'synced');
 }
 
 /** The step of a folder that was ended: it reports which of its files are unchanged, and nothing else. */

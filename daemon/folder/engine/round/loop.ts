@@ -22,7 +22,7 @@ import { resolveLost } from '../apply/lost-versions.ts';
 import { keepOwedParts } from '../apply/unpacking.ts';
 import { checkDiskIdentity } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import { runBatch } from './batch.ts';
+import { recordEcho, runBatch } from './batch.ts';
 import { collectArchive } from './collector.ts';
 import { claimCounted, readFeed } from './feed.ts';
 import { markInterrupted } from './interrupted.ts';
@@ -56,6 +56,11 @@ export class Loop {
 
   /** Whether the trees are known to be current and no step is under way. Rows may still wait, or have a problem. */
   get isSettled(): boolean {
+    return this.#isDone && this.#wokenAt === this.space.trees.changeCount;
+  }
+
+  /** As `isSettled`, except that the waiting rows may have to be woken. */
+  get #isDone(): boolean {
     const { scanner, bundles, evictor } = this.parts;
     const isBusy =
       scanner.hasRequests ||
@@ -65,7 +70,7 @@ export class Loop {
       this.#needsRestart ||
       this.space.purgeBacklog.hasUnchecked ||
       UNDER_WAY.some((state) => this.space.trees.has(state));
-    return !isBusy && this.#committer.isFeedCurrent && this.#wokenAt === this.space.trees.changeCount;
+    return !isBusy && this.#committer.isFeedCurrent;
   }
 
   /**
@@ -121,7 +126,8 @@ export class Loop {
       if (isMtError(this.space.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP')) this.space.db.progress.locks = {};
       await this.parts.protection.update(this.space.fullScanCount !== fullScanCount);
       const isUnverified = this.space.hasMarker && (await this.parts.archive.verify());
-      return isUnverified || this.parts.scanner.isDue || (hasStepped && this.#hasWork());
+      const mayGoOn = hasStepped && (isUnverified || (await this.#withTrackers(() => this.#concludeEarly())));
+      return isUnverified || this.parts.scanner.isDue || (mayGoOn && this.#hasWork());
     });
     this.isIdle = !hasMore && this.isSettled;
     return hasMore;
@@ -398,6 +404,7 @@ export class Loop {
     const isFull = fullScan.isRunning && !fullScan.hasUnread;
     if (isFull) {
       fullScan.end();
+      this.space.flushes.onFullScan();
       this.space.fullScanCount++;
     }
     if (isFull && wasRunning) this.space.trees.wake(['unsettled', ...WAITING]);
@@ -422,9 +429,36 @@ export class Loop {
       this.#wokenAt = trees.changeCount;
       trees.wake(WAITING);
     }
-    if (trees.has('dirty')) await runBatch(this.parts, false);
+    let published: string[] = [];
+    if (trees.has('dirty')) published = await runBatch(this.parts, false);
     else if (trees.has('removing') && !this.parts.scanner.isFullScanOwed) await runBatch(this.parts, true);
     fetcher.start();
+    if (published.length > 0) await this.#readEcho(published);
+    else await this.#conclude();
+  }
+
+  /** Reads the feed right after a commit, so that its rows are stored once instead of three times. New rules need a scan first. */
+  async #readEcho(paths: readonly string[]): Promise<void> {
+    const policyKey = this.#policyKey;
+    await this.#catchUp();
+    this.#updatePolicy();
+    if (policyKey === this.#policyKey && this.space.db.progress.firstScan === null) recordEcho(this.parts, paths);
+  }
+
+  /** If the next round would only report, this one does, and one checkpoint serves both the steps and the report. */
+  async #concludeEarly(): Promise<void> {
+    const { trees, db } = this.space;
+    if (this.#wokenAt === trees.changeCount || db.progress.firstScan !== null) return;
+    this.#updatePolicy();
+    if (!this.#isDone || WAITING.some((state) => trees.has(state))) return;
+    this.#wokenAt = trees.changeCount;
+    await this.#conclude();
+  }
+
+  /** What follows the batches: evictions, purges and the report. */
+  async #conclude(): Promise<void> {
+    const { space } = this;
+    const { trees } = space;
     if (this.#committer.isFeedCurrent) await this.parts.evictor.step();
     if (!this.#committer.isFeedCurrent) return;
     // After the dirty rows, whose transfers have then ended.

@@ -1,10 +1,12 @@
 // Decides when a watcher's events are scanned. The longer a burst of events lasts, the more of them one scan takes, so that `rm -r` is seen
 // as a few missing directories instead of file by file. It only delays.
 
-import { DEBOUNCE_MS } from '../base/debounce.ts';
+import { DEBOUNCE_MS, LONE_MS } from '../base/debounce.ts';
 
 /** Events that arrive within this time are scanned together. */
 const COALESCE_MS = 20;
+/** A lone edit has rested by then, so one scan is enough for it. */
+const EDIT_COALESCE_MS = LONE_MS + 10;
 /** From this many events without a pause, they are a burst. */
 const BURST_EVENTS = 50;
 const PAUSE_MS = 200;
@@ -18,10 +20,12 @@ export class Bursts {
   #eventCount = 0;
   #lastEventMs = Number.NEGATIVE_INFINITY;
 
-  onEvent(nowMs: number): void {
+  /** @param mayBeEdit whether the event is about a synced file. */
+  onEvent(nowMs: number, mayBeEdit: () => boolean): void {
     this.#eventCount = nowMs - this.#lastEventMs > PAUSE_MS ? 1 : this.#eventCount + 1;
     this.#lastEventMs = nowMs;
-    this.dueMs = Math.min(this.dueMs, nowMs + (this.#eventCount < BURST_EVENTS ? COALESCE_MS : BURST_COALESCE_MS));
+    const delayMs = this.#eventCount >= BURST_EVENTS ? BURST_COALESCE_MS : mayBeEdit() ? EDIT_COALESCE_MS : COALESCE_MS;
+    this.dueMs = Math.min(this.dueMs, nowMs + delayMs);
   }
 
   /** Whether a round that has other work is to leave the events alone. */

@@ -74,6 +74,7 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
       note: rule,
       content: stat.kind === 'file' && isLitterRule(rule) && hasLitterContent(parts.space, diskPath) ? LITTER : '',
     };
+  if (parts.space.flushes.hasFailed(row, stat)) return problemEntry('DISK_FAILED', MESSAGES.failedFlush);
   if (hasStamp(row.local, stat)) return row.local!;
   const imported = confirmImported(parts.space, row.local, diskPath, stat);
   if (imported) return imported;

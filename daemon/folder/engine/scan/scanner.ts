@@ -98,7 +98,9 @@ export class Scanner {
   /** A watcher's event. */
   notify(diskPath: string, isDeep: boolean): void {
     const path = diskPath.normalize();
-    this.bursts.onEvent(this.#space.clock.monotonicMs());
+    const { clock, flushes, signal, trees } = this.#space;
+    flushes.onChange();
+    this.bursts.onEvent(clock.monotonicMs(), () => !signal.aborted && trees.get(path).base?.local.kind === 'file');
     this.#add(path, isDeep);
     this.#space.fullScan.report(path);
     if (path !== diskPath) this.#add(join(parentOf(path), lastName(diskPath)), false);
@@ -328,6 +330,7 @@ export class Scanner {
     const spelled = spelling === lastName(row.path) ? undefined : spelling;
     const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
     if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling) && !isBack) return;
+    this.#space.flushes.onChange();
     this.#space.exclusions.onReplacing(row, local);
     if (!local) keepMarkIfIgnored(this.#space, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);

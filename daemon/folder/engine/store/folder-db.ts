@@ -162,6 +162,8 @@ export interface Progress {
   diskIdentity?: { readonly inodes: string; readonly births: string };
   /** The bases may still have the inodes of an earlier mount, or the inodes and birth times of another disk. */
   staleIdentities?: 'renumbered' | 'copied';
+  /** The inode, size and mtime of each file whose flush has failed (flushes.ts). */
+  failedFlushes?: string[];
   protected?: ProtectedFile[];
   documents?: OfficeDocument[];
 }

@@ -19,6 +19,7 @@ import { Contents } from '../store/contents.ts';
 import { FolderDb } from '../store/folder-db.ts';
 import { Trees } from '../store/trees.ts';
 import type { EnginePorts } from './engine-ports.ts';
+import { Flushes } from './flushes.ts';
 import { FullScan } from './full-scan.ts';
 import { InUse } from './in-use.ts';
 import { Marker } from './marker.ts';
@@ -41,6 +42,7 @@ export class Workspace {
   readonly archived: ArchiveStore;
   readonly purgeBacklog: PurgeBacklog;
   readonly marker: Marker;
+  readonly flushes: Flushes;
   readonly inUse: InUse;
   readonly exclusions: Exclusions;
   readonly confirmations: Confirmations;
@@ -66,8 +68,6 @@ export class Workspace {
   /** As they were given, and with the selection of the progress. */
   #given: FolderSettings;
   #settings: FolderSettings;
-  readonly #unflushedFiles = new Set<string>();
-  readonly #unflushedDirectories = new Set<string>();
 
   constructor(settings: FolderSettings, ports: EnginePorts, life: Pick<Workspace, 'signal' | 'wake'>) {
     const { id, groupId, userId } = settings.record;
@@ -90,6 +90,7 @@ export class Workspace {
     this.purgeBacklog = new PurgeBacklog(this.db);
     this.archiveDirectory = `${PRIVATE_DIRECTORY}/${this.groupId}`;
     this.stagingDirectory = `${this.archiveDirectory}/.staging-${id}`;
+    this.flushes = new Flushes(this, this.archiveDirectory);
     this.inUse = new InUse(this);
     this.exclusions = new Exclusions(this);
     this.confirmations = new Confirmations(this, this.exclusions);
@@ -142,13 +143,7 @@ export class Workspace {
 
   /** The entry at this disk path, or its absence, must be durable before the next checkpoint stores a base that relies on it. */
   relyOn(diskPath: string, isFileContent = false): void {
-    if (isFileContent) this.#unflushedFiles.add(diskPath);
-    // An ancestor may be as new as the entry.
-    for (let path = diskPath; path !== ''; ) {
-      path = parentOf(path);
-      if (this.#unflushedDirectories.has(path)) break;
-      this.#unflushedDirectories.add(path);
-    }
+    this.flushes.add(diskPath, isFileContent);
   }
 
   /** Makes everything so far durable: first the files, then the marker, then the database. @throws RootChanged */
@@ -163,10 +158,8 @@ export class Workspace {
   }
 
   async #flushDisk(): Promise<void> {
-    const { db, disk, trees } = this;
-    if (this.#unflushedDirectories.size > 0) await disk.flush(this.#unflushedFiles, this.#unflushedDirectories);
-    this.#unflushedFiles.clear();
-    this.#unflushedDirectories.clear();
+    const { db, trees } = this;
+    await this.flushes.run();
     if (trees.isBaseChanged && this.hasMarker && db.progress.generation > 0) {
       await this.marker.advance(db.progress.generation);
       db.progress.generation++;
@@ -177,6 +170,7 @@ export class Workspace {
   rollback(): void {
     this.db.rollback();
     this.trees.onRollback();
+    this.flushes.onRollback();
     this.exclusions.reload();
     this.purgeBacklog.reset();
   }
