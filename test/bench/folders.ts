@@ -4,6 +4,7 @@
 // are idle again. Every round starts new processes, and every figure is the median of the rounds. --mib adds edits of a file of that size.
 // --directory instead renames and deletes one directory that has all files, beside release 0.3.0 (--alone leaves that out).
 // --rewind instead measures one rewind of all files, beside their first sync.
+// --delay instead measures only the time from a save to the other computer, with Syncthing at its shortest watcher delay.
 import {
   appendFileSync,
   existsSync,
@@ -38,6 +39,7 @@ const { values } = parseArgs({
     settle: { type: 'string', default: '100' },
     rewind: { type: 'boolean', default: false },
     directory: { type: 'boolean', default: false },
+    delay: { type: 'boolean', default: false },
     alone: { type: 'boolean', default: false },
   },
 });
@@ -50,6 +52,8 @@ const PART_FILES = values.directory ? FILES : Math.min(2_800, FILES >> 1);
 const COMPARED_RELEASE = '0.3.0';
 /** An archive is collected 10 s after it has grown. Without this wait, only a slow deletion would count that work. */
 const COLLECTION_MS = 10_000;
+/** Syncthing 1.19 takes whole seconds. */
+const SYNCTHING_DELAY_S_MIN = 1;
 const WAIT = { timeoutMs: 3_600_000, everyMs: 10 };
 /** Less CPU than this in `QUIET_MS` counts as idle. */
 const QUIET_CPU_S = 0.15;
@@ -90,8 +94,8 @@ async function ourSide(release?: string): Promise<Side & { alice: Daemon }> {
   return { alice, folders, daemons, trackers: [tracker.pid], relay, join, logEntries, close };
 }
 
-async function syncthingSide(): Promise<Side> {
-  const { a, b, startThird, relay, close } = await syncthingPair(DEBOUNCE_MS / 1000);
+async function syncthingSide(watchDelayS = DEBOUNCE_MS / 1000): Promise<Side> {
+  const { a, b, startThird, relay, close } = await syncthingPair(watchDelayS);
   const [folders, daemons] = [
     [a.folder, b.folder],
     [a.pid, b.pid],
@@ -258,7 +262,7 @@ async function runRound(side: Side): Promise<Round> {
   const hasJoined = hasAll(() => side.folders[2]!, paths.slice(PART_FILES));
   const round: Round = {
     [`first sync of ${FILES} files, two members`]: figures,
-    [`one small edit (with the ${DEBOUNCE_MS / 1000} s debounce)`]: await edit(side, small, editSmallFile),
+    'one small edit': await edit(side, small, editSmallFile),
     ...(await renameAndDelete(side, paths)),
     [`a third member joins, ${FILES - PART_FILES} files`]: await timed(side, side.join, hasJoined),
     'peak memory of a daemon': { residentMiB: Math.max(...side.daemons.map(peakMiB)) },
@@ -317,6 +321,35 @@ async function measureDirectory(): Promise<void> {
   printTable(columns);
 }
 
+async function measureDelay(): Promise<void> {
+  const syncthing = { [`Syncthing, delay ${SYNCTHING_DELAY_S_MIN} s`]: () => syncthingSide(SYNCTHING_DELAY_S_MIN) };
+  const columns: Record<string, Round[]> = {};
+  for (const [name, start] of Object.entries({ 'mini-torrent': ourSide, ...(!values.alone && syncthing) })) {
+    const side = await start();
+    const [from, to] = side.folders.map((folder) => join(folder, 'notes.txt')) as [string, string];
+    const isThere = () => statSync(to, { throwIfNoEntry: false })?.size === statSync(from).size;
+    const inPlace = () => appendFileSync(from, 'one more line\n'.repeat(100));
+    const byRename = () => {
+      writeFileSync(`${from}.new`, `one more line\n${readFileSync(from)}`);
+      renameSync(`${from}.new`, from);
+    };
+    try {
+      await timed(side, inPlace, isThere);
+      columns[name] = [];
+      for (let count = 0; count < ROUNDS; count++) {
+        const round = {
+          'a save in place': await timed(side, inPlace, isThere),
+          'a save by a temporary file and a rename': await timed(side, byRename, isThere),
+        };
+        columns[name].push(logged(name, round));
+      }
+    } finally {
+      await side.close();
+    }
+  }
+  printTable(columns);
+}
+
 function logged(name: string, round: Round): Round {
   for (const [row, figures] of Object.entries(round)) console.error(`${name}, ${row}: ${cell(figures)}`);
   return round;
@@ -340,6 +373,7 @@ function medianOf(rounds: readonly Figures[]): Figures {
 }
 
 if (values.rewind) await measureRewind();
+else if (values.delay) await measureDelay();
 else if (values.directory) await measureDirectory();
 else await measureBesideSyncthing();
 process.exit(0);
