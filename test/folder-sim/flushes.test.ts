@@ -36,8 +36,10 @@ test(
     ann.write({ plan: 'second' });
     await sim.rest();
     assert.equal([bob.content().plan, ann.status().status], ['second', 'up_to_date']);
-    void computer.engine!.rescan();
-    await sim.rest();
+    for (let scans = 0; scans < 2; scans++) {
+      void computer.engine!.rescan();
+      await sim.rest();
+    }
     assert.is(computer.engine!.view.progress.failedFlushes, undefined);
   }),
 );

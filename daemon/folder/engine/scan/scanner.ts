@@ -112,7 +112,7 @@ export class Scanner {
     for (const path of this.debounce.due()) this.request(path);
     const mayWait =
       extent === 'step' && !this.isDue && this.#space.exclusions.gitignores.debounce.nextDueMs > clock.monotonicMs();
-    if (mayWait && this.bursts.isCollecting(clock.monotonicMs())) return;
+    if (mayWait && this.hasRequests && this.bursts.isCollecting(clock.monotonicMs())) return;
     this.bursts.onScan();
     this.#readGitignores();
     const requests = this.#requests;
