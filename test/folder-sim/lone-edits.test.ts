@@ -50,6 +50,15 @@ for (const [name, actions] of Object.entries(SAVES)) {
   );
 }
 
+test(
+  'a save by an office program that keeps its document open arrives at once',
+  scripted({ 'plan.odt': CONTENT.plan }, async (script) => {
+    const { fs } = script.ann.computer;
+    fs.handle = fs.find('plan.odt')!;
+    assert.ok(await isPublishedAtOnce(script, ['put .~lock.plan.odt#', { 'plan.odt': EDITED }]));
+  }),
+);
+
 const WAITING: Record<string, Action[]> = {
   'a new file': ['put new'],
   'a deletion': ['rm plan'],

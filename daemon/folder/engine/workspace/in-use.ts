@@ -113,7 +113,8 @@ export class InUse {
   /** Whether more writes are likely: the file is a database, a program has it open for writing, or this system does not show that. */
   mayBeUnfinished(diskPath: string, size: number): boolean {
     if (size % PAGE_BYTES_MIN === 0 && this.#head(diskPath, SQLITE_HEADER.length) === SQLITE_HEADER) return true;
-    return this.#space.disk.mayHaveWriter(diskPath);
+    // An office program keeps its document open, and writes it in one go.
+    return !this.mayBeInEditor(diskPath.normalize()) && this.#space.disk.mayHaveWriter(diskPath);
   }
 
   /** Why no file may arrive at a free name: SQLite would apply another database's journal to it. */
