@@ -109,6 +109,8 @@ export interface Marks {
   readonly spelling?: string | undefined;
   /** Found by a safe first sync: it may be an old copy, so the trackers are asked before it is published. */
   readonly unverified?: true | undefined;
+  /** The content that the trackers were asked about while the group had no entry here. If it gets one, they are asked again. */
+  readonly asked?: string | undefined;
   /** With `unverified`: the file has been missing, so any content but the base's is the user's change. */
   readonly wasMissing?: true | undefined;
   /** An ignored entry that no safe first sync has found. The user has put it here, so it is no old copy when its rule ends. */
