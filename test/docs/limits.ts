@@ -15,7 +15,7 @@ import * as codec from '../../codec/limits.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
 import { ARCHIVE_SHARE_DEFAULT } from '../../daemon/folder/core/retention.ts';
-import { DEBOUNCE_MS } from '../../daemon/folder/engine/base/debounce.ts';
+import { DEBOUNCE_MS, LONE_MS } from '../../daemon/folder/engine/base/debounce.ts';
 import { FOLDERS_MAX } from '../../daemon/folder/service/modes.ts';
 import * as gateway from '../../daemon/gateway/http/limits.ts';
 import { FILE_SIZE_MAX } from '../../daemon/pieces/geometry.ts';
@@ -127,7 +127,11 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ['synced, kept and watched directories of one daemon', count(FOLDERS_MAX), ''],
     ['folders of one member in one group', count(state.FOLDERS_PER_MEMBER_MAX), 'over all computers'],
     ['computers of one member that sync or keep one group', count(state.KEEPERS_PER_MEMBER_MAX), ''],
-    ['time that a file must stay unchanged before it syncs', time(DEBOUNCE_MS), ''],
+    [
+      'time that a file must stay unchanged before it syncs',
+      `${time(DEBOUNCE_MS)}; ${LONE_MS / 1000} s for [a single small edit](folder-rules.md#when-a-change-is-published)`,
+      '',
+    ],
     [
       'ignore rules',
       `${count(IGNORE_RULES_MAX)} of ${IGNORE_RULE_LENGTH_MAX} characters`,

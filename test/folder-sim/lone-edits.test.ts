@@ -68,6 +68,7 @@ const WAITING: Record<string, Action[]> = {
   'a file that was cut short': [{ plan: 'the' }],
   'a file that keeps growing': Array.from({ length: 20 }, (_, count) => ({ plan: EDITED + '.'.repeat(count) })),
   'a large file': [{ plan: 'x'.repeat(2 ** 20 + 1) }],
+  'an edit in a watch': [({ computer }) => computer.configure({ mode: 'send' }), { plan: EDITED }],
   'a database': [{ plan: 'SQLite format 3\0'.padEnd(512) }],
   'a .gitignore': [{ '.gitignore': 'two\n' }],
   'a file whose writer stalls': [
