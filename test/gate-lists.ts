@@ -118,6 +118,11 @@ const RELEASE = files(
   'cluster/many-daemons',
   'daemon/data-plane-crowd',
   'state/scale',
+  'e2e/security/limits',
+  'e2e/programs/surroundings',
+  'e2e/transfers/transfer-presence',
+  // cluster/members-change checks the same changes for losses.
+  'e2e/cluster/membership',
   'e2e/transfers/transfer-limits',
   'e2e/transfers/transfer-reasons',
   'e2e/transfers/transfer-sharing',

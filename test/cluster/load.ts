@@ -1,4 +1,5 @@
 // Makes groups one after the other until stopped, through whichever tracker answers; remembers what was acknowledged.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError } from '../../codec/errors.ts';
 import { TestClient, type TestCluster } from './harness.ts';
 
@@ -8,11 +9,13 @@ export class Load {
   longestMs = 0;
   readonly #cluster: TestCluster;
   readonly #name: string;
+  readonly #pauseMs: number;
   #stopped = false;
   #client: TestClient | null = null;
   #done: Promise<void> | null = null;
 
-  constructor(cluster: TestCluster, name: string) {
+  constructor(cluster: TestCluster, name: string, { pauseMs = 0 } = {}) {
+    this.#pauseMs = pauseMs;
     this.#cluster = cluster;
     this.#name = name;
   }
@@ -53,6 +56,7 @@ export class Load {
       this.longestMs = Math.max(this.longestMs, performance.now() - lastMs);
       lastMs = performance.now();
       this.made.push(group_id);
+      if (this.#pauseMs > 0) await sleep(this.#pauseMs);
     }
   }
 }

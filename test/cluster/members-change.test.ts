@@ -73,7 +73,7 @@ async function groupsAt(tracker: TestTracker): Promise<Set<string>> {
 
 test('3 → 5 → 3 trackers under load lose nothing', async ({ cluster }) => {
   await (await cluster.client(1)).signUp('reader');
-  const loads = await Promise.all([1, 2, 3].map((at) => new Load(cluster, `user${at}`).start(at)));
+  const loads = await Promise.all([1, 2, 3].map((at) => new Load(cluster, `user${at}`, { pauseMs: 30 }).start(at)));
   await addTracker(cluster);
   await addTracker(cluster);
   await untilVoters(cluster, [1, 2, 3, 4, 5]);

@@ -1,4 +1,4 @@
-// The first seeds of the folder simulator, and its pinned scenarios. `npm run sim:folders` runs more, and replays one.
+// The folder simulator's pinned scenarios. `npm run sim:folders` runs the seeds, in CI too.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readPinned } from './pinned.ts';
@@ -6,18 +6,6 @@ import { run } from './run.ts';
 import { scenarioOf } from './scenario.ts';
 
 const test = suite('folder simulator');
-const SEEDS = 60;
-const SEEDS_PER_TEST = 30;
-
-for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
-  test(`seeds ${from} to ${from + SEEDS_PER_TEST - 1} keep the invariants`, async () => {
-    for (let seed = from; seed < from + SEEDS_PER_TEST; seed++) {
-      assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
-    }
-  });
-}
-
-// Those of the mutants must pass too, or they would catch every mutant.
 for (const collection of ['regressions', 'mutants'] as const) {
   for (const [name, scenario] of readPinned(collection)) {
     test(collection === 'mutants' ? `without the mutant: ${name}` : name, async () => {
@@ -28,7 +16,7 @@ for (const collection of ['regressions', 'mutants'] as const) {
 
 test('with readers and locks, no forbidden change is committed and no file stays read-only', async () => {
   let protectedCount = 0;
-  const seeds = Array.from({ length: 100 }, (_, index) => SEEDS + 1 + index);
+  const seeds = Array.from({ length: 100 }, (_, index) => 61 + index);
   for (const seed of seeds.filter((one) => scenarioOf(one).theme === 'access')) {
     const { violation, lines } = await run(scenarioOf(seed));
     assert.is(violation, null, `npm run sim:folders -- --seed ${seed}`);

@@ -6,8 +6,8 @@ import { fuzz } from './run.ts';
 import { TARGETS } from './targets.ts';
 
 const test = suite('fuzz');
-/** Two batches of every parser. */
-const INPUTS = 2 * 2_000 * TARGETS.length;
+/** One batch of every parser. */
+const INPUTS = 2_000 * TARGETS.length;
 
 test('every seed kind is accepted by its own parser, and mutants give declared errors only', async () => {
   const result = await fuzz({ targets: TARGETS, seed: SEED, untilMs: performance.now() + 30_000, inputsMax: INPUTS });

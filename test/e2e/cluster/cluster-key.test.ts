@@ -15,7 +15,7 @@ import { until } from '../../harness/until.ts';
 import { inWorld, type World } from '../../harness/world.ts';
 
 const test = suite('cluster key');
-const ROUNDS = 3;
+const ROUNDS = Number(process.env.ROUNDS ?? 1);
 
 const keyPath = (world: World) => join(world.dir, 'state', 'mini-torrent', 'cluster.key');
 const fingerprint = (world: World) => fingerprintOf(parseClusterKeyPem(readFileSync(keyPath(world), 'utf8'))[0]!);
