@@ -184,7 +184,9 @@ export class Exclusions {
 
   /** Why a .gitignore above the path cannot be applied whole, now or before a change that has not been scanned. */
   flawAbove(path: string): Unapplied | null {
-    if (!this.usesGitignore && !this.privateFiles.lookBack.isActive) return null;
+    const mayHaveFormer =
+      this.#space.db.progress.hasUsedGitignore || this.gitignores.records.all.size > 0 || this.gitignores.hasChanges;
+    if (!this.usesGitignore && !(mayHaveFormer && this.privateFiles.lookBack.isActive)) return null;
     const { current, beforeAll } = this.gitignores;
     const paths = [path, ...this.privateFiles.lookBack.formerPaths(path).map(({ from }) => from)];
     const earlier = paths.map((one) => this.#space.trees.get(one).marks.unapplied);

@@ -63,11 +63,11 @@ export class LookBack {
   formerPaths(path: string, before = Number.POSITIVE_INFINITY): (Move & { readonly root: string })[] {
     const { all } = this.moves;
     if (all.size === 0) return [];
-    return [...directoriesAbove(path), path].flatMap((level) =>
-      (all.get(level) ?? [])
-        .filter(({ order }) => order < before)
-        .map((move) => ({ ...move, from: move.from + path.slice(level.length), root: move.from })),
-    );
+    const former: (Move & { readonly root: string })[] = [];
+    for (const level of [...directoriesAbove(path), path])
+      for (const { from, order, wasIgnored = false } of all.get(level) ?? [])
+        if (order < before) former.push({ from: from + path.slice(level.length), order, wasIgnored, root: from });
+    return former;
   }
 
   /** What covered the path's last level before the changes. */
