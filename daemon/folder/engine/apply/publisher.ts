@@ -66,7 +66,7 @@ export class Publisher {
     const isAlone = step.op === 'move-aside' || (step.op === 'move' && row.local!.kind === 'directory');
     // Before the stamp is checked: a transaction that ends in between has changed the stamp, or has left the file as it was hashed.
     const isFile = step.op === 'put' && row.local!.kind === 'file';
-    const obstacle = isFile && this.#space.inUse.obstacle(this.#space.diskPath(row.path), 'publish');
+    const obstacle = isFile && this.#space.inUse.obstacleToPublishing(row);
     this.#preconditions.require(row);
     if (obstacle) throw new MtError('OVERLOADED', obstacle);
     if (step.op === 'move') this.#preconditions.require(trees.get(step.from));
