@@ -26,6 +26,7 @@ jobs:
             echo "::error::The tag is $GITHUB_REF_NAME, but package.json has version $version."
             exit 1
           fi
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends nsis
       - run: npm ci --no-audit --no-fund
       - run: SOURCE_DATE_EPOCH=$(git log -1 --format=%ct) npm run package
       - run: dist/packages/linux-x64/mt --version

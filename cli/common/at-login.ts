@@ -12,7 +12,7 @@ import { print } from '../render/screen.ts';
 import { readDocument } from '../server/files.ts';
 
 /** The systemd unit of the Debian package, for users who enable it by hand. */
-const PACKAGED_UNIT = 'mt-peerd';
+export const PACKAGED_UNIT = 'mt-peerd';
 
 interface DaemonPlaces {
   readonly socket: string;
@@ -32,7 +32,7 @@ export function startAtLogin({ socket, data_dir }: DaemonPlaces): { text: string
   ];
   const { place, warning } = installAutostart(
     {
-      name: nameOf(socket),
+      name: loginEntryName(socket),
       description: 'mini-torrent daemon',
       args: ['daemon', 'start', ...places],
       forks: true,
@@ -45,14 +45,16 @@ export function startAtLogin({ socket, data_dir }: DaemonPlaces): { text: string
 
 /** @returns a sentence that says what was done. @throws MtError PERMISSION */
 export function stopAtLogin(socket: string): string {
-  const wasThere = removeAutostart(nameOf(socket), process.env);
+  const wasThere = removeAutostart(loginEntryName(socket), process.env);
   if (startsAtLogin(socket))
     return `It still starts at login. End that with: systemctl --user disable ${PACKAGED_UNIT}`;
   return wasThere ? 'It no longer starts when you log in.' : 'It was not set to start at login.';
 }
 
 export function startsAtLogin(socket: string): boolean {
-  return hasAutostart(nameOf(socket), process.env) || (isUsual(socket) && hasAutostart(PACKAGED_UNIT, process.env));
+  return (
+    hasAutostart(loginEntryName(socket), process.env) || (isUsual(socket) && hasAutostart(PACKAGED_UNIT, process.env))
+  );
 }
 
 interface Offer {
@@ -71,7 +73,7 @@ export async function offerAtLogin({ after, flags, status, signal }: Offer): Pro
   if (readDocument('options') !== null) return;
   try {
     const daemon = await status();
-    const asked = join(stateDir(process.env), `${nameOf(daemon.socket)}.asked-at-${after}`);
+    const asked = join(stateDir(process.env), `${loginEntryName(daemon.socket)}.asked-at-${after}`);
     // A daemon in a container or of another user has its data where this user cannot start it.
     if (existsSync(asked) || !existsSync(daemon.data_dir) || startsAtLogin(daemon.socket)) return;
     const isWanted = await askYesOrNo('Start mini-torrent whenever you log in? [Y/n]', signal);
@@ -100,7 +102,7 @@ export async function askYesOrNo(question: string, signal: AbortSignal): Promise
   }
 }
 
-function nameOf(socket: string): string {
+export function loginEntryName(socket: string): string {
   return autostartName('mini-torrent', isUsual(socket) ? null : socket);
 }
 

@@ -1,4 +1,5 @@
-// Writes archives: tar and ar for Debian packages, zip for Windows. All entries belong to root, without needing root.
+// Writes archives: tar, ar for Debian packages, and zip for Windows. All entries belong to root, without needing root.
+import { posix } from 'node:path';
 import { crc32, deflateRawSync } from 'node:zlib';
 
 export interface Entry {
@@ -13,6 +14,7 @@ const TAR_BLOCK = 512;
 /** Two empty blocks end a tar archive. */
 const TAR_END = Buffer.alloc(2 * TAR_BLOCK);
 const TAR_PATH_MAX = 100;
+const TAR_PREFIX_MAX = 155;
 const ZIP_DEFLATE = 8;
 const ZIP_VERSION = 20;
 /** 1 January 1980, the first day that a zip archive knows. */
@@ -21,8 +23,7 @@ const ZIP_DAY = 0x21;
 /** @param seconds the mtime of all entries, in Unix time. */
 export function tar(entries: readonly Entry[], seconds: number): Buffer {
   const parts = entries.flatMap(({ path, content, mode }) => {
-    const name = `./${path}`;
-    if (Buffer.byteLength(name) > TAR_PATH_MAX) throw new Error(`${name} is too long for this archive`);
+    const [prefix, name] = splitName(`./${path}`);
     const bytes = Buffer.isBuffer(content) ? content : Buffer.alloc(0);
     const link = content && 'link' in content ? content.link : '';
     const kind = link ? '2' : path.endsWith('/') || path === '' ? '5' : '0';
@@ -35,11 +36,20 @@ export function tar(entries: readonly Entry[], seconds: number): Buffer {
     header.write(`        ${kind}${link}`, 148);
     header.write('ustar\x0000root', 257);
     header.write('root', 297);
+    header.write(prefix, 345);
     const sum = header.reduce((total, byte) => total + byte, 0);
     header.write(`${octal(sum, 6)}\0 `, 148);
     return [header, bytes, Buffer.alloc(-bytes.length & (TAR_BLOCK - 1))];
   });
   return Buffer.concat([...parts, TAR_END]);
+}
+
+/** ustar stores the start of a long path in a second field. */
+function splitName(path: string): [prefix: string, name: string] {
+  if (Buffer.byteLength(path) <= TAR_PATH_MAX) return ['', path];
+  const [prefix, name] = [posix.dirname(path), posix.basename(path)];
+  if (Buffer.byteLength(prefix) <= TAR_PREFIX_MAX && Buffer.byteLength(name) <= TAR_PATH_MAX) return [prefix, name];
+  throw new Error(`${path} is too long for this archive`);
 }
 
 function octal(value: number, digits: number): string {

@@ -1,6 +1,6 @@
 // The maintainer scripts of the Debian package (Debian Policy, chapter 6).
+import { DEBIAN_EXECUTABLE as EXECUTABLE } from '../../codec/system/menu-formats.ts';
 
-export const EXECUTABLE = '/usr/bin/mini-torrent';
 export const MANUAL_PAGE = '/usr/share/man/man1/mini-torrent.1.gz';
 
 /**

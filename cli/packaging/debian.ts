@@ -7,8 +7,13 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip, gzipSync } from 'node:zlib';
 import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../codec/system/libraries.ts';
+import {
+  applicationEntry,
+  DEBIAN_EXECUTABLE as EXECUTABLE,
+  INSTALL_AND_OPEN,
+} from '../../codec/system/menu-formats.ts';
 import { ar, type Entry, tar } from './archives.ts';
-import { EXECUTABLE, MAINTAINER_SCRIPTS, MANUAL_PAGE } from './debian-scripts.ts';
+import { MAINTAINER_SCRIPTS, MANUAL_PAGE } from './debian-scripts.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const DOCS = 'usr/share/doc/mini-torrent';
@@ -17,15 +22,6 @@ const LINTIAN_OVERRIDES = `# The executable is Node's official build with the pr
 mini-torrent: embedded-library
 mini-torrent: hardening-no-pie
 mini-torrent: unstripped-binary-or-object
-`;
-const DESKTOP_ENTRY = `[Desktop Entry]
-Type=Application
-Name=mini-torrent
-Comment=Share folders with your group
-Exec=${EXECUTABLE} web --desktop
-Icon=mini-torrent
-Terminal=false
-Categories=Network;FileTransfer;
 `;
 
 export interface DebianPackage {
@@ -48,8 +44,8 @@ Architecture: ${architecture}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${Math.ceil(sizeBytes / 1024)}
 Depends: libc6 (>= ${GLIBC_MIN}), libstdc++6 (>= ${LIBSTDCXX_MIN.gcc}), libgcc-s1
-Recommends: libheif-examples
-Suggests: rclone, fuse3
+Recommends: restic, libheif-examples
+Suggests: rclone, fuse3, xdg-utils
 Section: net
 Priority: optional
 Description: group file sharing that teams run themselves
@@ -109,7 +105,7 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
     own('usr/lib/systemd/system', 'daemon/bin/mt-keeper.service'),
     file('usr/lib/systemd/system/mt-gateway.service', unitOfMt('daemon/bin/mt-gateway.service')),
     file('usr/lib/sysusers.d/mini-torrent.conf', 'u mini-torrent - "mini-torrent trackers" /var/lib/mini-torrent\n'),
-    file('usr/share/applications/mini-torrent.desktop', DESKTOP_ENTRY),
+    file('usr/share/applications/mini-torrent.desktop', applicationEntry([EXECUTABLE], INSTALL_AND_OPEN)),
     file('usr/share/icons/hicolor/scalable/apps/mini-torrent.svg', readFileSync(join(ROOT, 'cli/web/page/icon.svg'))),
     ...pages,
     file('usr/share/bash-completion/completions/mt', completion('bash')),

@@ -1,24 +1,20 @@
 // Puts the programs into Node's own executable (https://nodejs.org/api/single-executable-applications.html).
 import { execFileSync } from 'node:child_process';
-import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { inject } from 'postject';
+import { sealOf } from '../../codec/system/seal.ts';
 
 /** Node's sentinel fuse: it looks for embedded programs only if this text was changed. */
-const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
+export const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
+export const BLOB_NAME = 'NODE_SEA_BLOB';
 
 /**
- * @param node the executable of Node for that system, in the version that runs here.
  * @param assets by name; `main.cjs` is what runs first.
  * @param folder a private working directory.
- * @param output is replaced.
+ * @returns what is put into a Node of the version that runs here.
  */
-export async function makeExecutable(
-  node: string,
-  assets: ReadonlyMap<string, Buffer>,
-  folder: string,
-  output: string,
-): Promise<void> {
+export function makeBlob(assets: ReadonlyMap<string, Buffer>, folder: string): Buffer {
   const paths = Object.fromEntries([...assets.keys()].map((name) => [name, join(folder, 'assets', name)]));
   for (const [name, path] of Object.entries(paths)) {
     mkdirSync(dirname(path), { recursive: true });
@@ -29,7 +25,12 @@ export async function makeExecutable(
   const blob = join(folder, 'sea.blob');
   writeFileSync(config, JSON.stringify({ main, output: blob, disableExperimentalSEAWarning: true, assets: others }));
   execFileSync(process.execPath, ['--experimental-sea-config', config], { stdio: 'pipe' });
-  copyFileSync(node, output);
-  chmodSync(output, 0o755);
-  await inject(output, 'NODE_SEA_BLOB', readFileSync(blob), { sentinelFuse: FUSE });
+  return readFileSync(blob);
+}
+
+/** @param node the path of Node for Linux, which this changes. */
+export async function linuxExecutable(node: string, blob: Buffer): Promise<Buffer> {
+  await inject(node, BLOB_NAME, blob, { sentinelFuse: FUSE });
+  const executable = readFileSync(node);
+  return Buffer.concat([executable, sealOf(executable)]);
 }

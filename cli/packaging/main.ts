@@ -1,5 +1,5 @@
-// npm run package [-- SYSTEM…]: the three programs as one file for each system, and a Debian package for each Linux. Afterwards,
-// dist/packages/ has what people download, with its checksums, and dist/packages/SYSTEM/ the executable as it runs.
+// npm run package [-- SYSTEM…]: builds what people download into dist/packages/, with checksums and an index. dist/packages/SYSTEM/ has
+// the single executable as it runs.
 import { hash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,13 +12,16 @@ import {
   PACKAGE_NAMES,
   type PackageIndex,
 } from '../../codec/http/packages.ts';
+import { LAUNCHER_NAME } from '../../codec/system/menu-formats.ts';
 import manifest from '../../package.json' with { type: 'json' };
-import { tar, zip } from './archives.ts';
+import { type Entry, tar, zip } from './archives.ts';
 import { bundlePrograms, keepCompiled } from './bundles.ts';
 import { debianPackage } from './debian.ts';
-import { makeExecutable } from './executable.ts';
+import { linuxExecutable, makeBlob } from './executable.ts';
 import { allLicences } from './licences.ts';
+import { macFiles } from './macos.ts';
 import { fetchNode, nodeLicence, TARGETS, type Target } from './targets.ts';
+import { hasMakensis, windowsExecutable, windowsIcon, windowsInstaller, windowsLauncher } from './windows.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const OUTPUT = join(ROOT, 'dist', 'packages');
@@ -30,44 +33,78 @@ const unknown = chosen.find((name) => !TARGETS.some((target) => target.name === 
 if (unknown) throw new Error(`"${unknown}" is none of ${TARGETS.map(({ name }) => name).join(', ')}`);
 
 if (chosen.length === 0) rmSync(OUTPUT, { recursive: true, force: true });
+mkdirSync(OUTPUT, { recursive: true });
+const { version } = manifest;
+const seconds = Number(process.env.SOURCE_DATE_EPOCH) || Math.floor(Date.now() / 1_000);
 const programs = await bundlePrograms();
-for (const target of TARGETS) if (chosen.length === 0 || chosen.includes(target.name)) await packageFor(target);
+const licences = await inTemporary(async (folder) => allLicences(nodeLicence(folder)));
+writeFileSync(join(OUTPUT, 'licences.txt'), licences);
+const targets = TARGETS.filter(({ name }) => chosen.length === 0 || chosen.includes(name));
+for (const target of targets) {
+  const pack = { linux: packLinux, windows: packWindows, macos: packMac }[target.system];
+  await inTemporary((folder) => pack(target, fetchNode(target, folder), folder));
+}
 writeIndex();
-
-async function packageFor(target: Target): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'mt-package-'));
-  try {
-    const node = fetchNode(target, folder);
-    const isHere = target.name === `${process.platform}-${process.arch}`;
-    const assets = new Map([
-      ...programs,
-      ...(isHere ? keepCompiled(programs) : []),
-      ['better-sqlite3.node', readFileSync(join(ROOT, 'node_modules/better-sqlite3/prebuilds', target.addon))],
-    ]);
-    const path = join(OUTPUT, target.name, target.executable);
-    mkdirSync(join(OUTPUT, target.name), { recursive: true });
-    await makeExecutable(node, assets, folder, path);
-    const licences = allLicences(nodeLicence(folder));
-    writeFileSync(join(OUTPUT, 'licences.txt'), licences);
-    await pack(target, readFileSync(path), licences);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+if (targets.some(({ system }) => system === 'windows') && !hasMakensis()) {
+  console.warn(
+    'Left out, because makensis is missing: the Windows installer, and the entries that mt.exe adds to the Start menu and Explorer.\n' +
+      'Install NSIS (apt-get install nsis), then run: npm run package -- win-x64',
+  );
 }
 
-async function pack(target: Target, executable: Buffer, licences: string): Promise<void> {
-  const { name, executable: program, debian } = target;
-  if (debian === null) return save(`mt-${name}.zip`, zip(program, executable));
-  const { version } = manifest;
-  const seconds = Number(process.env.SOURCE_DATE_EPOCH) || Math.floor(Date.now() / 1_000);
-  const [alone, installed] = await Promise.all([
+async function packLinux(target: Target, node: string, folder: string): Promise<void> {
+  const isHere = target.name === `${process.platform}-${process.arch}`;
+  const executable = await linuxExecutable(node, blobFor(target, isHere ? keepCompiled(programs) : new Map(), folder));
+  saveExecutable(target, executable);
+  const architecture = target.processor === 'x64' ? 'amd64' : 'arm64';
+  const [alone, archive, debian] = await Promise.all([
     promisify(gzip)(executable),
-    debianPackage({ version, architecture: debian, executable, licences, seconds }),
+    tarGz([{ path: LINUX_INSTALLER_NAME, content: executable, mode: 0o755 }]),
+    debianPackage({ version, architecture, executable, licences, seconds }),
   ]);
-  save(`mt-${name}.gz`, alone);
-  const installer = { path: LINUX_INSTALLER_NAME, content: executable, mode: 0o755 };
-  save(`mini-torrent-${version}-${name}.tar.gz`, await promisify(gzip)(tar([installer], seconds)));
-  save(`mini-torrent_${version}_${debian}.deb`, installed);
+  save(`mt-${target.name}.gz`, alone);
+  save(PACKAGE_NAMES[`linux-${target.processor}`](version), archive);
+  save(PACKAGE_NAMES[`debian-${architecture}`](version), debian);
+}
+
+async function packWindows(target: Target, node: string, folder: string): Promise<void> {
+  const icon = await windowsIcon();
+  const assets = new Map<string, Buffer>();
+  if (hasMakensis()) assets.set(LAUNCHER_NAME, windowsLauncher(icon, folder));
+  const executable = windowsExecutable(readFileSync(node), blobFor(target, assets, folder), icon);
+  const path = saveExecutable(target, executable);
+  save(PACKAGE_NAMES['windows-zip'](), zip('mt.exe', executable));
+  if (hasMakensis()) save(PACKAGE_NAMES.windows(version), windowsInstaller(path, icon, folder));
+  else rmSync(join(OUTPUT, PACKAGE_NAMES.windows(version)), { force: true });
+}
+
+async function packMac({ processor, addon }: Target, node: string): Promise<void> {
+  save(PACKAGE_NAMES[`macos-${processor}`](version), await tarGz(macFiles(readFileSync(node), addon, licences)));
+}
+
+/** @param more the assets of this platform alone. */
+function blobFor(target: Target, more: ReadonlyMap<string, Buffer>, folder: string): Buffer {
+  const assets = new Map([...programs, ...more]);
+  assets.set('better-sqlite3.node', readFileSync(join(ROOT, 'node_modules/better-sqlite3/prebuilds', target.addon)));
+  assets.set('licences.txt', Buffer.from(licences));
+  return makeBlob(assets, folder);
+}
+
+/** @returns its path. */
+function saveExecutable({ name, system }: Target, executable: Buffer): string {
+  const path = join(OUTPUT, name, system === 'windows' ? 'mt.exe' : 'mt');
+  mkdirSync(join(OUTPUT, name), { recursive: true });
+  writeFileSync(path, executable, { mode: 0o755 });
+  return path;
+}
+
+function tarGz(entries: readonly Entry[]): Promise<Buffer> {
+  return promisify(gzip)(tar(entries, seconds));
+}
+
+async function inTemporary<T>(work: (folder: string) => Promise<T>): Promise<T> {
+  const folder = mkdtempSync(join(tmpdir(), 'mt-package-'));
+  return await work(folder).finally(() => rmSync(folder, { recursive: true }));
 }
 
 function save(name: string, content: Buffer): void {
@@ -78,7 +115,6 @@ function save(name: string, content: Buffer): void {
 
 /** Also lists what earlier runs have built for other systems. */
 function writeIndex(): void {
-  const { version } = manifest;
   const built = readdirSync(OUTPUT, { withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name !== 'SHA256SUMS' && entry.name !== PACKAGE_INDEX_NAME)
     .map(({ name }) => {

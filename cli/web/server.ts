@@ -40,7 +40,7 @@ const HEADERS = pageHeaders({ hasForms: false });
 
 /** The route that proves the server's identity to holders of the key (sign.ts). It needs no authorisation. */
 const WHO = '/who';
-/** The route that redeems a launch URL (launch-tokens.ts). */
+/** The route that redeems a launch URL (launch-tokens.ts). Its `to` is the page's first route. */
 const OPEN = '/open';
 
 /** @throws MtError ADDRESS_IN_USE, PERMISSION */
@@ -65,7 +65,9 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
     if (isPreview) return await previews.serve(path, request, response);
     if (path === OPEN) {
       const isOpen = launchTokens.take(queryOf(request, 'once'), request.socket);
-      return void response.writeHead(302, { location: isOpen ? `/#key=${key}` : '/' }).end();
+      const route = queryOf(request, 'to');
+      const to = route && `&to=${encodeURIComponent(route)}`;
+      return void response.writeHead(302, { location: isOpen ? `/#key=${key}${to}` : '/' }).end();
     }
     if (path === WHO) {
       const proof = await signAsServer(key, chosen, queryOf(request, 'challenge'));

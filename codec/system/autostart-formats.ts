@@ -24,17 +24,15 @@ const EXIT_IN_USE = 9;
 
 /** See systemd.service(5); for quoting, systemd.syntax(7). */
 export function systemdUnit({ description, program, args, env, forks }: AutostartEntry): string {
-  // Variables are expanded in arguments only.
-  const words = [...program, ...args].map((word, at) => unitWord(at === 0 ? word : word.replaceAll('$', '$$$$')));
   return [
     '# Written by the option --at-login of mini-torrent, which replaces it each time.',
     '[Unit]',
     `Description=${description}`,
-    `ConditionPathExists=${program.at(-1)!.replaceAll('%', '%%').replaceAll('\n', '')}`,
+    unitCondition(program),
     '',
     '[Service]',
     `Type=${forks ? 'forking' : 'exec'}`,
-    `ExecStart=${words.join(' ')}`,
+    unitCommand([...program, ...args]),
     ...Object.entries(env).map(([name, value]) => `Environment=${unitWord(`${name}=${value}`)}`),
     'Restart=on-failure',
     'RestartSec=5',
@@ -55,6 +53,22 @@ export function isUnitOf(text: string, program: readonly string[], stateHome: st
   return hasState && text.includes(`\nExecStart=${program.map(unitWord).join(' ')} `);
 }
 
+/** The unit of `mt daemon start` or `mt server start` with another program. Its options and variables stay. */
+export function repointedUnit(text: string, program: readonly string[]): string {
+  return text
+    .replace(/^ConditionPathExists=.*/m, () => unitCondition(program))
+    .replace(/^ExecStart=(?:"(?:[^"\\]|\\.)*"|[^"\n])+?(?= (?:daemon|server) start\b)/m, () => unitCommand(program));
+}
+
+function unitCondition(program: readonly string[]): string {
+  return `ConditionPathExists=${program.at(-1)!.replaceAll('%', '%%').replaceAll('\n', '')}`;
+}
+
+function unitCommand(words: readonly string[]): string {
+  // Variables are expanded in arguments only.
+  return `ExecStart=${words.map((word, at) => unitWord(at === 0 ? word : word.replaceAll('$', '$$$$'))).join(' ')}`;
+}
+
 function unitWord(text: string): string {
   // systemd reads the escapes that JSON uses.
   return (/^[\w/.:=@+,-]+$/.test(text) ? text : JSON.stringify(text)).replaceAll('%', '%%');
@@ -62,35 +76,48 @@ function unitWord(text: string): string {
 
 /** See launchd.plist(5). */
 export function launchdAgent({ name, program, args, env, forks, waitFlag, log }: AutostartEntry): string {
-  const text = (value: string) => value.replaceAll(/[&<>]/g, (char) => `&#${char.charCodeAt(0)};`);
-  const string = (value: string) => `<string>${text(value)}</string>`;
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
     '<!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">',
     '<plist version="1.0">',
     '<dict>',
-    `  <key>Label</key>${string(name)}`,
+    `  <key>Label</key>${plistString(name)}`,
     '  <key>ProgramArguments</key>',
     '  <array>',
-    ...[...program, ...args, ...(waitFlag ? [waitFlag] : [])].map((word) => `    ${string(word)}`),
+    ...[...program, ...args, ...(waitFlag ? [waitFlag] : [])].map((word) => `    ${plistString(word)}`),
     '  </array>',
     '  <key>EnvironmentVariables</key>',
     '  <dict>',
-    ...Object.entries(env).map(([variable, value]) => `    <key>${variable}</key>${string(value)}`),
+    ...Object.entries(env).map(([variable, value]) => `    <key>${variable}</key>${plistString(value)}`),
     '  </dict>',
     '  <key>RunAtLoad</key><true/>',
     '  <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>',
     ...(forks ? ['  <key>AbandonProcessGroup</key><true/>'] : []),
     `  <key>SoftResourceLimits</key><dict><key>NumberOfFiles</key><integer>${OPEN_FILES_MAX}</integer></dict>`,
-    `  <key>StandardErrorPath</key>${string(log)}`,
+    `  <key>StandardErrorPath</key>${plistString(log)}`,
     '</dict>',
     '</plist>',
     '',
   ].join('\n');
 }
 
+/** As `repointedUnit`. */
+export function repointedAgent(text: string, program: readonly string[]): string {
+  const lines = program.map((word) => `    ${plistString(word)}\n`).join('');
+  return text.replace(/(?<=<array>\n).*?(?= {4}<string>(?:daemon|server)<)/s, () => lines);
+}
+
+function plistString(value: string): string {
+  return `<string>${value.replaceAll(/[&<>]/g, (char) => `&#${char.charCodeAt(0)};`)}</string>`;
+}
+
+/** As `repointedUnit`. */
+export function repointedCommandLine(line: string, program: readonly string[]): string {
+  return line.replace(/^(?:"[^"]*" )+/, () => `${windowsCommandLine({ program, args: [] })} `);
+}
+
 /** As CommandLineToArgvW reads it: backslashes are doubled only before a quote. */
-export function windowsCommandLine({ program, args }: AutostartEntry): string {
+export function windowsCommandLine({ program, args }: Pick<AutostartEntry, 'program' | 'args'>): string {
   const quote = (word: string) => `"${word.replaceAll(/(\\*)"/g, '$1$1\\"').replace(/\\+$/, '$&$&')}"`;
   return [...program.map(quote), ...args.map((word) => (/^[\w.:-]+$/.test(word) ? word : quote(word)))].join(' ');
 }

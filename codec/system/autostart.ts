@@ -6,10 +6,20 @@ import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, s
 import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../errors.ts';
 import { orNull } from '../or-null.ts';
-import { type AutostartEntry, isUnitOf, launchdAgent, systemdUnit, windowsCommandLine } from './autostart-formats.ts';
+import {
+  type AutostartEntry,
+  isUnitOf,
+  launchdAgent,
+  repointedAgent,
+  repointedCommandLine,
+  repointedUnit,
+  systemdUnit,
+  windowsCommandLine,
+} from './autostart-formats.ts';
 import { replaceFileSync } from './durable.ts';
 import { isOutOfSpace } from './errno.ts';
 import { SYSTEM } from './kind.ts';
+import { LAUNCHER_NAME } from './menu-formats.ts';
 import { IS_SINGLE } from './own-files.ts';
 import { configDir, homeDir, stateDir } from './places.ts';
 import { makePrivateDirectory } from './private.ts';
@@ -36,6 +46,7 @@ interface Registry {
   place(name: string, env: Env): string;
   has(name: string, env: Env): boolean;
   add(entry: AutostartEntry, env: Env): void;
+  repoint(name: string, program: readonly string[], env: Env): void;
   remove(name: string, env: Env): void;
 }
 
@@ -50,6 +61,10 @@ const systemd: Registry = {
     rmSync(link, { force: true });
     symlinkSync(this.place(entry.name, env), link);
     runTool('systemctl', ['--user', 'daemon-reload'], env);
+  },
+  repoint(name, program, env) {
+    const isChanged = editFile(this.place(name, env), (text) => repointedUnit(text, program));
+    if (isChanged) runTool('systemctl', ['--user', 'daemon-reload'], env);
   },
   remove(name, env) {
     rmSync(unitSymlink(name, env), { force: true });
@@ -68,6 +83,9 @@ const launchd: Registry = {
     makePrivateDirectory(dirname(entry.log));
     replaceFile(this.place(entry.name, env), launchdAgent(entry));
   },
+  repoint(name, program, env) {
+    editFile(this.place(name, env), (text) => repointedAgent(text, program));
+  },
   remove(name, env) {
     rmSync(this.place(name, env), { force: true });
   },
@@ -76,16 +94,11 @@ const launchd: Registry = {
 const runKey: Registry = {
   place: (name) => `${RUN_KEY}\\${name}`,
   has: (name, env) => runTool('reg', ['query', RUN_KEY, '/v', name], env),
-  add(entry, env) {
-    const line = windowsCommandLine(entry);
-    if (line.length > RUN_COMMAND_LENGTH_MAX) {
-      throw new MtError(
-        'INVALID_ARGUMENT',
-        `Windows runs at most ${RUN_COMMAND_LENGTH_MAX} characters at login, and this command has ${line.length}: ${line}`,
-        'Use shorter paths, or put the options into the configuration file.',
-      );
-    }
-    if (!runTool('reg', ['add', RUN_KEY, '/v', entry.name, '/d', line, '/f'], env)) throw new Error('reg add failed');
+  add({ name, program, args, forks }, env) {
+    writeRunValue(name, windowsCommandLine({ program: forks ? withoutConsole(program) : program, args }), env);
+  },
+  repoint(name, program, env) {
+    writeRunValue(name, repointedCommandLine(readRunValue(name, env), withoutConsole(program)), env);
   },
   remove(name, env) {
     if (!runTool('reg', ['delete', RUN_KEY, '/v', name, '/f'], env)) throw new Error('reg delete failed');
@@ -103,6 +116,10 @@ export function autostartName(base: string, instance: string | null): string {
 
 export function hasAutostart(name: string, env: Env): boolean {
   return REGISTRY.has(name, env);
+}
+
+export function autostartPlace(name: string, env: Env): string {
+  return REGISTRY.place(name, env);
 }
 
 /** @returns null unless an enabled systemd unit of that name starts this installation, with this state directory. */
@@ -131,6 +148,16 @@ export function installAutostart(
   return { place, warning: isUnused ? 'systemd is not running on this computer, so nothing starts at login.' : null };
 }
 
+/**
+ * Makes the entry of a daemon or a server start another installation of `mt`.
+ * @returns whether there is one. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT
+ */
+export function repointAutostart(name: string, program: readonly string[], env: Env): boolean {
+  if (!REGISTRY.has(name, env)) return false;
+  explaining(`${REGISTRY.place(name, env)} cannot be changed`, () => REGISTRY.repoint(name, program, env));
+  return true;
+}
+
 /** @returns whether there was one. @throws MtError PERMISSION */
 export function removeAutostart(name: string, env: Env): boolean {
   if (!REGISTRY.has(name, env)) return false;
@@ -141,11 +168,42 @@ export function removeAutostart(name: string, env: Env): boolean {
 /** The command that makes an entry run at boot, without a login; null if this system has none. */
 export const BEFORE_LOGIN_COMMAND: string | null = SYSTEM === 'linux' ? 'loginctl enable-linger' : null;
 
-function thisProgram(): string[] {
+/** The running executable and, unless it is the single one, its script. */
+export function thisProgram(): string[] {
   // Homebrew removes the directory of a version at the next upgrade, and keeps a symlink to the current one.
   const linked = process.execPath.replace(/\/Cellar\/(node[^/]*)\/[^/]+\//, '/opt/$1/');
   const executable = existsSync(linked) ? linked : process.execPath;
   return IS_SINGLE ? [executable] : [executable, realpathSync(process.argv[1]!)];
+}
+
+/** The launcher, if it is installed beside the single executable. That alone would open a console window. */
+function withoutConsole(program: readonly string[]): readonly string[] {
+  const launcher = join(dirname(program[0]!), LAUNCHER_NAME);
+  return program.length === 1 && existsSync(launcher) ? [launcher] : program;
+}
+
+/** `reg query` prints in the console's code page, which lacks many letters. An export is in UTF-16. */
+function readRunValue(name: string, env: Env): string {
+  const file = join(stateDir(env), 'run-key.reg');
+  try {
+    if (!runTool('reg', ['export', RUN_KEY, file, '/y'], env)) throw new Error('reg export failed');
+    const value = new RegExp(`^"${name}"=(".*")`, 'm').exec(readFileSync(file, 'utf16le'))?.[1];
+    if (value === undefined) throw new Error('it is no plain string');
+    return JSON.parse(value) as string;
+  } finally {
+    rmSync(file, { force: true });
+  }
+}
+
+function writeRunValue(name: string, line: string, env: Env): void {
+  if (line.length > RUN_COMMAND_LENGTH_MAX) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `Windows runs at most ${RUN_COMMAND_LENGTH_MAX} characters at login, and this command has ${line.length}: ${line}`,
+      'Use shorter paths, or put the options into the configuration file.',
+    );
+  }
+  if (!runTool('reg', ['add', RUN_KEY, '/v', name, '/d', line, '/f'], env)) throw new Error('reg add failed');
 }
 
 function unitsDir(env: Env): string {
@@ -161,6 +219,14 @@ function runTool(command: string, args: readonly string[], env: Env): boolean {
     spawnSync(systemProgram(command), args, { env, stdio: 'ignore', windowsHide: true, timeout: TOOL_MS_MAX })
       .status === 0
   );
+}
+
+/** @returns whether the text has changed. */
+function editFile(path: string, edit: (text: string) => string): boolean {
+  const before = readFileSync(path, 'utf8');
+  const after = edit(before);
+  if (after !== before) replaceFile(path, after);
+  return after !== before;
 }
 
 function replaceFile(path: string, text: string): void {

@@ -20,6 +20,17 @@ export function configDir(env: NodeJS.ProcessEnv): string {
   return join(xdgFolder(env, 'XDG_CONFIG_HOME', '.config'), 'mini-torrent');
 }
 
+/** The XDG data directory, which has the user's own menu entries. */
+export function dataHome(env: NodeJS.ProcessEnv): string {
+  return xdgFolder(env, 'XDG_DATA_HOME', '.local/share');
+}
+
+/** Where `mt desktop install` puts the program. */
+export function programDir(env: NodeJS.ProcessEnv): string {
+  const base = SYSTEM === 'windows' ? join(localAppData(env), 'Programs') : join(homeDir(env), '.local', 'lib');
+  return join(base, 'mini-torrent');
+}
+
 /** The user's download directory, with its localised name from xdg-user-dirs. */
 export function downloadsDir(env: NodeJS.ProcessEnv): string {
   const home = homeDir(env);
@@ -41,8 +52,12 @@ export function homeDir(env: NodeJS.ProcessEnv): string {
 function xdgFolder(env: NodeJS.ProcessEnv, variable: string, otherwise: string): string {
   const base = env[variable];
   if (base && isAbsolute(base)) return base;
-  if (SYSTEM === 'windows') return env.LOCALAPPDATA || join(homedir(), 'AppData', 'Local');
+  if (SYSTEM === 'windows') return localAppData(env);
   return join(homeDir(env), otherwise);
+}
+
+function localAppData(env: NodeJS.ProcessEnv): string {
+  return env.LOCALAPPDATA || join(homedir(), 'AppData', 'Local');
 }
 
 /** A peer daemon's data directory. */

@@ -19,6 +19,12 @@ export function isRunning(pid: number, word: string): boolean {
   }
 }
 
+/** The systemd user service that a process runs in, without `.service`; null if there is none. */
+export function userUnitOf(pid: number): string | null {
+  const groups = orNull(() => readFileSync(`/proc/${pid}/cgroup`, 'utf8')) ?? '';
+  return /\/user@\d+\.service\/(?:.*\/)?([^/\n]+)\.service$/m.exec(groups)?.[1] ?? null;
+}
+
 /** The process's limit on open files: `Infinity` for none, null if unknown. */
 export function openFilesLimit(pid: number): number | null {
   if (SYSTEM !== 'linux') return null;

@@ -1,10 +1,13 @@
 // The entry point of the single executable. It selects the program by the first argument (`mt peerd …`) or by the name
 // of the symlink that started it (`mt-peerd …`), and runs its bundle with V8's code cache.
+import { readSync, writeSync } from 'node:fs';
 import { basename } from 'node:path';
 import { getAssetKeys, getRawAsset } from 'node:sea';
+import { isatty } from 'node:tty';
 import { Script } from 'node:vm';
 import prepareProcess from '../../../codec/bin/prepare-process.cjs';
 import { isLaunchedFromDesktop } from '../../../codec/system/launch.ts';
+import { INSTALL_AND_OPEN } from '../../../codec/system/menu-formats.ts';
 import hidePassword from '../../bin/hide-password.cjs';
 import startsGateway from '../../bin/starts-gateway.cjs';
 
@@ -31,9 +34,18 @@ function run(program: string): void {
   script.runInThisContext()(module.exports, require, module, process.execPath, '');
 }
 
+/** Windows closes the console of a double-clicked program when it exits. */
+function keepErrorVisible(code: number): void {
+  if (code === 0 || !isatty(0)) return;
+  writeSync(2, 'Press Enter to close this window.\n');
+  readSync(0, Buffer.alloc(1));
+}
+
 hidePassword();
 prepareProcess();
 const program = chooseProgram();
-if (program === 'mt' && process.argv.length === 2 && isLaunchedFromDesktop(process.env))
-  process.argv.push('web', '--desktop');
+if (program === 'mt' && process.argv.length === 2 && isLaunchedFromDesktop(process.env)) {
+  process.argv.push(...INSTALL_AND_OPEN);
+  process.once('exit', keepErrorVisible);
+}
 run(program);

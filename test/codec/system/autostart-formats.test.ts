@@ -4,6 +4,9 @@ import * as assert from 'uvu/assert';
 import {
   type AutostartEntry,
   launchdAgent,
+  repointedAgent,
+  repointedCommandLine,
+  repointedUnit,
   systemdUnit,
   windowsCommandLine,
 } from '../../../codec/system/autostart-formats.ts';
@@ -37,6 +40,17 @@ test('launchd gets each word as text', () => {
 test('Windows splits the line into the same words', () => {
   const line = windowsCommandLine({ ...entry, program: ['C:\\A B\\mt.exe'], args: ['--data-dir', 'D:\\', 'a\\"b'] });
   assert.is(line, String.raw`"C:\A B\mt.exe" --data-dir "D:\\" "a\\\"b"`);
+});
+
+test('a repointed entry is the one that the other program would write', () => {
+  const programs = [entry.program, ['/bin/node', '/my daemon start/$&/mt.cjs'], ['/plain/mt']];
+  for (const [before, program] of programs.flatMap((one) => programs.map((other) => [one, other] as const))) {
+    const old = { ...entry, program: before };
+    const wanted = { ...entry, program };
+    assert.is(repointedUnit(systemdUnit(old), program), systemdUnit(wanted));
+    assert.is(repointedAgent(launchdAgent(old), program), launchdAgent(wanted));
+    assert.is(repointedCommandLine(windowsCommandLine(old), program), windowsCommandLine(wanted));
+  }
 });
 
 test.run();

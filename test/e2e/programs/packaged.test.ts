@@ -18,6 +18,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../../codec/system/libraries.ts';
+import { findTool } from '../../../codec/system/tools.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { budget } from '../../harness/budget.ts';
 import { whyNoDebian, withEmptyDebian } from '../../harness/empty-debian.ts';
@@ -29,6 +30,9 @@ import { safety } from '../../harness/safety.ts';
 import { ownMemoryMiB, SUPERVISOR_MIB_MAX } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
+import { inWorld } from '../../harness/world.ts';
+import { findBrowser } from '../../web/browser.ts';
+import { installOverLastRelease } from './desktop-install.ts';
 
 const FILE_BYTES = 20_000_000;
 const TRACKERS = ['127.0.0.1:5353', '127.0.0.1:5354', '127.0.0.1:5355'];
@@ -87,6 +91,7 @@ testOrSkip(test, 'one file is everything, in an empty Debian', whyNoDebian, asyn
         as('bob', '/home/bob/mt', 'daemon', 'start', '--at-login');
         const unit = readFileSync(join(root, 'home/bob/.config/systemd/user/mini-torrent.service'), 'utf8');
         assert.match(unit, '\nExecStart=/home/bob/mt daemon start\n');
+        assert.is(JSON.parse(as('bob', 'mt', 'desktop', 'install', '--json')).path, '/usr/bin/mini-torrent', 'no copy');
         // Found through PATH, the program knows its own name only, and no place of its files.
         const page = spawn('ip', [...inNetns(netns).slice(1), 'chroot', root, 'mt', 'web', '--json', '--no-open'], {
           env: envOf('/home/ann'),
@@ -120,6 +125,7 @@ testOrSkip(test, 'one file is everything, in an empty Debian', whyNoDebian, asyn
       const { pid } = JSON.parse(as('cat', 'mt', 'server', 'start', '--json'));
       try {
         budget('the supervisor', ownMemoryMiB(pid), SUPERVISOR_MIB_MAX, 'MiB');
+        assert.throws(() => as('cat', '/home/bob/mt', 'desktop', 'install'), /runs the team's server/);
         as('cat', 'mt', 'create_user', 'cat', 'a password');
         assert.match(as('cat', 'mt', 'server', 'backup', '/home/cat/backup'), 'Wrote and verified');
       } finally {
@@ -179,5 +185,12 @@ testOrSkip(test, 'the package declares the libraries that it needs, and an older
   }
   rmSync(home, { recursive: true });
 });
+
+testOrSkip(
+  test,
+  'opening the download replaces the last release while it runs, unless something is wrong',
+  whyNoDebian ?? (findBrowser() && findTool('gio') ? null : 'it needs chromium and gio'),
+  inWorld(installOverLastRelease, { trackerCount: 1 }),
+);
 
 test.run();

@@ -37,7 +37,7 @@ export const UNREACHABLE = isGateway
  */
 export function takeKey(): boolean {
   untried = /^#key=([\w-]+)/.exec(location.hash)?.[1] ?? null;
-  if (untried !== null) history.replaceState(null, '', '#/');
+  if (untried !== null) history.replaceState(null, '', `#/${new URLSearchParams(location.hash).get('to') ?? ''}`);
   return (untried ?? localStorage.getItem(KEY_NAME)) !== null;
 }
 

@@ -8,6 +8,11 @@ export function viewedPath(): string | null {
   return new URLSearchParams(/\?.*/.exec(location.hash)?.[0]).get('view') || null;
 }
 
+/** Whether the address asks for the file's details, as that of `mt desktop show` does. */
+export function wantsDetails(): boolean {
+  return location.hash.endsWith('&details');
+}
+
 /** Adds a history entry, so that Back closes the viewer. */
 export function openViewer(path: string): void {
   history.pushState(AFTER_LISTING, '', addressOf(path));

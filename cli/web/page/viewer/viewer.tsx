@@ -8,7 +8,7 @@ import { lastNameOf } from '../../../render/paths.ts';
 import { useModal } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { dialogs, Notices } from '../widgets/notices.tsx';
-import { closeViewer, viewInstead } from './address.ts';
+import { closeViewer, viewInstead, wantsDetails } from './address.ts';
 import { Content } from './content.tsx';
 import { Scroller } from './formats/scroller.tsx';
 import { Gallery } from './gallery.tsx';
@@ -32,7 +32,7 @@ interface ViewerProps {
 
 export function Viewer({ path, file, files, onLast, details, children }: ViewerProps) {
   const { dialog, id } = useModal();
-  const [hasDetails, setHasDetails] = useState(false);
+  const [hasDetails, setHasDetails] = useState(wantsDetails);
   const name = lastNameOf(path);
   const row = files.filter((other) => isInGallery(other.path) === isInGallery(path));
   const at = row.findIndex((other) => other.path === path);

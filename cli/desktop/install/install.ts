@@ -1,0 +1,154 @@
+// `mt desktop install` and `uninstall`. Until the old daemon has stopped, a failure puts the old program back. Afterwards nothing does,
+// because the new daemon may have converted its data.
+import { existsSync, rmdirSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { isNewerVersion } from '../../../codec/http/packages.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import {
+  autostartPlace,
+  hasAutostart,
+  removeAutostart,
+  repointAutostart,
+  thisProgram,
+} from '../../../codec/system/autostart.ts';
+import { fileError } from '../../../codec/system/file-error.ts';
+import { SYSTEM } from '../../../codec/system/kind.ts';
+import { DEBIAN_EXECUTABLE } from '../../../codec/system/menu-formats.ts';
+import { configDir, programDir, stateDir } from '../../../codec/system/places.ts';
+import { VERSION } from '../../client/version.ts';
+import { loginEntryName, PACKAGED_UNIT, stopAtLogin } from '../../common/at-login.ts';
+import { ENTRY_NAME as SERVER_ENTRY } from '../../server/at-login.ts';
+import { copiedMt, findLayout, type Layout, versionOf } from './layout.ts';
+import { lockInstallation } from './lock.ts';
+import { addMenus, removeMenus } from './menus.ts';
+import { isSameProgram, removeProgram, removeTemporaries, stageProgram, swapIn } from './program-files.ts';
+import { type Context, findRunning, type Running, runProgram, startAgain, stopRunning } from './running.ts';
+
+export interface Installed {
+  readonly path: string;
+  readonly version: string;
+  /** The version that ran or was installed before; null if nothing was replaced. */
+  readonly replaced: string | null;
+}
+
+/** @throws MtError VERSION_CONFLICT, NEEDS_ATTENTION, INTEGRITY, DISK_FULL, PERMISSION; or as the new daemon failed to start. */
+export async function install(context: Context): Promise<Installed> {
+  const layout = findLayout();
+  const { copy, program, path } = layout;
+  using _lock = await lockInstallation(context.signal);
+  const running = await findRunning(context);
+  const copied = await versionOf(copiedMt());
+  const packaged = copy && SYSTEM === 'linux' ? await versionOf(DEBIAN_EXECUTABLE) : null;
+  refuseDowngrade([running.daemon?.version, copied, packaged]);
+  const wanted = copy && !isSameProgram(copy.source, copy.target) ? copy : null;
+  const replaces = wanted !== null || (running.daemon !== null && running.daemon.version !== VERSION);
+  const before = running.daemon?.version ?? copied;
+  const cleanUp = (): void => void (copy && removeTemporaries(dirname(copy.target)));
+  cleanUp();
+  try {
+    if (replaces)
+      await replace(wanted, running, context).catch(
+        failWith(path, `${before ? `Version ${before} stays` : 'Nothing was'} installed.`),
+      );
+    const units = await addEntries(layout, context);
+    if (replaces) {
+      await startAgain(running, { program, units, socket: context.socket }).catch(
+        failWith(path, `Version ${VERSION} is installed, but does not sync yet.`),
+      );
+    }
+  } finally {
+    cleanUp();
+  }
+  return { path, version: VERSION, replaced: replaces ? before : null };
+}
+
+/** What a double-click runs. A server's computer and a package's menu entry get the page even if nothing can be installed. */
+export async function installAndOpen(context: Context): Promise<Installed> {
+  const { copy, program } = findLayout();
+  const open = (mt: readonly string[]): Promise<void> =>
+    runProgram(mt, ['web', '--desktop', '--socket', context.socket]);
+  const installed = await install(context).catch(async (error: unknown) => {
+    const isServer = isMtError(error, 'NEEDS_ATTENTION');
+    if (isServer || (copy === null && !isMtError(error, 'VERSION_CONFLICT', 'INTERRUPTED'))) await open(thisProgram());
+    if (isServer && copy === null) return null;
+    throw error;
+  });
+  if (installed) await open(program);
+  return installed ?? { path: program.at(-1)!, version: VERSION, replaced: null };
+}
+
+/** @throws MtError NEEDS_ATTENTION, PERMISSION */
+export async function uninstall(context: Context): Promise<{ removed: string[]; kept: string[] }> {
+  const { env } = process;
+  const layout = findLayout();
+  using _lock = await lockInstallation(context.signal);
+  await stopRunning(await findRunning(context), context);
+  const program = SYSTEM === 'macos' ? programDir(env) : copiedMt();
+  const hasCopy = existsSync(program);
+  const entry = loginEntryName(context.socket);
+  const removed = hasAutostart(entry, env) ? [autostartPlace(entry, env)] : [];
+  const atLogin = stopAtLogin(context.socket);
+  if (hasAutostart(PACKAGED_UNIT, env)) context.warn(atLogin);
+  if (hasCopy && layout.copy && removeAutostart(SERVER_ENTRY, env)) removed.push(autostartPlace(SERVER_ENTRY, env));
+  try {
+    removed.push(...(await removeMenus(layout)));
+    if (hasCopy) removeProgram(program);
+  } catch (error) {
+    throw fileError(error, `${(error as NodeJS.ErrnoException).path ?? program} cannot be removed`);
+  }
+  removeTemporaries(dirname(program));
+  orNull(() => rmdirSync(programDir(env)));
+  const kept = new Set([stateDir(env), configDir(env), ...(layout.copy ? [] : [layout.path])]);
+  return { removed: hasCopy ? [...removed, program] : removed, kept: [...kept].filter(existsSync) };
+}
+
+function refuseDowngrade(versions: readonly (string | null | undefined)[]): void {
+  const newer = versions.find((version) => version && isNewerVersion(version, VERSION));
+  if (!newer) return;
+  throw new MtError(
+    'VERSION_CONFLICT',
+    `This computer has mini-torrent ${newer}, so the older ${VERSION} was not installed`,
+    'Open mini-torrent from the menu.',
+  );
+}
+
+/** The old daemon runs until the new program is in place, so a failure needs no restart. */
+async function replace(copy: Layout['copy'], running: Running, context: Context): Promise<void> {
+  const undo = copy && swapIn(await stageProgram(copy.source, copy.target), copy.target);
+  try {
+    await stopRunning(running, context);
+  } catch (error) {
+    undo?.();
+    throw error;
+  }
+}
+
+/** Syncing works without these entries, so a failure is a warning. @returns the login entries that start this program. */
+async function addEntries(layout: Layout, { socket, warn }: Context): Promise<string[]> {
+  const onError = (error: unknown): void =>
+    warn(`${toMtError(fileError(error, 'A menu entry cannot be written')).message}.`);
+  await addMenus(layout).catch(onError);
+  const names = layout.path === DEBIAN_EXECUTABLE ? [PACKAGED_UNIT] : [];
+  for (const name of [loginEntryName(socket), SERVER_ENTRY]) {
+    try {
+      if (repointAutostart(name, layout.program, process.env)) names.push(name);
+    } catch (error) {
+      onError(error);
+    }
+  }
+  if (layout.copy && hasAutostart(PACKAGED_UNIT, process.env)) {
+    warn(
+      `${PACKAGED_UNIT}.service starts another installation at login. End that with: systemctl --user disable ${PACKAGED_UNIT}`,
+    );
+  }
+  return names;
+}
+
+/** @param outcome a sentence that says which version the computer has now. */
+function failWith(path: string, outcome: string): (cause: unknown) => never {
+  return (cause) => {
+    const { code, message, suggestion } = toMtError(fileError(cause, `${path} cannot be written`));
+    throw new MtError(code, message, [outcome, suggestion].filter(Boolean).join(' '), { cause });
+  };
+}

@@ -1,0 +1,54 @@
+// Where this program is, and where `mt desktop install` puts it.
+import { execFile } from 'node:child_process';
+import { realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { thisProgram } from '../../../codec/system/autostart.ts';
+import { SYSTEM } from '../../../codec/system/kind.ts';
+import { DEBIAN_EXECUTABLE } from '../../../codec/system/menu-formats.ts';
+import { IS_SINGLE } from '../../../codec/system/own-files.ts';
+import { programDir } from '../../../codec/system/places.ts';
+
+/** A virus scanner reads all of a new program before its first start. */
+const START_MS_MAX = 120_000;
+
+export interface Layout {
+  /** The single executable, or the directory of the macOS archive; null if apt or npm owns the program. */
+  readonly copy: { readonly source: string; readonly target: string } | null;
+  /** The installed executable and, unless it is the single one, its script. */
+  readonly program: readonly string[];
+  /** The installed `mt`. */
+  readonly path: string;
+}
+
+export function findLayout(): Layout {
+  const path = copiedMt();
+  if (IS_SINGLE && process.execPath !== DEBIAN_EXECUTABLE) {
+    return { copy: { source: process.execPath, target: path }, program: [path], path };
+  }
+  // Only the archive has Node at the top of the package.
+  if (!IS_SINGLE && dirname(process.execPath) === packageRoot()) {
+    const target = dirname(path);
+    const program = [join(target, 'node'), join(target, 'cli', 'bin', 'mt.cjs')];
+    return { copy: { source: packageRoot(), target }, program, path };
+  }
+  return { copy: null, program: thisProgram(), path: thisProgram().at(-1)! };
+}
+
+/** The `mt` of a download that this user has installed. It may not exist. */
+export function copiedMt(): string {
+  return join(programDir(process.env), SYSTEM === 'windows' ? 'mt.exe' : 'mt');
+}
+
+/** Not for the single executable. */
+export function packageRoot(): string {
+  return join(dirname(realpathSync(process.argv[1]!)), '..', '..');
+}
+
+/** @returns null unless that file is an `mt` that starts. */
+export function versionOf(path: string): Promise<string | null> {
+  return new Promise<string | null>((resolve) => {
+    execFile(path, ['--version'], { timeout: START_MS_MAX, windowsHide: true }, (_, stdout) =>
+      resolve(/^mt (\d+\.\d+\.\d+)\s*$/.exec(stdout)?.[1] ?? null),
+    );
+  }).catch(() => null);
+}

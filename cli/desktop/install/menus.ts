@@ -1,0 +1,132 @@
+// What is installed around the program: the entries of the application menu and the file managers, `mt` in ~/.local/bin, and the
+// licences. On Windows, the launcher writes the entries.
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import { isNewerVersion } from '../../../codec/http/packages.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { replaceFileSync } from '../../../codec/system/durable.ts';
+import { SYSTEM } from '../../../codec/system/kind.ts';
+import {
+  applicationEntry,
+  dolphinMenu,
+  INSTALL_AND_OPEN,
+  LAUNCHER_NAME,
+  macApplication,
+  nautilusScript,
+  SHOW_LABEL,
+} from '../../../codec/system/menu-formats.ts';
+import { IS_SINGLE, readOwnFile } from '../../../codec/system/own-files.ts';
+import { dataHome, homeDir, programDir } from '../../../codec/system/places.ts';
+import { runTool } from '../../../codec/system/tools.ts';
+import { VERSION } from '../../client/version.ts';
+import { copiedMt, type Layout, packageRoot, versionOf } from './layout.ts';
+import { removeProgram, swapIn, temporaryBeside } from './program-files.ts';
+
+/** Node alone is larger, and a script that wraps it is smaller. */
+const SINGLE_BYTES_MIN = 50_000_000;
+
+/** @throws MtError, or the system's error. */
+export async function addMenus(layout: Layout): Promise<void> {
+  if (IS_SINGLE && layout.copy) writeFileSync(licencesPath(), readOwnFile('licences.txt', ''));
+  if (SYSTEM === 'windows') return await addLauncher();
+  for (const [path, text] of menuFiles(layout)) {
+    if (orNull(() => readFileSync(path, 'utf8')) === text) continue;
+    mkdirSync(dirname(path), { recursive: true });
+    // Dolphin, too, runs only an entry that is executable.
+    replaceFileSync(path, text, { mode: /\.(svg|plist)$/.test(path) ? 0o644 : 0o755 });
+  }
+  if (layout.copy) await linkCommand();
+}
+
+/** @returns the paths that it has removed. */
+export async function removeMenus(layout: Layout): Promise<string[]> {
+  if (SYSTEM === 'windows' && existsSync(launcherPath())) await runLauncher('--unregister');
+  const paths = {
+    linux: () => [...menuFiles(layout).map(([path]) => path), licencesPath()],
+    macos: () => [applicationPath()],
+    windows: () => [launcherPath(), join(programDir(process.env), 'uninstall.exe'), licencesPath()],
+  }
+    [SYSTEM]()
+    .filter(existsSync);
+  for (const path of paths) removeProgram(path);
+  if (orNull(() => readlinkSync(commandPath())) !== copiedMt()) return paths;
+  rmSync(commandPath());
+  return [...paths, commandPath()];
+}
+
+function menuFiles({ copy, program }: Layout): [path: string, text: string][] {
+  // apt and npm restart nothing, so there the entry replaces a daemon of an earlier version.
+  const args = copy ? ['web', '--desktop'] : INSTALL_AND_OPEN;
+  if (SYSTEM === 'macos') {
+    const files = Object.entries(macApplication([...program, ...args]));
+    return files.map(([name, text]) => [join(applicationPath(), 'Contents', name), text]);
+  }
+  const icon = readOwnFile('web/icon.svg', IS_SINGLE ? '' : join(packageRoot(), 'dist', 'web', 'icon.svg'));
+  const data = dataHome(process.env);
+  return [
+    [join(data, 'icons/hicolor/scalable/apps/mini-torrent.svg'), icon.toString()],
+    [join(data, 'applications/mini-torrent.desktop'), applicationEntry(program, args)],
+    [join(data, 'nautilus/scripts', SHOW_LABEL), nautilusScript(program)],
+    [join(data, 'kio/servicemenus/mini-torrent.desktop'), dolphinMenu(program)],
+  ];
+}
+
+/** It replaces our own executable of this or an earlier release, and nothing else of that name. */
+async function linkCommand(): Promise<void> {
+  const path = commandPath();
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  if (found) {
+    const isSingle = found.isFile() && readFileSync(path).includes('mini-torrent') && found.size > SINGLE_BYTES_MIN;
+    const version = isSingle ? await versionOf(path) : null;
+    if (version === null || isNewerVersion(version, VERSION)) return;
+  }
+  mkdirSync(dirname(path), { recursive: true });
+  const link = temporaryBeside(path);
+  symlinkSync(copiedMt(), link);
+  renameSync(link, path);
+}
+
+async function addLauncher(): Promise<void> {
+  const launcher = IS_SINGLE ? orNull(() => readOwnFile(LAUNCHER_NAME, '')) : null;
+  if (launcher === null) {
+    throw new MtError('PATH_NOT_FOUND', 'This build has no launcher, so the Start menu and Explorer got no entry');
+  }
+  if (!orNull(() => readFileSync(launcherPath()).equals(launcher))) {
+    const staged = temporaryBeside(launcherPath());
+    writeFileSync(staged, launcher, { flush: true });
+    swapIn(staged, launcherPath());
+  }
+  await runLauncher('--register');
+}
+
+async function runLauncher(flag: string): Promise<void> {
+  if ((await runTool(launcherPath(), [flag])).isOk) return;
+  throw new MtError('PERMISSION', 'The entries of the Start menu and Explorer could not be changed');
+}
+
+function launcherPath(): string {
+  return join(programDir(process.env), LAUNCHER_NAME);
+}
+
+function licencesPath(): string {
+  return join(programDir(process.env), 'licences.txt');
+}
+
+function applicationPath(): string {
+  return join(homeDir(process.env), 'Applications', 'mini-torrent.app');
+}
+
+function commandPath(): string {
+  return join(homeDir(process.env), '.local', 'bin', 'mt');
+}

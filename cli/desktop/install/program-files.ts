@@ -1,0 +1,123 @@
+// Replaces and removes the installed program. A new one is written beside the old one, checked, and renamed into place.
+import { randomBytes } from 'node:crypto';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { syncDirectorySync } from '../../../codec/system/durable.ts';
+import { SYSTEM } from '../../../codec/system/kind.ts';
+import { IS_SINGLE } from '../../../codec/system/own-files.ts';
+import { isSealed } from '../../../codec/system/seal.ts';
+import { VERSION } from '../../client/version.ts';
+import { formatSize } from '../../render/numbers.ts';
+import { versionOf } from './layout.ts';
+
+/** What the copy leaves free, so that the new daemon can start and convert its data. */
+const SPARE_BYTES = 32 * 2 ** 20;
+const TEMPORARY_PREFIX = '.mt-install-';
+
+export function isSameProgram(source: string, target: string): boolean {
+  const isEqual = (name: string): boolean => readFileSync(join(source, name)).equals(readFileSync(join(target, name)));
+  return orNull(() => realpathSync(target) === source || filesOf(source).every(isEqual)) === true;
+}
+
+/**
+ * @returns the path of a checked copy of `source` beside `target`.
+ * @throws MtError INTEGRITY, DISK_FULL, PERMISSION; or the system's error.
+ */
+export async function stageProgram(source: string, target: string): Promise<string> {
+  // The installer, the zip archive and the line for macOS have checked their own contents.
+  if (IS_SINGLE && SYSTEM === 'linux' && !isSealed(readFileSync(source))) {
+    throw new MtError('INTEGRITY', 'This download of mini-torrent is damaged', 'Download it again.');
+  }
+  const directory = dirname(target);
+  mkdirSync(directory, { recursive: true });
+  const files = filesOf(source).map((name) => ({ name, stat: statSync(join(source, name)) }));
+  requireRoom(
+    directory,
+    files.reduce((sum, { stat }) => sum + stat.size, SPARE_BYTES),
+  );
+  const staged = temporaryBeside(target);
+  for (const { name, stat } of files) {
+    mkdirSync(dirname(join(staged, name)), { recursive: true });
+    const mode = stat.mode & 0o100 ? 0o755 : 0o644;
+    writeFileSync(join(staged, name), readFileSync(join(source, name)), { mode, flush: true });
+  }
+  if (!isSameProgram(source, staged)) {
+    throw new MtError('INTEGRITY', `The copy in ${directory} differs from the download`, 'Check that disk.');
+  }
+  if ((await versionOf(IS_SINGLE ? staged : join(staged, 'mt'))) !== VERSION) {
+    const advice = 'Ask your administrator whether programs may run from there.';
+    throw new MtError('PERMISSION', `mini-torrent does not start from ${directory}`, advice);
+  }
+  return staged;
+}
+
+/**
+ * Moves the old program aside first: Windows can rename a running program, but not replace it.
+ * @returns a function that puts the old one back. It works until `removeTemporaries`.
+ */
+export function swapIn(staged: string, target: string): () => void {
+  const aside = existsSync(target) ? temporaryBeside(target) : null;
+  if (aside !== null) renameSync(target, aside);
+  const undo = (): void => {
+    if (!existsSync(staged)) orNull(() => renameSync(target, staged));
+    if (aside !== null) renameSync(aside, target);
+  };
+  try {
+    renameSync(staged, target);
+    syncDirectorySync(dirname(target));
+  } catch (error) {
+    undo();
+    throw error;
+  }
+  return undo;
+}
+
+/** It keeps the extension, without which Windows starts no program. */
+export function temporaryBeside(target: string): string {
+  return join(dirname(target), `${TEMPORARY_PREFIX}${randomBytes(4).toString('hex')}-${basename(target)}`);
+}
+
+/** On Windows, a program that still runs stays until the next call. */
+export function removeTemporaries(directory: string): void {
+  for (const name of orNull(() => readdirSync(directory)) ?? []) {
+    if (name.startsWith(TEMPORARY_PREFIX)) orNull(() => rmSync(join(directory, name), { recursive: true }));
+  }
+}
+
+/** Windows cannot delete a running program, so that moves to the temporary directory. */
+export function removeProgram(path: string): void {
+  try {
+    rmSync(path, { recursive: true });
+  } catch (error) {
+    if (SYSTEM !== 'windows') throw error;
+    renameSync(path, temporaryBeside(join(tmpdir(), basename(path))));
+  }
+}
+
+function requireRoom(directory: string, neededBytes: number): void {
+  const { bavail, bsize, blocks } = statfsSync(directory);
+  // Some network file systems report no size.
+  if (blocks === 0 || bavail * bsize >= neededBytes) return;
+  const advice = `Free ${formatSize(neededBytes - bavail * bsize)} there, and try again.`;
+  throw new MtError('DISK_FULL', `The disk of ${directory} is too full to install mini-torrent`, advice);
+}
+
+/** The relative paths of a directory's files. For a file, it is ''. */
+function filesOf(path: string): string[] {
+  if (statSync(path).isFile()) return [''];
+  return readdirSync(path, { recursive: true, encoding: 'utf8' }).filter((name) => statSync(join(path, name)).isFile());
+}

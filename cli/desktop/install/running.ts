@@ -1,0 +1,100 @@
+// The daemon and the page that an installation stops and starts again.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
+import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { homeDir } from '../../../codec/system/places.ts';
+import { userUnitOf } from '../../../codec/system/processes.ts';
+import { runTool } from '../../../codec/system/tools.ts';
+import { ControlClient } from '../../client/control-client.ts';
+import { endOldDaemon } from '../../client/daemon-process.ts';
+import { askSupervisor } from '../../server/socket.ts';
+import { endPage, isOpen, type KeptPage, readKept } from '../../web/always.ts';
+
+/** A daemon flushes its downloads before it exits. */
+const STOP_MS_MAX = 60_000;
+const POLL_MS = 50;
+
+export interface Context {
+  readonly socket: string;
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+  readonly warn: (sentence: string) => void;
+}
+
+export interface Running {
+  readonly daemon: { readonly pid: number; readonly version: string; readonly unit: string | null } | null;
+  readonly page: KeptPage | null;
+}
+
+/** @throws MtError NEEDS_ATTENTION while a server runs; DAEMON_UNREACHABLE if the daemon is frozen. */
+export async function findRunning(context: Context): Promise<Running> {
+  if (await askSupervisor()) {
+    throw new MtError(
+      'NEEDS_ATTENTION',
+      "This computer runs the team's server, so nothing was changed",
+      'Stop it first with: mt server stop',
+    );
+  }
+  const kept = readKept(context.socket);
+  const status = await withDaemon(context, (client) => client.call('status', {}, context));
+  return {
+    daemon: status && { pid: status.pid, version: status.version, unit: userUnitOf(status.pid) },
+    page: kept?.withDaemon && (await isOpen(kept)) ? kept : null,
+  };
+}
+
+/** The page goes last, so that it can still warn if the daemon's stop fails. @throws MtError TIMEOUT, INTERRUPTED */
+export async function stopRunning({ daemon, page }: Running, context: Context): Promise<void> {
+  if (daemon) {
+    await withDaemon(context, (client) => client.stopDaemon({ ...context, timeoutMs: STOP_MS_MAX })).catch((error) => {
+      if (!isMtError(error, 'PROTOCOL')) throw error;
+      return endOldDaemon(daemon.pid, STOP_MS_MAX);
+    });
+  }
+  if (!page) return;
+  await endPage(page);
+  const deadlineMs = performance.now() + STOP_MS_MAX;
+  while ((await isOpen(page)) && performance.now() < deadlineMs) await sleep(POLL_MS);
+}
+
+/** @param units the systemd units that start `program`. A daemon that ran in one returns to it, which restarts it after a crash. */
+export async function startAgain(
+  { daemon, page }: Running,
+  { program, units, socket }: { program: readonly string[]; units: readonly string[]; socket: string },
+): Promise<void> {
+  if (daemon?.unit && units.includes(daemon.unit)) await runTool('systemctl', ['--user', 'restart', daemon.unit]);
+  try {
+    if (daemon) await runProgram(program, ['daemon', 'start', '--socket', socket]);
+  } finally {
+    if (page && !(await isOpen(page))) await runProgram(program, ['web', '--desktop', '--no-open', '--socket', socket]);
+  }
+}
+
+/** Runs a command of the installed `mt`, outside the download's directory, which may be deleted next. @throws MtError as it failed. */
+export async function runProgram([executable, ...script]: readonly string[], words: readonly string[]): Promise<void> {
+  const child = spawn(executable!, [...script, ...words, '--json'], {
+    cwd: homeDir(process.env),
+    stdio: ['ignore', 'pipe', 'ignore'],
+    windowsHide: true,
+  });
+  const output = text(child.stdout);
+  const [code] = await once(child, 'exit');
+  if (code === 0) return;
+  const said = await output;
+  const error = orNull(() => v.parse(errorWireSchema, JSON.parse(said).error));
+  throw error ? MtError.fromWire(error) : new MtError('INTERNAL', `mt ${words[0]} ended with ${code ?? 'a signal'}`);
+}
+
+/** @returns null if no daemon runs. */
+async function withDaemon<T>(context: Context, work: (client: ControlClient) => Promise<T>): Promise<T | null> {
+  const client = await ControlClient.open(context.socket, context).catch((error: unknown) => {
+    // A frozen daemon has the same code, and would go on running the old version.
+    if (isMtError(error, 'DAEMON_UNREACHABLE') && error.message.includes('is not running')) return null;
+    throw error;
+  });
+  return client && (await work(client).finally(() => client.close()));
+}

@@ -1,0 +1,53 @@
+// The files of the macOS archive: the programs as npm installs them, beside an unchanged Node. A single executable would lose Node's
+// signature, and a Mac with Apple's processor runs no code without one.
+import { globSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Entry } from './archives.ts';
+import { shippedPackages } from './licences.ts';
+
+const ROOT = join(import.meta.dirname, '..', '..');
+const OWN_FILES = ['package.json', '{cli,daemon,cluster,codec}/bin/*.cjs', 'dist/{cli,daemon,cluster,web}/**'];
+/** The packages that esbuild.config.ts leaves out of the bundles, and whose scripts are all that they need. */
+const EXTERNAL = ['cbor-x', 'pino', 'prom-client', '@fastify/busboy', 'ws'];
+const UNUSED = /\.map$|\/(tests?|benchmarks?|examples?|docs|esm|esnext)\//;
+const MT = `#!/bin/sh
+here=$(dirname "$(readlink -f "$0")")
+exec "$here/node" "$here/cli/bin/mt.cjs" "$@"
+`;
+
+/** @param addon the name of SQLite's native addon in better-sqlite3. */
+export function macFiles(node: Buffer, addon: string, licences: string): Entry[] {
+  const patterns = [
+    ...OWN_FILES,
+    ...withDependencies(EXTERNAL).map((path) => `${path}/**/*.{js,cjs,mjs,json}`),
+    `node_modules/better-sqlite3/{package.json,lib/**,prebuilds/${addon}}`,
+    'node_modules/wasm-vips/{package.json,lib/vips-node.js,lib/vips.wasm}',
+  ];
+  const paths = globSync(patterns, { cwd: ROOT }).filter(
+    (path) => !UNUSED.test(path) && statSync(join(ROOT, path)).isFile(),
+  );
+  const file = (path: string, content: Buffer, mode = 0o644): Entry => ({
+    path: `mini-torrent/${path}`,
+    content,
+    mode,
+  });
+  return [
+    file('mt', Buffer.from(MT), 0o755),
+    file('node', node, 0o755),
+    file('licences.txt', Buffer.from(licences)),
+    ...paths.sort().map((path) => file(path, readFileSync(join(ROOT, path)))),
+  ];
+}
+
+/** @returns their paths. */
+function withDependencies(names: readonly string[]): string[] {
+  const packages = shippedPackages();
+  const paths = new Set(names.map((name) => `node_modules/${name}`));
+  for (const path of paths) {
+    for (const name of Object.keys(packages.get(path)?.dependencies ?? {})) {
+      const nested = `${path}/node_modules/${name}`;
+      paths.add(packages.has(nested) ? nested : `node_modules/${name}`);
+    }
+  }
+  return [...paths];
+}

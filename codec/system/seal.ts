@@ -1,0 +1,13 @@
+// The Linux executable ends with the SHA-256 of what precedes it. Archive managers leave a damaged file behind, and it may still start.
+// This detects accidents only: it is no signature.
+import { hash } from 'node:crypto';
+
+const HASH_BYTES = 32;
+
+export function sealOf(executable: Buffer): Buffer {
+  return hash('sha256', executable, 'buffer');
+}
+
+export function isSealed(file: Buffer): boolean {
+  return sealOf(file.subarray(0, -HASH_BYTES)).equals(file.subarray(-HASH_BYTES));
+}
