@@ -3,7 +3,9 @@
 import { spawn } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
 import { readFileSync, realpathSync, rmSync } from 'node:fs';
+import type { IncomingMessage, RequestOptions } from 'node:http';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
@@ -71,12 +73,21 @@ export async function launchUrlOf(page: Place): Promise<string | null> {
 async function post(page: Place, path: string): Promise<unknown> {
   const token = await meet(page);
   if (token === null) return null;
-  const headers = { authorization: `Bearer ${token}` };
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-  const response = await fetch(`http://127.0.0.1:${page.port}${path}`, { method: 'POST', headers, signal }).catch(
+  return askPage({ port: page.port, path, method: 'POST', headers: { authorization: `Bearer ${token}` } }).catch(
     () => null,
   );
-  return response?.json().catch(() => null);
+}
+
+/** Not `fetch`, which is slow to load, and cannot connect under Wine. @returns the answer's JSON. */
+async function askPage(options: RequestOptions): Promise<unknown> {
+  const { request } = process.getBuiltinModule('node:http');
+  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request({ ...options, host: '127.0.0.1', agent: false, signal }, resolve)
+      .on('error', reject)
+      .end();
+  });
+  return await json(response);
 }
 
 /** Starts the page of this daemon in the background, for as long as the daemon is wanted. @returns its address. @throws MtError */
@@ -108,9 +119,7 @@ function fileFor(socket: string): string {
 async function meet({ port, key }: Place): Promise<string | null> {
   const challenge = newKey();
   try {
-    const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-    const response = await fetch(`http://127.0.0.1:${port}/who?challenge=${challenge}`, { signal });
-    const { life, proof } = v.parse(whoSchema, await response.json());
+    const { life, proof } = v.parse(whoSchema, await askPage({ port, path: `/who?challenge=${challenge}` }));
     return proof === (await signAsServer(key, port, challenge)) ? signAsClient(key, life) : null;
   } catch {
     return null;
