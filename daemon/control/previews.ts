@@ -1,5 +1,5 @@
 // Control methods that show what a first sync would publish, what an ignore rule would match, and what an archive limit would delete. They only read names, sizes and .gitignore files.
-import { createReadStream, existsSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -7,9 +7,9 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { FirstSync, previewApi } from '../../codec/control/preview-api.ts';
 import { pagesOf } from '../../codec/pages.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
-import { requireDirectory } from '../folder/disk/root.ts';
+import { hasMarker, requireDirectory } from '../folder/disk/root.ts';
 import { GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../folder/rules/gitignore.ts';
-import { fixedRuleOf, IgnoreRules, PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
+import { fixedRuleOf, IgnoreRules } from '../folder/rules/ignore.ts';
 import { patternMatcher } from '../folder/rules/matcher.ts';
 import type { CallSettings } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
@@ -46,7 +46,7 @@ export function previewHandlers({
       const settings = await modes.settingsOf(group_id, wait);
       const current = own.filter((folder) => !folder.predates(settings));
       const synced = current.find(({ record }) => record.mode === 'two-way')?.record;
-      if (synced && (synced.path === path || existsSync(join(path, PRIVATE_DIRECTORY)))) return { first: null };
+      if (synced && (synced.path === path || hasMarker(path, synced))) return { first: null };
       const members = await client.listAll('list_members', { group_id }, wait);
       const { team, rules: group, owner, admin } = settings;
       const directory = await requireDirectory(path).catch(() => ({ path, inode: 0n }));
