@@ -107,13 +107,13 @@ testOrSkip(
       list_members: refuses('NO_QUORUM', 'Too few trackers'),
     },
     async ({ tab }) => {
-      await tab.getByRole('alert').getByText('Too few trackers answer').waitFor();
+      await tab.getByRole('alert').getByText('The server is not available').waitFor();
       await tab.getByRole('button', { name: 'a.txt' }).first().click();
       await tab.getByRole('button', { name: 'Details' }).click();
-      await tab.getByRole('region', { name: 'Details' }).getByText('Too few trackers').waitFor();
+      await tab.getByRole('region', { name: 'Details' }).getByText('cannot be shown right now').waitFor();
       await tab.keyboard.press('Escape');
       await tab.getByRole('link', { name: 'People' }).click();
-      await tab.locator('.problem').getByText('Too few trackers').waitFor();
+      await tab.getByText('cannot be shown right now').waitFor();
     },
   ),
 );

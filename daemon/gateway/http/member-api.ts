@@ -15,6 +15,7 @@ import { groupHandlers } from '../../control/groups.ts';
 import { linkHandlers } from '../../control/links.ts';
 import { purgeHandlers } from '../../control/purge.ts';
 import { IgnoreRules } from '../../folder/rules/ignore.ts';
+import { originalOf } from '../../system/conflict-name.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
 
@@ -54,7 +55,12 @@ export function memberHandlers(client: TrackerClient): Pick<Handlers<ControlApi>
       } while (from !== null);
       const { items, lastKey, hasMore } = selector.page();
       const entries = items.map(
-        ({ revision: _revision, ...entry }): EntryRow => ({ ...entry, state: 'remote', note: null, local_path: null }),
+        ({ revision: _revision, ...entry }): EntryRow => ({
+          ...entry,
+          state: originalOf(entry.path, entry.file?.publisher) === null ? 'remote' : 'conflict',
+          note: null,
+          local_path: null,
+        }),
       );
       return { entries, total, next: hasMore || isCut ? lastKey : null, is_offline: false };
     },

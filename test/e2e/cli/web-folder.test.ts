@@ -150,8 +150,10 @@ atPage(
 );
 
 atPage('free up space, keep on this computer, sizes and copies, the gateway', NOTES, async ({ page, a, b, world }) => {
-  await row(page, 'docs').getByText('2 copies').waitFor();
   await row(page, 'docs').getByText('3 B').waitFor();
+  await row(page, 'docs')
+    .getByText(/cop(y|ies)/)
+    .waitFor({ state: 'detached' });
   await b.ok('free', 'docs/old');
   await page.getByText('1 file (1 B) has only one copy: on this computer').waitFor();
   await row(page, 'docs').getByText('1 copy').waitFor();
@@ -192,7 +194,7 @@ atPage(
     b.write(all('Plan\nbob\nEnd'));
     await b.ok('wait');
     await click(page, 'Resume');
-    await page.getByText('3 conflict copies').waitFor();
+    await page.getByText('was changed in two places').nth(2).waitFor();
     await settle(a, b);
     for (const [name, choice] of Object.entries({ a: 'mine', b: 'theirs', c: 'both' })) {
       await page.getByRole('button', { name: `Compare ${name} (ann` }).click();
@@ -405,6 +407,18 @@ atPage('waiting files are published or kept private one by one', { '.gitignore':
   await click(page, 'Keep private: site/[live].env');
   await page.getByText(': up to date').waitFor();
   safety.equal(await b.listed(), ['example.env']);
+
+  await a.ok('ignore', '*.log');
+  a.write({ 'run.log': 'log' });
+  await follow(page, 'Settings');
+  await click(page, 'Remove the rule *.log');
+  await page.getByText("Every member's computer will publish").waitFor();
+  await click(page, 'Go back');
+  safety.is((await a.ok('ignore', '--why', 'run.log')).ignored, true);
+  await click(page, 'Remove the rule *.log');
+  await click(page, 'Share them');
+  await page.getByText('Removed *.log.').waitFor();
+  await b.untilHas('run.log', 'log');
 });
 
 test.run();

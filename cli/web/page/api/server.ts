@@ -3,9 +3,9 @@
 // tab still polls. A gateway has a cookie instead.
 import type { ControlApi } from '../../../../codec/control/control-api.ts';
 import type { EventOf, Params, Result } from '../../../../codec/wire/rpc-types.ts';
-import { withSlashes } from '../../../render/paths.ts';
 import { signAsClient } from '../../sign.ts';
 import { isGateway } from './mode.ts';
+import { inPlainWords } from './words.ts';
 
 const KEY_NAME = 'mini-torrent key';
 
@@ -15,7 +15,7 @@ export class AnswerError extends Error {
   readonly suggestion: string | null;
 
   constructor({ code, message, suggestion }: { code: string; message: string; suggestion?: string }) {
-    super(withSlashes(message));
+    super(inPlainWords(message));
     this.code = code;
     this.suggestion = suggestion ?? null;
   }
@@ -24,11 +24,11 @@ export class AnswerError extends Error {
 const NO_KEY = { code: 'NO_KEY', message: 'This address does not open the page' };
 export const STOPPED = { code: 'STOPPED', message: 'You stopped it' };
 export const UNREACHABLE = isGateway
-  ? { code: 'PAGE_CLOSED', message: 'The gateway does not answer', suggestion: 'Check your connection.' }
+  ? { code: 'PAGE_CLOSED', message: 'The server does not answer', suggestion: 'Check your connection.' }
   : {
       code: 'PAGE_CLOSED',
-      message: 'The page was closed on this computer',
-      suggestion: 'Open mini-torrent there again, and use the page that it opens.',
+      message: 'This page has lost its connection to mini-torrent',
+      suggestion: 'Open mini-torrent again, and use the page that it opens.',
     };
 
 /**

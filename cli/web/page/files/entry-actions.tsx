@@ -8,6 +8,7 @@ import { ask } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { save } from '../transfers/gateway-transfers.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
 import { attempt, tell } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
@@ -16,7 +17,14 @@ import { LinkButton } from './links.tsx';
 export function NewFolderButton({ groupId, directory }: { groupId: string; directory: string }) {
   const create = (name: string) => ask('make_directory', { group_id: groupId, path: childOf(directory, name) });
   return (
-    <DialogButton text="New folder">
+    <DialogButton
+      text={
+        <>
+          <Icon name="newFolder" />
+          <span class="if-wide">New folder</span>
+        </>
+      }
+    >
       {(close) => <NameDialog title="New folder" action="Create" name="" onName={create} onClose={close} />}
     </DialogButton>
   );

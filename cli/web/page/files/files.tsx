@@ -9,17 +9,18 @@ import { isGateway } from '../api/mode.ts';
 import { withoutCommands } from '../api/words.ts';
 import { childrenOf, type Query, useListing } from '../state/listing.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
-import { downloads, hrefTo } from '../state/store.ts';
+import { downloads, hrefTo, isInBanner } from '../state/store.ts';
 import { download, update } from '../transfers/fetching.ts';
 import { save } from '../transfers/gateway-transfers.ts';
 import { Icon, type IconName } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { EntryActions, NewFolderButton } from './entry-actions.tsx';
-import { GridSorting, type Sorting, Tile } from './grid.tsx';
+import { type Sorting, SortMenu, Tile } from './grid.tsx';
 import { lockedBy } from './locks.tsx';
 import { OpenFile, openFile } from './open-file.tsx';
 import { Copies, SpaceButtons, withDirectoriesBySize } from './space.tsx';
+import { Thumbnail } from './thumbnail.tsx';
 
 const LOCKS_MS = 3_000;
 const COLUMNS = { name: 'Name', size: 'Size', changed: 'Changed', editor: 'By' } as const;
@@ -27,7 +28,7 @@ const STATES: Readonly<Record<EntryRow['state'], readonly [IconName, string]>> =
   synced: ['check', 'Synced'],
   pending: ['sync', 'Pending'],
   conflict: ['warning', 'Conflict'],
-  problem: ['warning', 'Problem'],
+  problem: ['warning', 'Not synced'],
   ignored: ['close', 'Ignored'],
   remote: ['cloud', 'Only in the group'],
   here: ['computer', 'Here'],
@@ -45,10 +46,13 @@ interface FileManagerProps {
   readonly canEdit: boolean;
   /** Whether this computer has a folder that receives the group's files. */
   readonly hasFolder?: boolean;
+  /** Nothing syncs, for a reason that is shown above the listing. The rows then have no state. */
+  readonly isStopped?: boolean;
   readonly onShare: () => void;
 }
 
-export function FileManager({ groupId, directory, canEdit, hasFolder = false, onShare }: FileManagerProps) {
+export function FileManager(props: FileManagerProps) {
+  const { groupId, directory, canEdit, hasFolder = false, isStopped = false, onShare } = props;
   const [words, setWords] = useState('');
   const [sorting, setSorting] = useState<Sorting>({ order: 'name', descending: false });
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
@@ -67,14 +71,14 @@ export function FileManager({ groupId, directory, canEdit, hasFolder = false, on
   const hasPictures = !isSearch && entries.some(({ path, kind }) => kind === 'file' && isPicture(path));
   const isGrid = hasPictures && (grids.get(directory) ?? isMostlyPictures(entries));
   const view: ViewProps = {
-    ...{ groupId, entries, isSearch, canEdit, lockOf, sorting, selected },
+    ...{ groupId, entries, isSearch, canEdit, isStopped, lockOf, sorting, selected },
     onSort: setSorting,
     onSelect: setSelected,
     onOpen: ({ kind, path }) => (kind === 'directory' ? setWords('') : openFile(path)),
   };
   return (
     <>
-      <div class="tools">
+      <div class={isGrid ? 'tools of-grid' : 'tools'}>
         {chosen.length > 0 ? (
           <div class="selection">
             <b>{chosen.length} selected</b>
@@ -95,7 +99,8 @@ export function FileManager({ groupId, directory, canEdit, hasFolder = false, on
                 onInput={({ currentTarget }) => setWords(currentTarget.value)}
               />
             </label>
-            {canEdit && <NewFolderButton groupId={groupId} directory={directory} />}
+            <SortMenu sorting={sorting} onSort={setSorting} />
+            {canEdit && !isStopped && <NewFolderButton groupId={groupId} directory={directory} />}
             {hasPictures && (
               <button
                 type="button"
@@ -110,7 +115,7 @@ export function FileManager({ groupId, directory, canEdit, hasFolder = false, on
           </>
         )}
       </div>
-      {(listing === null || problem) && <Loading problem={problem} />}
+      {(listing === null || (problem && !isInBanner(problem))) && <Loading problem={problem} />}
       {listing && entries.length === 0 && isSearch && <p class="empty">Nothing matches “{words}”. Try fewer words.</p>}
       {listing && entries.length === 0 && !isSearch && (
         <div class="empty">
@@ -150,6 +155,7 @@ interface ViewProps {
   readonly entries: readonly EntryRow[];
   readonly isSearch: boolean;
   readonly canEdit: boolean;
+  readonly isStopped: boolean;
   readonly lockOf: (path: string) => LockRow | undefined;
   readonly sorting: Sorting;
   readonly selected: ReadonlySet<string>;
@@ -183,7 +189,6 @@ function Table(view: ViewProps) {
               </button>
             </th>
           ))}
-          <th class="by-copies">Copies</th>
           <th class="status">
             <span class="hidden">Status</span>
           </th>
@@ -199,12 +204,11 @@ function Table(view: ViewProps) {
               groupId={groupId}
               entry={entry}
               isSearch={isSearch}
+              isStopped={view.isStopped}
               lock={lockOf(entry.path)}
               onOpen={() => onOpen(entry)}
             />
-            <td class="status">
-              <Status groupId={groupId} entry={entry} canEdit={canEdit} />
-            </td>
+            <td class="status">{!view.isStopped && <Status groupId={groupId} entry={entry} canEdit={canEdit} />}</td>
           </tr>
         ))}
       </tbody>
@@ -213,7 +217,7 @@ function Table(view: ViewProps) {
 }
 
 function Grid(view: ViewProps) {
-  const { groupId, entries, lockOf, sorting, onSort, onOpen } = view;
+  const { groupId, entries, lockOf, onOpen } = view;
   return (
     <>
       <div class="grid-head">
@@ -222,7 +226,6 @@ function Grid(view: ViewProps) {
           <PickAll {...view} />
           Select all
         </label>
-        <GridSorting sorting={sorting} onSort={onSort} />
       </div>
       <ul class="grid">
         {entries.map((entry) => (
@@ -237,7 +240,7 @@ function Grid(view: ViewProps) {
             <label class="pick">
               <PickOne {...view} path={entry.path} />
             </label>
-            <Marks entry={entry} lock={lockOf(entry.path)} />
+            {!view.isStopped && <Marks entry={entry} lock={lockOf(entry.path)} />}
           </Tile>
         ))}
       </ul>
@@ -301,12 +304,14 @@ function Cells({
   groupId,
   entry,
   isSearch,
+  isStopped,
   lock,
   onOpen,
 }: {
   groupId: string;
   entry: EntryRow;
   isSearch: boolean;
+  isStopped: boolean;
   lock: LockRow | undefined;
   onOpen: () => void;
 }) {
@@ -316,7 +321,7 @@ function Cells({
     <>
       <td class="by-name">
         <div>
-          <Icon name={kind === 'directory' || kind === 'bundle' ? 'folder' : 'file'} />
+          <Thumbnail groupId={groupId} entry={entry} />
           <div>
             {kind === 'directory' ? (
               <a href={hrefOf(groupId, path)} onClick={onOpen}>
@@ -327,6 +332,7 @@ function Cells({
                 {name}
               </button>
             )}
+            {!isStopped && <Copies entry={entry} />}
             {isSearch && parentOf(path) !== '' && (
               <a class="quiet" href={hrefOf(groupId, parentOf(path))}>
                 in {parentOf(path)}
@@ -338,7 +344,12 @@ function Cells({
                 {lockedBy(lock)}
               </span>
             )}
-            {note && (
+            {isGateway && state === 'conflict' && (
+              <span class="badge" title="Two people changed the file at once, and both versions were kept.">
+                Conflict copy
+              </span>
+            )}
+            {note && state !== 'problem' && state !== 'conflict' && (
               <span class="quiet">{state === 'ignored' ? `Ignored by the rule ${note}` : withoutCommands(note)}</span>
             )}
           </div>
@@ -349,9 +360,6 @@ function Cells({
       </td>
       <td class="by-changed">{changed_at !== null && formatWhen(changed_at)}</td>
       <td class="by-editor">{editor}</td>
-      <td class="by-copies">
-        <Copies entry={entry} />
-      </td>
     </>
   );
 }
@@ -361,7 +369,7 @@ function Status({ groupId, entry, canEdit }: { groupId: string; entry: EntryRow;
   if (isGateway) return <DownloadButton verb="Download" path={path} onClick={() => save(groupId, path)} />;
   const file = { group_id: groupId, file_name: fileNameOf(path), version: null };
   const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === file.file_name);
-  if (transfer && transfer.state !== 'complete') return <ProgressLine transfer={transfer} />;
+  if (transfer && transfer.state !== 'complete' && state !== 'problem') return <ProgressLine transfer={transfer} />;
   if (state === 'outdated' || (state === 'remote' && !canEdit)) {
     if (kind === 'directory' || kind === 'link') return null;
     const [verb, act] =
@@ -370,7 +378,10 @@ function Status({ groupId, entry, canEdit }: { groupId: string; entry: EntryRow;
   }
   const [icon, text] = STATES[state];
   return (
-    <span class={`state is-${state}`} title={text}>
+    <span
+      class={`state is-${state}`}
+      title={(state === 'problem' && entry.note && withoutCommands(entry.note)) || text}
+    >
       <Icon name={icon} />
       <span>{text}</span>
     </span>

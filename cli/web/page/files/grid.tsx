@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import type { EntryRow } from '../../../../codec/control/browse-api.ts';
 import { lastNameOf } from '../../../render/paths.ts';
 import type { Query } from '../state/listing.ts';
+import { Icon } from '../widgets/icons.tsx';
 import { Thumbnail } from './thumbnail.tsx';
 
 export type Sorting = Pick<Query, 'order' | 'descending'>;
@@ -14,20 +15,24 @@ const SORTINGS: Readonly<Record<string, Sorting>> = {
   'Largest first': { order: 'size', descending: true },
 };
 
-export function GridSorting({ sorting, onSort }: { sorting: Sorting; onSort: (sorting: Sorting) => void }) {
+/** For the grid, and for a narrow list, which has no column headings. */
+export function SortMenu({ sorting, onSort }: { sorting: Sorting; onSort: (sorting: Sorting) => void }) {
   const isChosen = ({ order, descending }: Sorting) => order === sorting.order && descending === sorting.descending;
   const chosen = Object.keys(SORTINGS).find((name) => isChosen(SORTINGS[name]!));
   return (
-    <select
-      aria-label="Order"
-      value={chosen ?? ''}
-      onChange={({ currentTarget }) => onSort(SORTINGS[currentTarget.value]!)}
-    >
-      {!chosen && <option value="">As in the list</option>}
-      {Object.keys(SORTINGS).map((name) => (
-        <option key={name}>{name}</option>
-      ))}
-    </select>
+    <span class="sort-menu">
+      <Icon name="sort" />
+      <select
+        aria-label="Order"
+        value={chosen ?? ''}
+        onChange={({ currentTarget }) => onSort(SORTINGS[currentTarget.value]!)}
+      >
+        {!chosen && <option value="">As in the list</option>}
+        {Object.keys(SORTINGS).map((name) => (
+          <option key={name}>{name}</option>
+        ))}
+      </select>
+    </span>
   );
 }
 

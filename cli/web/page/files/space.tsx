@@ -4,6 +4,7 @@ import { copyWarnings } from '../../../render/copies.ts';
 import { freedText } from '../../../render/freed.ts';
 import { formatSize, plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
+import { inPlainWords } from '../api/words.ts';
 import { reloadListings } from '../state/listing.ts';
 import { useAnswer } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -59,18 +60,22 @@ export function pin(group_id: string, paths: string[]): Promise<boolean> {
 export function free(group_id: string, paths: string[]): Promise<boolean> {
   return attempt(async () => {
     const result = await ask('free', { group_id, paths });
-    const text = freedText(result).join('\n');
+    const text = freedText({
+      ...result,
+      kept: result.kept.map((one) => ({ ...one, reason: inPlainWords(one.reason) })),
+    }).join('\n');
     if (result.kept.length === 0) tell(text);
     else void choose('Some files stay', text, ['OK']);
     reloadListings();
   });
 }
 
-/** Of a file, or the least of any file in a directory. */
+/** Of a file, or the least of any file in a directory. Shown only when one broken disk would lose a file. */
 export function Copies({ entry: { file, totals } }: { entry: EntryRow }) {
   const copies = file?.copies ?? totals?.copies ?? null;
-  if (copies === null) return null;
-  return <span class={copies < 2 ? 'is-scarce' : undefined}>{plural(copies, 'copy', 'copies')}</span>;
+  if (copies === null || copies >= 2) return null;
+  const text = copies === 0 ? 'no copy left' : 'only 1 copy';
+  return <span class="badge">{file ? text : `has files with ${text}`}</span>;
 }
 
 export function CopyWarning({ groupId }: { groupId: string }) {

@@ -1,9 +1,10 @@
-// A picture's thumbnail, asked for when its tile comes near the screen. It arrives as the answer to a question, because an <img> cannot
+// An entry's icon or thumbnail, asked for when it comes near the screen. It arrives as the answer to a question, because an <img> cannot
 // send the local page's key.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EntryRow } from '../../../../codec/control/browse-api.ts';
-import { isPicture, mayHaveThumbnail, THUMBNAIL_TYPE } from '../../../../codec/http/pictures.ts';
+import { mayHaveThumbnail, THUMBNAIL_TYPE } from '../../../../codec/http/pictures.ts';
 import { ask } from '../api/server.ts';
+import { FileIcon } from '../widgets/file-icon.tsx';
 
 /** A browser has six connections to a server, and the page needs the others. */
 const AT_ONCE = 3;
@@ -27,10 +28,13 @@ export function Thumbnail({ groupId, entry }: { groupId: string; entry: EntryRow
       setImage((await ask('read_thumbnail', { group_id: groupId, path }, { signal })).image);
     });
   }, [groupId, path, file?.sha1]);
-  const icon = kind === 'directory' || kind === 'bundle' ? 'directory' : isPicture(path) ? 'picture' : 'file';
   return (
-    <span ref={element} class={`thumbnail of-${icon}`}>
-      {image && <img src={`data:${THUMBNAIL_TYPE};base64,${image}`} alt="" />}
+    <span ref={element} class="thumbnail">
+      {image ? (
+        <img src={`data:${THUMBNAIL_TYPE};base64,${image}`} alt="" />
+      ) : (
+        <FileIcon path={path} isFolder={kind === 'directory' || kind === 'bundle'} />
+      )}
     </span>
   );
 }

@@ -4,7 +4,7 @@ import type { TrashRow } from '../../../../codec/control/browse-api.ts';
 import { formatSize, plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
-import { Icon } from '../widgets/icons.tsx';
+import { FileIcon } from '../widgets/file-icon.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
@@ -35,7 +35,7 @@ export function TrashView({ groupId }: { groupId: string }) {
       <ul class="cards">
         {answer.rows.map((row) => (
           <li key={`${row.since} ${row.user_id} ${row.path}`}>
-            <Icon name={row.is_directory ? 'folder' : 'file'} />
+            <FileIcon path={row.path} isFolder={row.is_directory} />
             <span class="name">
               {row.path}
               <span class="quiet">

@@ -1,7 +1,8 @@
 // A synced folder's settings: which directories this computer holds, and the ignore rules.
 import { useState } from 'preact/hooks';
 import type { Selection } from '../../../../codec/control/folder-api.ts';
-import { matchesText, noMatchText, withSeparators } from '../../../render/ignore-rules.ts';
+import { liftingText, matchesText, noMatchText, withSeparators } from '../../../render/ignore-rules.ts';
+import { plural } from '../../../render/numbers.ts';
 import { lastNameOf, parentOf } from '../../../render/paths.ts';
 import { ask } from '../api/server.ts';
 import { free, pin } from '../files/space.tsx';
@@ -11,6 +12,7 @@ import { Loading, useAnswer } from '../state/live.tsx';
 import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
+import { choose } from '../widgets/question.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import type { SyncedFolder } from './team-folder.tsx';
 
@@ -137,6 +139,14 @@ function ruleOf(typed: string, root: string | null): string {
   return prefix === undefined ? text.replace(/^\.\//, '/') : text.slice(prefix.length - 1);
 }
 
+/** Removing or negating a rule of the group publishes other members' files, which cannot be undone. */
+async function confirmLifting(groupId: string, pattern: string): Promise<boolean> {
+  const choices = ['Go back', 'Share them'];
+  return (
+    (await choose(`Share the files that match ${pattern}?`, liftingText(groupId, [pattern]), choices)) === choices[1]
+  );
+}
+
 /** @param root the synced folder, if there is one. */
 function IgnoreRules({ groupId, isManager, root }: { groupId: string; isManager: boolean; root: string | null }) {
   const isSynced = root !== null;
@@ -147,16 +157,30 @@ function IgnoreRules({ groupId, isManager, root }: { groupId: string; isManager:
   const [isForAll, setIsForAll] = useState(false);
   const { isBusy, submit } = useSubmit(async () => {
     const rule = ruleOf(pattern, root);
+    const local = isSynced && !isForAll;
+    if (rule.startsWith('!') && !local && !(await confirmLifting(groupId, rule.slice(1)))) return;
     await attempt(async () => {
-      await ask('ignore', { ...unchanged, add: [rule], local: isSynced && !isForAll });
+      await ask('ignore', { ...unchanged, add: [rule], local });
       setPattern('');
       const [count = null] = (await ask('count_matches', { group_id: groupId, patterns: [rule] })).counts;
       setOutcome(count === 0 ? noMatchText(rule) : `Added ${rule}${matchesText(count)}.`);
     });
     await refresh();
   });
-  const remove = (rule: string, local: boolean) =>
-    attempt(() => ask('ignore', { ...unchanged, remove: [rule], local })).then(refresh);
+  const remove = async (rule: string, local: boolean) => {
+    if (!rule.startsWith('!') && !local && !(await confirmLifting(groupId, rule))) return;
+    await attempt(async () => {
+      await ask('ignore', { ...unchanged, remove: [rule], local });
+      setOutcome(`Removed ${rule}.`);
+      await refresh();
+      const found = isSynced ? await ask('preview_confirm', { group_id: groupId }).catch(() => null) : null;
+      const count = found ? found.waiting.length + found.more : 0;
+      if (count > 0)
+        setOutcome(
+          `Removed ${rule}. ${plural(count, 'file waits', 'files wait')} for your decision at the top of this page.`,
+        );
+    });
+  };
   if (answer === null) return <Loading problem={problem} />;
   const own = answer.rules.filter(({ source }) => source === 'group' || source === 'local');
   return (

@@ -2,7 +2,6 @@
 import type { ControlApi } from '../../../../codec/control/control-api.ts';
 import type { FolderRow } from '../../../../codec/control/folder-api.ts';
 import type { Result } from '../../../../codec/wire/rpc-types.ts';
-import { statusSummary } from '../../../render/folder-status.ts';
 import { formatSize, plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { withoutCommands } from '../api/words.ts';
@@ -13,6 +12,7 @@ import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
+import { summaryOf } from './troubles.ts';
 
 const REFRESH_MS = 3_000;
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
@@ -36,7 +36,7 @@ export function LocalFolders() {
               <span class="name">
                 <a href={hrefTo('group', group_id)}>{group_id}</a>
                 <span class="quiet">
-                  {shortPath(path)} · {DIRECTIONS[mode]} · {quota ? sentenceOf(quota) : statusSummary(folder)}
+                  {shortPath(path)} · {DIRECTIONS[mode]} · {quota ? sentenceOf(quota) : summaryOf(folder)}
                 </span>
               </span>
               {mode !== 'two-way' && <StopButton folder={folder} onStopped={refresh} />}

@@ -6,10 +6,9 @@ import { heldChanges } from '../../../../codec/control/hold-text.ts';
 import type { FirstSync } from '../../../../codec/control/preview-api.ts';
 import type { Result } from '../../../../codec/wire/rpc-types.ts';
 import { firstFetchText, firstSyncWarnings, gitignoreOffer, offerText } from '../../../render/first-sync.ts';
-import { DEVICE_REASONS, statusSummary } from '../../../render/folder-status.ts';
+import { DEVICE_REASONS } from '../../../render/folder-status.ts';
 import { formatSize, plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
-import { withoutCommands } from '../api/words.ts';
 import { useAnswer } from '../state/live.tsx';
 import { computer } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
@@ -20,6 +19,8 @@ import { Icon, type IconName } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 import { formatWhen } from '../widgets/when.ts';
+import { TroubleList } from './trouble-list.tsx';
+import { summaryOf, type Trouble } from './troubles.ts';
 import { WaitingFiles } from './waiting-files.tsx';
 
 /** It shows files as the viewer does. */
@@ -28,25 +29,26 @@ const ConflictDialog = lazy(async () => (await import('./conflict.tsx')).Conflic
 export type SyncedFolder = Result<ControlApi, 'show_folder'>;
 
 const TOTALS_MS = 10_000;
-const TROUBLES_SHOWN = 3;
+const REASONS: typeof DEVICE_REASONS = { ...DEVICE_REASONS, held: 'waiting for an answer about many changes' };
 const CONFLICTS_SHOWN = 3;
 const ICONS: Readonly<Record<SyncedFolder['status'], IconName>> = {
   up_to_date: 'check',
   syncing: 'sync',
   offline: 'cloud',
   paused: 'pause',
-  held: 'warning',
-  attention: 'warning',
+  held: 'pause',
+  attention: 'folder',
 };
 
 interface StatusProps {
   readonly folder: SyncedFolder;
+  readonly troubles: readonly Trouble[];
   /** The daemon did not answer the last request. */
   readonly isStale: boolean;
   readonly onChanged: () => Promise<void>;
 }
 
-export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
+export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps) {
   const { group_id, path, status, devices, conflict_files } = folder;
   const [showsDevices, setShowsDevices] = useState(false);
   const [conflict, setConflict] = useState<SyncedFolder['conflict_files'][number] | null>(null);
@@ -55,25 +57,47 @@ export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
     attempt(() => ask('sync', { group_id, path: null, selection: null, paused: !isPaused })).then(onChanged);
   const decide = (action: 'confirm' | 'undo') =>
     attempt(() => ask('guard', { group_id, action, only_held: true })).then(onChanged);
+  const isStopped = troubles[0]?.severity === 'stopped';
+  const summary = (
+    <span class="name">
+      <span class="if-wide">Your folder </span>
+      <b title={path}>{shortPath(path)}</b>: {isStale ? 'status unknown' : summaryOf(folder)}
+    </span>
+  );
+  if (isStale || isStopped) {
+    return (
+      <div class="status-line">
+        <div class="team-folder summary">
+          <Icon name="folder" />
+          {summary}
+        </div>
+        {!isStale && <TroubleList folder={folder} troubles={troubles} onChanged={onChanged} />}
+      </div>
+    );
+  }
   return (
-    <div class={`status-line is-${isStale ? 'offline' : status}`}>
-      <div class="team-folder">
-        <Icon name={isStale ? 'warning' : ICONS[status]} />
-        <span class="name">
-          Your folder <b>{shortPath(path)}</b>: {isStale ? 'status unknown' : statusSummary(folder)}
-          {!folder.held && <Troubles of={folder} />}
-        </span>
+    <div class={`status-line is-${status}`}>
+      <div class="team-folder summary">
+        <Icon name={ICONS[status]} />
+        {summary}
         {devices.length > 0 && (
           <button type="button" class="link" onClick={() => setShowsDevices(true)}>
-            {devices.filter(({ up_to_date }) => up_to_date).length} of {plural(devices.length, 'computer')} current
+            <Icon name="computer" />
+            <span>
+              {devices.filter(({ up_to_date }) => up_to_date).length} of {devices.length}
+              <span class="if-wide"> {devices.length === 1 ? 'computer' : 'computers'} current</span>
+            </span>
           </button>
         )}
-        <button type="button" class="quiet-button" onClick={pause}>
+        <button type="button" class={isPaused ? undefined : 'quiet-button'} onClick={pause}>
           {isPaused ? 'Resume' : 'Pause'}
         </button>
       </div>
+      {isPaused && <p class="quiet consequence">No changes are sent or received until you resume.</p>}
+      <TroubleList folder={folder} troubles={troubles} onChanged={onChanged} />
       {folder.held && (
         <div class="team-folder decision" role="alert">
+          <Icon name="warning" />
           <span class="name">
             <b>Did you mean to change so many files?</b>
             <span class="quiet">{heldChanges(folder.held)}. The others have not received these changes.</span>
@@ -106,6 +130,9 @@ export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
           </button>
         </div>
       ))}
+      {folder.conflicts > CONFLICTS_SHOWN && (
+        <p class="quiet consequence">After these: {plural(folder.conflicts - CONFLICTS_SHOWN, 'more conflict')}.</p>
+      )}
       {conflict && (
         <ConflictDialog
           groupId={group_id}
@@ -125,11 +152,7 @@ export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
                 <span class="name">
                   {user_id}
                   <span class="quiet">
-                    {[
-                      name,
-                      online ? 'online' : `last seen ${formatWhen(last_seen)}`,
-                      reported && DEVICE_REASONS[reported],
-                    ]
+                    {[name, online ? 'online' : `last seen ${formatWhen(last_seen)}`, reported && REASONS[reported]]
                       .filter(Boolean)
                       .join(' · ')}
                   </span>
@@ -169,9 +192,11 @@ export function SyncOffer({
     await refresh();
   };
   return (
-    <div class="status-line team-folder">
+    <div class="status-line team-folder summary">
       <Icon name="folder" />
-      <span class="name">Have these files in a folder of yours</span>
+      <span class="name">
+        Have these files in a folder<span class="if-wide"> of yours</span>
+      </span>
       <button type="button" class="quiet-button" onClick={() => (known ? start(known.path) : setIsOpen(true))}>
         {known ? `Sync ${shortPath(known.path)}` : 'Sync a folder'}
       </button>
@@ -201,23 +226,6 @@ export function SyncOffer({
         </Dialog>
       )}
     </div>
-  );
-}
-
-function Troubles({ of: folder }: { of: SyncedFolder }) {
-  const troubles = folder.troubles.filter(({ file }) => !folder.waiting?.some(({ path }) => path === file));
-  return (
-    <>
-      {troubles.slice(0, TROUBLES_SHOWN).map(({ file, message }) => (
-        <span key={`${file}${message}`} class="quiet">
-          {file === null ? '' : `${file}: `}
-          {withoutCommands(message)}
-        </span>
-      ))}
-      {troubles.length > TROUBLES_SHOWN && (
-        <span class="quiet">and {plural(troubles.length - TROUBLES_SHOWN, 'more file')}</span>
-      )}
-    </>
   );
 }
 

@@ -4,6 +4,7 @@ import type { Waiting } from '../../../../codec/control/folder-api.ts';
 import { anchoredRule } from '../../../render/ignore-rules.ts';
 import { ask } from '../api/server.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
 const SHOWN_AT_FIRST = 5;
@@ -33,6 +34,7 @@ export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
     <>
       {shown.map((one) => (
         <div key={one.path} class="team-folder decision" role="alert">
+          <Icon name="lock" />
           <span class="name">
             <b>{one.path}</b>
             <span class="quiet">{CAUSES[one.cause]}</span>

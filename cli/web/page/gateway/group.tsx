@@ -7,9 +7,9 @@ import { HistoryView } from '../files/history.tsx';
 import { LinksView } from '../files/links.tsx';
 import { TrashView } from '../files/trash.tsx';
 import { PeopleView } from '../people/people.tsx';
-import { downloads, manages, place, requestCounts } from '../state/store.ts';
+import { downloads, isOutside, manages, place, requestCounts } from '../state/store.ts';
 import { sendPicked, useDrop } from '../transfers/share.tsx';
-import { GroupHead, Tab } from '../views/group.tsx';
+import { GroupHead, NotMember, Tab } from '../views/group.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
 
@@ -20,6 +20,7 @@ export function GatewayGroup({ groupId }: { groupId: string }) {
   const drop = useDrop(target);
   const canEdit = useRole(groupId) !== 'reader';
   const pick = () => picker.current!.click();
+  if (isOutside(groupId)) return <NotMember groupId={groupId} />;
   return (
     <section class="group" {...drop.listeners}>
       <GroupHead groupId={groupId}>

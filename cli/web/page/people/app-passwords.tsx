@@ -163,7 +163,7 @@ function NewDialog({ groupIds, onMade, onClose }: NewProps) {
               </label>
             ))}
           </div>
-          {add && <p class="quiet">Choose a separate directory for each phone.</p>}
+          {add && <p class="quiet">Choose a separate folder for each phone.</p>}
           <footer>
             <button type="submit" disabled={isBusy}>
               Create password

@@ -5,7 +5,7 @@ import type { ControlApi } from '../../../../codec/control/control-api.ts';
 import type { Params, Result } from '../../../../codec/wire/rpc-types.ts';
 import { AnswerError, repeatedly } from '../api/server.ts';
 import { adviceOf } from '../api/words.ts';
-import { keepFresh } from './store.ts';
+import { isInBanner, keepFresh } from './store.ts';
 
 /** Slow queries are repeated less often, so that they take at most a tenth of the time. */
 const REST_FACTOR = 10;
@@ -56,6 +56,7 @@ export function useAnswer<M extends keyof ControlApi & string>(
 /** The placeholder for a pending answer. */
 export function Loading({ problem }: { problem: AnswerError | null }) {
   if (problem === null) return <p class="quiet loading">Loading …</p>;
+  if (isInBanner(problem)) return <p class="quiet loading">This cannot be shown right now.</p>;
   const advice = adviceOf(problem);
   return (
     <p class="problem">

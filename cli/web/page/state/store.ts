@@ -31,7 +31,17 @@ export const userId = computed(() => (status.value ?? gatewaySession.value)?.use
 export const isLoading = computed(() => (status.value ?? gatewaySession.value) === null && trouble.value === null);
 /** Consecutive answers without a leader. One or two are just an election. */
 const leaderless = signal(0);
-export const hasNoLeader = computed(() => leaderless.value >= LEADERLESS_MIN);
+/** Whether the daemon or the gateway has no tracker, or none with a quorum. */
+export const isServerDown = computed(() =>
+  isGateway
+    ? userId.value !== null && !gatewaySession.value!.has_quorum
+    : status.value?.tracker.connected === false || leaderless.value >= LEADERLESS_MIN,
+);
+
+/** Whether the banner already gives the cause of this error. */
+export function isInBanner({ code }: AnswerError): boolean {
+  return trouble.value !== null || (isServerDown.value && OUTAGE_CODES.includes(code));
+}
 
 /** The current route: `#/group/lab/people` is ['group', 'lab', 'people']. What follows a `?` is the viewer's. */
 export const place = signal(readPlace());
@@ -45,6 +55,12 @@ addEventListener('hashchange', () => {
 export function manages(groupId: string): boolean {
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
   return group?.standing === 'owner' || group?.admin === true;
+}
+
+/** Whether the user is known not to be a member. */
+export function isOutside(groupId: string): boolean {
+  const standing = groups.value?.find(({ group_id }) => group_id === groupId)?.standing;
+  return groups.value !== null && standing !== 'owner' && standing !== 'member';
 }
 
 export function go(...parts: readonly string[]): void {
@@ -63,6 +79,7 @@ function readPlace(): readonly string[] {
     .map(decodeURIComponent);
 }
 
+const OUTAGE_CODES = ['TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT', 'CLOSED', 'UNTRUSTED_CLUSTER'];
 const LEADERLESS_MIN = 3;
 const FAST_MS = 1_000;
 const SLOW_MS = 5_000;

@@ -10,7 +10,7 @@ const CHUNK_BYTES = 8 * 2 ** 20;
 const SILENCE_MS_MAX = 45_000;
 /** Two visitors whose files do not fit a link together would displace each other for ever. */
 const RESTARTS_MAX = 3;
-const NO_ANSWER = { code: TEMPORARY, message: 'The gateway does not answer' };
+const NO_ANSWER = { code: TEMPORARY, message: 'The server does not answer' };
 
 type Library = typeof import('tus-js-client');
 type Response = import('tus-js-client').HttpResponse;
@@ -117,7 +117,7 @@ export class TusTask implements Task {
     // Without that header, a proxy has answered.
     const message = sentence
       ? decodeURIComponent(sentence)
-      : `The upload was refused on its way to the gateway (HTTP ${status})`;
+      : `The upload was refused on its way to the server (HTTP ${status})`;
     if ([408, 429, 502, 503, 504].includes(status))
       return new AnswerError(sentence ? { code: TEMPORARY, message: message.split('. ')[0]! } : NO_ANSWER);
     // The next HEAD tells another offset from a conflict.

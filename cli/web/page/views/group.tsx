@@ -1,5 +1,5 @@
 // One group: its status line and its tabs.
-import { useRef, useState } from 'preact/hooks';
+import { useMemo, useRef, useState } from 'preact/hooks';
 import { plural } from '../../../render/numbers.ts';
 import { FileManager } from '../files/files.tsx';
 import { HistoryView } from '../files/history.tsx';
@@ -8,9 +8,11 @@ import { CopyWarning } from '../files/space.tsx';
 import { TrashView } from '../files/trash.tsx';
 import { FolderSettings } from '../folder/folder-settings.tsx';
 import { StatusLine, SyncOffer } from '../folder/team-folder.tsx';
+import { TroubleList } from '../folder/trouble-list.tsx';
+import { troublesOf } from '../folder/troubles.ts';
 import { PeopleView } from '../people/people.tsx';
 import { useAnswer } from '../state/live.tsx';
-import { groups, hrefTo, manages, place, requestCounts } from '../state/store.ts';
+import { groups, hrefTo, isOutside, isServerDown, manages, place, requestCounts } from '../state/store.ts';
 import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { Waiting } from './groups.tsx';
@@ -30,10 +32,27 @@ export function GroupView({ groupId }: { groupId: string }) {
   const hasGateway = !!useLinks(groupId).answer?.gateway_url;
   const isManager = manages(groupId);
   const share = () => (folder ? picker.current!.click() : setIsSharing(true));
+  const troubles = useMemo(
+    () => (answer && !hasNone ? troublesOf(answer, isServerDown.value) : []),
+    [answer, hasNone, isServerDown.value],
+  );
+  const isStopped = troubles[0]?.severity === 'stopped';
+  const statusLine = folder && (
+    <StatusLine folder={folder} troubles={troubles} isStale={problem !== null} onChanged={refresh} />
+  );
+  if (troubles[0]?.remedy === 'stop' && folder) {
+    return (
+      <section class="group">
+        <GroupHead groupId={groupId} />
+        {statusLine}
+      </section>
+    );
+  }
+  if (!folder && isOutside(groupId)) return <NotMember groupId={groupId} />;
   return (
     <section class="group" {...drop.listeners}>
       <GroupHead groupId={groupId}>
-        <button type="button" onClick={share}>
+        <button type="button" disabled={isStopped} onClick={share}>
           <Icon name="plus" />
           {folder ? 'Add files' : 'Share'}
         </button>
@@ -47,12 +66,14 @@ export function GroupView({ groupId }: { groupId: string }) {
           />
         )}
       </GroupHead>
-      {folder ? (
-        <StatusLine folder={folder} isStale={problem !== null} onChanged={refresh} />
-      ) : (
-        (hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />
+      {statusLine ??
+        ((hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />)}
+      {!folder && troubles.length > 0 && (
+        <div class="status-line">
+          <TroubleList folder={answer!} troubles={troubles} onChanged={refresh} />
+        </div>
       )}
-      <CopyWarning groupId={groupId} />
+      {!isStopped && <CopyWarning groupId={groupId} />}
       <nav class="tabs" aria-label={`Views of ${groupId}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
@@ -67,6 +88,7 @@ export function GroupView({ groupId }: { groupId: string }) {
           directory={directory}
           canEdit={folder !== null}
           hasFolder={!hasNone && answer !== null}
+          isStopped={isStopped || (folder !== null && problem !== null)}
           onShare={share}
         />
       )}
@@ -85,7 +107,20 @@ export function GroupView({ groupId }: { groupId: string }) {
   );
 }
 
-export function GroupHead({ groupId, children }: { groupId: string; children: preact.ComponentChildren }) {
+export function NotMember({ groupId }: { groupId: string }) {
+  return (
+    <section class="empty">
+      <Icon name="group" />
+      <h1>You are not a member of {groupId}</h1>
+      <p class="quiet">To see its files, ask its owner for an invitation.</p>
+      <a class="quiet-button" href={hrefTo()}>
+        Your groups
+      </a>
+    </section>
+  );
+}
+
+export function GroupHead({ groupId, children }: { groupId: string; children?: preact.ComponentChildren }) {
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
   return (
     <header class="head">

@@ -11,6 +11,7 @@ import {
   groups,
   groupsProblem,
   hrefTo,
+  isOutside,
   localGroups,
   place,
   refreshGroups,
@@ -32,6 +33,7 @@ export function GroupList() {
   if (all === null) return localGroups.value.length > 0 ? <LocalGroups /> : <Loading problem={groupsProblem.value} />;
   const found = all.filter(({ group_id }) => group_id.toLowerCase().includes(wanted.toLowerCase()));
   const isOwn = ({ standing }: Group) => standing === 'owner' || standing === 'member';
+  const ended = localGroups.value.filter(isOutside);
   const own = found.filter(isOwn);
   const others = isGateway ? [] : found.filter((group) => !isOwn(group));
   return (
@@ -49,7 +51,9 @@ export function GroupList() {
         </label>
       )}
       <h2>Your groups</h2>
-      {own.length === 0 && <p class="quiet">{all.length === 0 ? 'There are no groups yet.' : 'None.'}</p>}
+      {own.length + ended.length === 0 && (
+        <p class="quiet">{all.length === 0 ? 'There are no groups yet.' : 'None.'}</p>
+      )}
       <ul>
         {own.map((group) => (
           <GroupLink key={group.group_id} groupId={group.group_id}>
@@ -58,6 +62,11 @@ export function GroupList() {
             ) : (
               <span class="quiet">{plural(group.members, 'member')}</span>
             )}
+          </GroupLink>
+        ))}
+        {ended.map((groupId) => (
+          <GroupLink key={groupId} groupId={groupId}>
+            <span class="quiet">ended</span>
           </GroupLink>
         ))}
       </ul>

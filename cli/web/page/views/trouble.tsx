@@ -1,11 +1,27 @@
-// Banners for connection problems: a daemon that is not running, or trackers that do not answer.
+// The banner for what stops every folder: a daemon that is not running, trackers that do not answer, or a logout.
 import { useState } from 'preact/hooks';
-import { plural } from '../../../render/numbers.ts';
+import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';
 import { adviceOf } from '../api/words.ts';
-import { gatewaySession, hasNoLeader, refreshDaemon, status, trouble } from '../state/store.ts';
+import { isServerDown, refreshDaemon, status, trouble } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
+
+type Outage = readonly [title: string, advice: string];
+
+const UNREACHABLE: Outage = ['The server cannot be reached', 'Check your connection, or tell whoever runs the server.'];
+const NO_QUORUM: Outage = ['The server is not available', 'If this lasts, tell whoever runs it.'];
+/** By error code. */
+const REFUSALS: Readonly<Record<string, Outage>> = {
+  UNTRUSTED_CLUSTER: [
+    'The server is not the one that this computer knows',
+    'Ask whoever runs it whether it was replaced.',
+  ],
+  PROTOCOL_VERSION: [
+    'The server has a version that does not work with this one',
+    'Ask whoever runs it which to upgrade.',
+  ],
+};
 
 export function TroubleBar() {
   const why = trouble.value;
@@ -13,27 +29,21 @@ export function TroubleBar() {
     // If no daemon has answered yet, this may be a new installation, which the welcome takes care of.
     return status.value === null ? null : <StoppedDaemon />;
   }
-  if (why) {
-    return (
-      <Bar>
-        {why.message}. {adviceOf(why)}
-      </Bar>
-    );
+  if (why) return <Bar title={why.message} text={adviceOf(why)} />;
+  if (!isServerDown.value) {
+    // A new installation can still move to another cluster, and has nothing to sync.
+    const isLoggedOut = status.value?.user_id === null && status.value.can_move === false;
+    return isLoggedOut ? <Bar title="You are logged out" text="Nothing syncs until you log in." /> : null;
   }
-  if (gatewaySession.value?.user_id && !gatewaySession.value.has_quorum) {
-    return <Bar>Too few trackers answer, so no file can be listed or sent now.</Bar>;
+  if (isGateway) {
+    const text = 'Files cannot be opened or sent until it is back. If this lasts, tell whoever runs it.';
+    return <Bar title="The server is not available" text={text} />;
   }
-  const tracker = status.value?.tracker;
-  if (hasNoLeader.value) {
-    return (
-      <Bar>
-        Too few trackers answer. Files that you have stay as they are, and transfers continue; all else waits for them.
-      </Bar>
-    );
-  }
-  if (!tracker || tracker.connected) return null;
-  const waiting = tracker.outbox > 0 ? ` ${plural(tracker.outbox, 'update is', 'updates are')} still being sent.` : '';
-  return <Bar>The trackers do not answer. Files that you have stay as they are, and transfers continue.{waiting}</Bar>;
+  const { connected, error } = status.value!.tracker;
+  const [title, advice] = connected ? NO_QUORUM : (REFUSALS[error?.code ?? ''] ?? UNREACHABLE);
+  return (
+    <Bar title={title} text={`No changes are sent or received. You can keep working: they sync later. ${advice}`} />
+  );
 }
 
 function StoppedDaemon() {
@@ -45,8 +55,7 @@ function StoppedDaemon() {
     setIsStarting(false);
   };
   return (
-    <Bar>
-      mini-torrent is not running on this computer.
+    <Bar title="mini-torrent is not running on this computer" text="Nothing syncs until you start it.">
       <button type="button" disabled={isStarting} onClick={start}>
         {isStarting ? 'Starting …' : 'Start'}
       </button>
@@ -54,11 +63,14 @@ function StoppedDaemon() {
   );
 }
 
-function Bar({ children }: { children: preact.ComponentChildren }) {
+function Bar({ title, text, children }: { title: string; text: string | null; children?: preact.ComponentChildren }) {
   return (
     <div class="trouble" role="alert">
       <Icon name="warning" />
-      <p>{children}</p>
+      <p>
+        <b>{title}.</b> {text}
+      </p>
+      {children}
     </div>
   );
 }

@@ -49,7 +49,7 @@ export function Dialog({ title, onClose, children }: DialogProps) {
 }
 
 interface DialogButtonProps {
-  readonly text: string;
+  readonly text: ComponentChildren;
   readonly class?: string;
   /** For screen readers, where the text does not name the object. */
   readonly label?: string;
