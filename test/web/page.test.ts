@@ -359,7 +359,7 @@ testOrSkip(
     // A directory of pictures opens as a grid. The list shows the same pages.
     assert.is(await tab.locator('.grid > li').count(), 200);
     await tab.getByRole('button', { name: 'List', exact: true }).click();
-    safety.is(await tab.locator('.row .by-name').last().textContent(), 'picture 199.jpg');
+    safety.is(await tab.locator('.row .by-name :is(a, button)').last().textContent(), 'picture 199.jpg');
     await tab.getByLabel('Find a file').fill('777 PICTURE');
     await tab.getByText('19 results').waitFor();
   }),

@@ -71,7 +71,7 @@ atPage(
   'browse, search, edit, restore from Trash, select, ignore, go offline',
   NOTES,
   async ({ page, a, b, tracker }) => {
-    const names = () => page.locator('.row .by-name').allInnerTexts();
+    const names = () => page.locator('.row .by-name :is(a, button)').allInnerTexts();
     await row(page, 'n2.txt').getByText('Synced').waitFor();
     assert.equal(await names(), ['docs', 'n2.txt', 'n10.txt']);
     await click(page, 'Name');

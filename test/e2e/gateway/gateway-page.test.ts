@@ -355,7 +355,7 @@ onPhone('without a holder or a quorum, the page says so, and no download begins'
   const [{ status, text }] = await Promise.all([
     gateway.visitor().send(link.bytes),
     page
-      .getByText(/Too few trackers answer/)
+      .getByText(/The server is not available/)
       .first()
       .waitFor(),
   ]);
