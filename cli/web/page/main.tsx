@@ -7,7 +7,7 @@ import { firstRun, followFirstRun } from './folder/first-run.tsx';
 import { AccountView } from './gateway/account.tsx';
 import { GetProgram } from './gateway/get-program.tsx';
 import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
-import { Invited, Login, LogOut } from './gateway/login.tsx';
+import { Invited, Login } from './gateway/login.tsx';
 import { startSession } from './gateway/session.ts';
 import {
   downloads,
@@ -68,7 +68,6 @@ function Page() {
           <>
             <BarLink to="account" icon="people" text="Account" isHere={view === 'account'} />
             <span class="who quiet name">{userId.value}</span>
-            <LogOut />
           </>
         ) : (
           <>
@@ -153,7 +152,8 @@ function NoKey() {
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>This address is not complete</h1>
       <p>
-        Open the whole address that <code>mt web</code> printed. It ends with a key, which only you know.
+        Open mini-torrent from your computer’s menu, or use the whole address that it printed. That ends with a key,
+        which only you know.
       </p>
     </main>
   );

@@ -404,9 +404,6 @@ atPage('waiting files are published or kept private one by one', { '.gitignore':
   await page.getByRole('button', { name: /^Publish.*example/ }).click();
   await click(page, 'Publish');
   await b.untilHas('example.env', 'public');
-  await click(page, 'Keep private: site/[live].env');
-  await page.getByText(': up to date').waitFor();
-  safety.equal(await b.listed(), ['example.env']);
 
   await a.ok('ignore', '*.log');
   a.write({ 'run.log': 'log' });
@@ -417,8 +414,11 @@ atPage('waiting files are published or kept private one by one', { '.gitignore':
   safety.is((await a.ok('ignore', '--why', 'run.log')).ignored, true);
   await click(page, 'Remove the rule *.log');
   await click(page, 'Share them');
-  await page.getByText('Removed *.log.').waitFor();
+  await page.getByText('Removed *.log. 1 file waits for your decision').waitFor();
   await b.untilHas('run.log', 'log');
+  await click(page, 'Keep private: site/[live].env');
+  await page.getByText(': up to date').waitFor();
+  safety.equal(await b.listed(), ['example.env', 'run.log']);
 });
 
 test.run();

@@ -131,6 +131,7 @@ testOrSkip(
     await inspect(page, 'people');
     await click('Accept bob');
     await see('bob is a member now');
+    await page.getByRole('link', { name: 'Account' }).click();
     await click('Log out');
     await page.getByLabel('User name').waitFor();
 

@@ -138,6 +138,7 @@ onPhone('log in, browse, search, preview, download, log out', async (page) => {
   assert.is.not(await opened.title(), 'ran');
   await opened.close();
   await page.keyboard.press('Escape');
+  await follow(page, 'Account');
   await click(page, 'Log out');
   await page.getByLabel('User name').waitFor();
 });

@@ -41,14 +41,14 @@ function InviteDialog({ groupId, onClose }: { groupId: string; onClose: () => vo
           {made.here_only && (
             <p>
               <strong>
-                Your trackers can be reached from {isGateway ? 'the gateway’s' : 'this'} computer only, so{' '}
+                Your server can be reached from {isGateway ? 'its own' : 'this'} computer only, so{' '}
                 {made.url ? 'other computers can join only in a browser' : 'the code works only here'}.
               </strong>
             </p>
           )}
           {made.unanswered && (
             <p>
-              <strong>No tracker answers at {made.unanswered.join(', ')}, where this code sends people.</strong>
+              <strong>No server answers at {made.unanswered.join(', ')}, where this code sends people.</strong>
             </p>
           )}
           {made.url ? (
