@@ -2,9 +2,17 @@
 import type { MtError } from '../../codec/errors.ts';
 import { notify } from '../../codec/system/desktop.ts';
 import { SYSTEM } from '../../codec/system/kind.ts';
+import { findTool, runTool } from '../../codec/system/tools.ts';
+
+const SERVICE = 'org.freedesktop.Notifications';
 
 export async function showErrorNotice({ message, suggestion }: MtError): Promise<void> {
   // There the launcher shows the output in a dialog.
   if (SYSTEM === 'windows') return;
-  notify([message.replace(/\.?$/, '.'), suggestion].filter(Boolean).join(' '));
+  const text = [message.replace(/\.?$/, '.'), suggestion].filter(Boolean).join(' ');
+  if (SYSTEM === 'macos' || findTool('notify-send')) return notify(text);
+  // Some desktops lack notify-send, and have GLib's client. The values are those of the Desktop Notifications Specification.
+  const call = ['--dest', SERVICE, '--object-path', '/org/freedesktop/Notifications', '--method', `${SERVICE}.Notify`];
+  const values = ['mini-torrent', 0, '', 'mini-torrent', text, [], {}, 0].map((value) => JSON.stringify(value));
+  await runTool('gdbus', ['call', '--session', ...call, ...values]);
 }
