@@ -51,7 +51,7 @@ export class Windows {
   /** The disk C:, seen from here. */
   readonly disk: string;
   readonly #dir: string;
-  readonly #env: NodeJS.ProcessEnv;
+  readonly env: NodeJS.ProcessEnv;
   #commands: Record<keyof Bins, string[]> = {
     mt: [NODE, BINS.mt],
     peerd: [NODE, BINS.peerd],
@@ -60,8 +60,11 @@ export class Windows {
   #runs = 0;
   readonly #ends: Promise<unknown>[] = [];
 
-  /** @param single the executable that is all three programs; without it, they are run as npm installs them. */
-  constructor(dir: string, single?: string) {
+  /**
+   * @param single the executable that is all three programs; without it, they are run as npm installs them.
+   * @param session the variables of a desktop on which its windows appear.
+   */
+  constructor(dir: string, single?: string, session?: NodeJS.ProcessEnv) {
     this.#dir = dir;
     const prefix = join(dir, 'wine');
     this.disk = join(prefix, 'drive_c');
@@ -71,7 +74,7 @@ export class Windows {
     const inUtf8 = { LC_ALL: 'C.UTF-8' }; // else Wine has no ü in a name
     // Wherever no address is named: on loopback, and not at the port that others use.
     const place = { MT_PEERD_ADDRESS: `127.${randomInt(1, 255)}.${randomInt(0, 256)}.200:18000` };
-    this.#env = { PATH, ...place, ...(MT_GATE_MARK !== undefined && { MT_GATE_MARK }), ...own, ...inUtf8 };
+    this.env = { PATH, ...place, ...(MT_GATE_MARK !== undefined && { MT_GATE_MARK }), ...own, ...inUtf8 };
     this.#wine('wineboot', '-i');
     if (single !== undefined) {
       const copy = join(this.disk, 'mt.exe');
@@ -79,6 +82,11 @@ export class Windows {
       this.#commands = { mt: [copy], peerd: [copy, 'peerd'], trackerd: [copy, 'trackerd'] };
     }
     this.#wine('wine', 'reg', 'add', 'HKCU\\Software\\Wine', '/v', 'Version', '/d', 'win10', '/f'); // Node wants Windows 10
+    if (session === undefined) return;
+    // With a display, the first boot would ask questions. Wine looks for one only when it starts.
+    this.#wine('wineserver', '-k');
+    this.#wine('wineserver', '-w');
+    Object.assign(this.env, session);
   }
 
   /** Runs one of our programs to its end. @param input what is typed. */
@@ -93,7 +101,7 @@ export class Windows {
     writeFileSync(`${name}.in`, input);
     // Files: Node on Windows cannot write to a pipe of Linux.
     const stdio = [openSync(`${name}.in`, 'r'), openSync(`${name}.out`, 'w'), openSync(`${name}.err`, 'w')];
-    const options = { cwd: this.#dir, env: this.#env, stdio, timeout: RUN_MS_MAX };
+    const options = { cwd: this.#dir, env: this.env, stdio, timeout: RUN_MS_MAX };
     const child = spawn('wine', [...this.#commands[program], ...args], options);
     for (const fd of stdio) closeSync(fd);
     const [stdout, stderr] = ['out', 'err'].map((end) => () => readFileSync(`${name}.${end}`, 'utf8'));
@@ -110,7 +118,7 @@ export class Windows {
   /** What Windows starts at login, as `reg query` lists it. */
   runKey(): string {
     const words = ['reg', 'query', 'HKCU\\Software\\Microsoft\\Windows\\CurrentVersion\\Run'];
-    return spawnSync('wine', words, { env: this.#env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).stdout;
+    return spawnSync('wine', words, { env: this.env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).stdout;
   }
 
   /** Ends everything that runs there. */
@@ -121,6 +129,6 @@ export class Windows {
   }
 
   #wine(command: string, ...args: string[]): void {
-    spawnSync(command, args, { env: this.#env, stdio: 'ignore' });
+    spawnSync(command, args, { env: this.env, stdio: 'ignore' });
   }
 }
