@@ -3,6 +3,7 @@ import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assumedRemote, type Base, NO_LOCAL } from '../../../daemon/folder/core/entries.ts';
+import { PENDING } from '../../../daemon/folder/core/states.ts';
 import { ArchiveStore } from '../../../daemon/folder/engine/store/archive-store.ts';
 import { Contents } from '../../../daemon/folder/engine/store/contents.ts';
 import { FolderDb } from '../../../daemon/folder/engine/store/folder-db.ts';
@@ -34,6 +35,8 @@ function change(prng: Prng, db: FolderDb, trees: Trees): void {
     () => trees.update(path, { local: base.local, state }),
     () => trees.update(path, { base, state }),
     () => trees.update(path, { base: null, local: null, remote: null }),
+    () =>
+      trees.update(path, { base, state, problem: prng.pick([null, { code: 'FORBIDDEN', message: 'no' } as const]) }),
     () => trees.wake([state]),
     () => trees.hasBelow('q') || trees.split({ from: 'p', to: 'q', side: 'local', revision: 0 }),
     () => trees.join('p', 'q', 'local'),
@@ -70,6 +73,28 @@ function agreesWithNewTrees(ask: (trees: Trees) => unknown): void {
 
 test('which states have a row', () => {
   agreesWithNewTrees((trees) => STATES.filter((state) => trees.has(state)));
+});
+
+test('whether a row has a problem, or is behind', () => {
+  agreesWithNewTrees((trees) => [
+    trees.isBlocked(),
+    trees.isBehind(),
+    trees.problemCount(),
+    PENDING.map(trees.has, trees),
+    trees.has('problem'),
+  ]);
+});
+
+test('a rollback brings claims back', () => {
+  const db = new FolderDb(new Database(':memory:'));
+  const contents = new Contents(db);
+  contents.claim('a');
+  db.commit();
+  contents.unclaim(['a']);
+  assert.equal(contents.claims(1), []);
+  db.rollback();
+  new Trees(db, contents).onRollback();
+  assert.equal(contents.claims(1), ['a']);
 });
 
 test('the first and the last rows in a state', () => {

@@ -28,6 +28,8 @@ export class Contents {
   readonly #isSuspected: Statement<unknown[]>;
   /** Contents for which `claim` does nothing at present. */
   #declared: ReadonlySet<string> | null = null;
+  /** The table of claims is known to be empty. Every round asks. */
+  #hasNoClaim = false;
   /** Read once, since it takes a scan of the table. */
   #bundles: Set<string> | null = null;
 
@@ -143,6 +145,7 @@ export class Contents {
   claim(hash: string): void {
     if (this.#declared?.has(hash)) return;
     this.#db.begin();
+    this.#hasNoClaim = false;
     this.#claim.run(hash);
   }
 
@@ -159,6 +162,7 @@ export class Contents {
 
   /** Claims every content with a manifest, for trackers that have forgotten this folder. */
   claimAll(): void {
+    this.#hasNoClaim = false;
     this.#db.begin();
     this.#db.sql.exec('INSERT OR IGNORE INTO claims SELECT lower(hex(hash)) FROM manifests');
   }
@@ -169,7 +173,13 @@ export class Contents {
   }
 
   claims(limit: number): string[] {
-    return this.#claims.all(limit) as string[];
+    const claims = this.#hasNoClaim ? [] : (this.#claims.all(limit) as string[]);
+    this.#hasNoClaim = limit > 0 && claims.length === 0;
+    return claims;
+  }
+
+  onRollback(): void {
+    this.#hasNoClaim = false;
   }
 
   unclaim(hashes: readonly string[]): void {

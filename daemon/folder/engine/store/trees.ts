@@ -15,7 +15,7 @@ import {
   type TreeView,
 } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
-import { isLegalChange, UNDER_WAY, UNPUBLISHED } from '../../core/states.ts';
+import { isLegalChange, PENDING, UNDER_WAY, UNPUBLISHED } from '../../core/states.ts';
 import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
 import { KeyCache } from './key-cache.ts';
@@ -46,6 +46,8 @@ const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND h
   AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
 const IS_UNPUBLISHED = `state <> 'synced' AND state IN (${UNPUBLISHED.map((state) => `'${state}'`)})`;
+const MAY_BE_BEHIND: readonly RowState[] = [...PENDING.filter((state) => state !== 'leaving'), 'problem'];
+const IS_BEHIND = `state <> 'synced' AND state IN (${MAY_BE_BEHIND.map((state) => `'${state}'`)}) AND behind = 1`;
 /** '0' follows '/'. */
 const IS_BELOW = `(parent = @path OR (parent >= @path || '/' AND parent < @path || '0'))`;
 /** One text for a whole directory. A name has no slash, and a stamp needs none. */
@@ -84,6 +86,8 @@ export class Trees implements TreeView {
     select: (id) => this.#select('base_id = ?', id),
     highestKey: () => this.#highest('base_id'),
   });
+  /** No row has a problem. Every report and every round asks. */
+  #hasNoProblem = false;
   #arrivals: Set<string> | null = null;
   /** No directory at or above this path has a problem to decide again. */
   #reviewedDirectory = '';
@@ -245,6 +249,7 @@ export class Trees implements TreeView {
 
   /** Whether a problem needs a person. */
   isBlocked(): boolean {
+    if (this.#hasNoProblem) return false;
     return this.#prepare('SELECT 1 FROM entries WHERE blocked IS NOT NULL LIMIT 1').get() !== undefined;
   }
 
@@ -284,7 +289,10 @@ export class Trees implements TreeView {
   }
 
   problemCount(): number {
-    return this.#prepare('SELECT count(*) FROM entries WHERE problem IS NOT NULL').pluck().get() as number;
+    if (this.#hasNoProblem) return 0;
+    const count = this.#prepare('SELECT count(*) FROM entries WHERE problem IS NOT NULL').pluck().get() as number;
+    this.#hasNoProblem = count === 0;
+    return count;
   }
 
   conflictCopies(): Row[] {
@@ -430,9 +438,8 @@ export class Trees implements TreeView {
 
   /** Whether the disk lacks a change of the group that this folder wants. */
   isBehind(): boolean {
-    const where = `state <> 'synced' AND state IN ('unsettled', 'waiting', 'moving', 'problem', 'dirty', 'removing',
-      'publishing', 'queued', 'queued-large', 'fetching') AND behind = 1`;
-    return this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
+    if (MAY_BE_BEHIND.every((state) => this.#emptyStates.has(state))) return false;
+    return this.#prepare(`SELECT 1 FROM entries WHERE ${IS_BEHIND} LIMIT 1`).get() !== undefined;
   }
 
   /** As `isBehind`, without the rows that may be the user's own changes. */
@@ -526,6 +533,7 @@ export class Trees implements TreeView {
 
   onRollback(): void {
     this.#writer.clear();
+    this.#contents.onRollback();
     this.#splits.reload();
     this.#arrivals = null;
     this.#reviewedDirectory = '';
@@ -536,6 +544,7 @@ export class Trees implements TreeView {
   /** Every change of the table goes through here, or else calls `#forgetCache`. */
   #put(stored: Row | null, row: Row): void {
     this.#emptyStates.delete(row.state);
+    if (row.problem) this.#hasNoProblem = false;
     this.#byInode.onWritten(row);
     this.#byBaseId.onWritten(row);
     this.#writer.put(stored, this.#remember(row));
@@ -543,6 +552,7 @@ export class Trees implements TreeView {
 
   #forgetCache(): void {
     this.#emptyStates.clear();
+    this.#hasNoProblem = false;
     this.#byInode.clear();
     this.#byBaseId.clear();
     this.#cache.clear();
