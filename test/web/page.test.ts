@@ -308,7 +308,7 @@ testOrSkip(
   },
 );
 
-testOrSkip(test, 'who has a code that is over is asked for no name and no password', reason, () => {
+testOrSkip(test, 'a code that is over leads to the login', reason, () => {
   const handlers: Partial<Handlers<ControlApi>> = {
     ...annsDaemon([]),
     status: () => ({ ...STATUS, user_id: null }),
@@ -321,7 +321,7 @@ testOrSkip(test, 'who has a code that is over is asked for no name and no passwo
     await tab.getByLabel('Invitation code').fill('mt1code');
     await tab.getByRole('button', { name: 'Continue' }).click();
     await tab.getByText('This invitation has expired or was used up').waitFor();
-    assert.is(await tab.getByLabel('Password').count(), 0);
+    await tab.getByRole('button', { name: 'Log in' }).waitFor();
     await tab.close();
   });
 });
