@@ -29,6 +29,8 @@ const COMMAND_LINE: BuildOptions = {
   minifySyntax: true,
   // Without its native helper, which takes 4 ms to load and gains nothing on small messages.
   alias: { 'cbor-x': join(import.meta.dirname, 'node_modules/cbor-x/index.js') },
+  // dbus-native loads it only to introspect other programs, which the status icon never does.
+  external: ['xml2js'],
   plugins: [
     { name: 'oclif-inline-requires', setup: inlineRequires },
     { name: 'string-width-when-needed', setup: widthsWhenNeeded },

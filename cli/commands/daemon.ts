@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
+import { isMtError, MtError, nullOn, toMtError } from '../../codec/errors.ts';
+import { isInLoginUnit } from '../../codec/system/session.ts';
 import { ControlClient } from '../client/control-client.ts';
 import { endOldDaemon, startDaemon } from '../client/daemon-process.ts';
 import { socketPath } from '../client/socket-path.ts';
@@ -57,7 +58,8 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
       allowNo: true,
     }),
     web: Flags.boolean({
-      description: 'For start: have the page of mt web always there, too (from then on; --no-web ends that)',
+      description:
+        'For start: run the page of mt web, the status icon and the notifications too (from then on; --no-web ends that)',
       allowNo: true,
     }),
   };
@@ -84,8 +86,11 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
     const words = [args.address, args.tracker_info_file, ...named, ...mapPort];
     const started =
       running === null
-        ? await startDaemon(words.filter((word) => word !== undefined))
+        ? await startDaemon(words.filter((word) => word !== undefined)).catch((error) =>
+            this.#leaveToPage(socket, error),
+          )
         : { pid: running, socket, text: `mini-torrent is already running (process ${running}).` };
+    if (started === null) return;
     if (running !== null && mapPort.length > 0)
       this.warning(`${mapPort[0]} counts from the next start on: mt daemon stop, then mt daemon start ${mapPort[0]}`);
     const page = await this.#startPage(started.socket ?? socket, flags.web);
@@ -94,6 +99,17 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
     const more = { ...(page !== null && { page }), ...(flags['at-login'] && { at_login: true }) };
     this.done({ pid: started.pid, socket: started.socket, ...more }, lines.join('\n'));
     if (flags.wait) await this.#waitForEnd(started.socket ?? socket);
+  }
+
+  /**
+   * At login nobody sees the error of a start. So the page starts all the same, and announces the standstill.
+   * @throws `error`, except in the systemd unit, whose failure would end the page.
+   */
+  async #leaveToPage(socket: string, error: unknown): Promise<null> {
+    const page = process.stderr.isTTY ? null : await this.#startPage(socket, undefined).catch(() => null);
+    if (page === null || !isInLoginUnit()) throw error;
+    this.warning(`${toMtError(error).message}. The page's process tries again.`);
+    return null;
   }
 
   /** A daemon that stops cleanly removes its socket before it closes its connections. */
@@ -119,11 +135,11 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
 
   /** @param wanted undefined keeps the last choice. @returns the page's address, or null if none is wanted. */
   async #startPage(socket: string, wanted: boolean | undefined): Promise<string | null> {
-    const { forget, readKept, startWithDaemon } = await import('../web/always.ts');
+    const { decline, readKept, startWithDaemon } = await import('../web/always.ts');
     if (wanted ?? readKept(socket)?.withDaemon) return startWithDaemon(socket);
     if (wanted === false) {
       await this.#endPage(socket);
-      forget(socket);
+      decline(socket);
     }
     return null;
   }

@@ -132,6 +132,8 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (selection !== null) await this.#warnOfUnknown(group_id, selection);
     if (path === null) return;
     await this.#explainEditRights(group_id, synced.new_sync && !flags.yes);
+    const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
+    if (!flags.json) await monitorIfAtDesktop(this.ask.bind(this), this.socket!, (text) => this.note(text));
     await offerAtLogin({
       after: 'sync',
       flags: { ...this.globals, 'no-input': flags['no-input'] || flags.yes },

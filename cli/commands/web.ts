@@ -10,6 +10,8 @@ import { enterDirectory } from '../../codec/system/working-directory.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
+import type { Monitor } from '../desktop/monitor.ts';
+import type { KeptPage } from '../web/always.ts';
 import type { RunningPage } from '../web/server.ts';
 
 export default class Web extends BaseCommand {
@@ -39,14 +41,19 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Web);
     if (flags.desktop) return await this.#launch(flags.open);
-    const { isOpen, readKept } = await import('../web/always.ts');
-    const kept = readKept(socketPath(this.globals.socket, process.env));
-    if (flags.port === undefined && flags.host === undefined && kept && (await isOpen(kept))) {
-      await this.#show(kept, flags.open);
+    const { isOpen, pageFile, readKept } = await import('../web/always.ts');
+    const { withStartLock } = await import('../web/start-lock.ts');
+    const socket = socketPath(this.globals.socket, process.env);
+    const ended = new AbortController();
+    const findOrStart = async (): Promise<KeptPage | RunningPage> => {
+      const kept = flags.port === undefined && flags.host === undefined ? readKept(socket) : null;
+      return kept && (await isOpen(kept)) ? kept : await this.#start(flags, () => ended.abort());
+    };
+    const page = await (flags.always ? withStartLock(pageFile(socket, 'lock'), findOrStart) : findOrStart());
+    if (!('close' in page)) {
+      await this.#show(page, flags.open);
       return this.note('The page is always there: it was started with the daemon, or as a service.');
     }
-    const ended = new AbortController();
-    const page = await this.#start(flags, () => ended.abort());
     const goBack = enterOwnDirectory();
     try {
       await this.#show(page, flags.open);
@@ -92,7 +99,10 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     const socket = socketPath(this.globals.socket, process.env);
     const kept = flags.always ? readKept(socket) : null;
     const daemon = new DaemonClient(socket, this.timeoutMs);
-    const open = (port: number) => startPage({ daemon, port, host: flags.host, files: builtFiles(), key, onClose });
+    let monitor: Monitor | undefined;
+    const isIconShown = (): boolean => monitor?.isIconShown ?? false;
+    const open = (port: number) =>
+      startPage({ daemon, port, host: flags.host, files: builtFiles(), key, onClose, isIconShown });
     const wanted = flags.port === undefined ? (kept?.port ?? 0) : parsePort(flags.port);
     // A new port gets a new key, since another program at the old port may have been sent the old one.
     let key = kept?.port === wanted ? kept.key : newKey();
@@ -104,11 +114,9 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
       return open(0);
     });
     if (flags.always) keep(socket, { port: page.port, key, withDaemon: kept?.withDaemon ?? false });
-    const closed = new AbortController();
-    if (flags.always) void (await import('../web/notifications.ts')).sendNotifications(daemon, closed.signal);
+    if (flags.always) monitor = new (await import('../desktop/monitor.ts')).Monitor({ daemon, page, onQuit: onClose });
     const close = async (): Promise<void> => {
-      closed.abort();
-      await page.close();
+      await Promise.all([monitor?.close(), page.close()]);
       await daemon.close();
     };
     return { ...page, close };

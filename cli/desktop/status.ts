@@ -2,6 +2,7 @@
 // No sentence names a file, because other members choose those names and a lock screen may show them.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { heldChanges } from '../../codec/control/hold-text.ts';
+import { TROUBLE_PATTERNS } from '../../codec/control/trouble-patterns.ts';
 
 /** The states of a folder, the most urgent first. */
 const BY_URGENCY = ['attention', 'held', 'offline', 'paused', 'syncing', 'up_to_date'] as const;
@@ -15,7 +16,7 @@ export interface Condition {
   readonly state: DesktopState;
   /** Short enough for a menu or a status bar. */
   readonly text: string;
-  /** What the user can do. A notification adds it to `text`. */
+  /** What the user can do about a standstill. A notification adds it to `text`. */
   readonly advice?: string;
 }
 
@@ -38,6 +39,26 @@ const OUTAGES: Readonly<Record<Outage, Condition>> = {
   },
 };
 
+const FILES_STAY = 'Syncing has ended, and the files stay on this computer.';
+const SEE_WHY = 'Open mini-torrent to see why.';
+/** Each text follows the group's name. */
+const CAUSES: readonly (readonly [message: RegExp, text: string, advice: string])[] = [
+  [
+    TROUBLE_PATTERNS.folderMissing,
+    'The folder cannot be found',
+    'It does not sync. Connect its disk, or open mini-torrent to locate it.',
+  ],
+  [TROUBLE_PATTERNS.notMember, 'You are no longer a member', FILES_STAY],
+  [TROUBLE_PATTERNS.groupEnded, 'The group was deleted', FILES_STAY],
+  [TROUBLE_PATTERNS.retired, 'This computer was retired', FILES_STAY],
+  [TROUBLE_PATTERNS.olderTrackers, 'The server needs an upgrade', 'Tell whoever runs it.'],
+  [
+    TROUBLE_PATTERNS.diskFull,
+    'The disk is full',
+    'Free some space on this computer. Syncing then continues by itself.',
+  ],
+];
+
 export function foldersOf(observation: Observation): readonly FolderRow[] {
   return typeof observation === 'string' ? [] : observation;
 }
@@ -47,33 +68,45 @@ export function summarize(observation: Observation): Condition {
   if (typeof observation === 'string') return OUTAGES[observation];
   const [first] = BY_URGENCY.flatMap((state) => observation.filter(({ status }) => status === state));
   if (!first) return { state: 'no_folder', text: 'No folder syncs with this computer yet' };
-  if (observation.every(({ status }) => status === 'paused'))
-    return { ...conditionOf(first), text: 'Syncing is paused' };
   return conditionOf(first);
 }
 
 export function conditionOf(folder: FolderRow): Condition {
-  const { status: state, group_id, held } = folder;
+  const { status: state, group_id, held, troubles } = folder;
   switch (state) {
     case 'up_to_date':
       return { state, text: 'Up to date' };
     case 'syncing':
-      return { state, text: 'Syncing' };
+      if (folder.state !== 'waiting' || folder.missing === 0 || troubles.length === 0)
+        return { state, text: 'Syncing' };
+      return { state, text: `${group_id}: Some files have not arrived yet`, advice: SEE_WHY };
     case 'paused':
-      return { state, text: `${group_id} is paused`, advice: 'Open mini-torrent to resume it.' };
+      return (
+        knownCause(
+          folder,
+          troubles.filter(({ message }) => TROUBLE_PATTERNS.olderTrackers.test(message)),
+        ) ?? { state, text: `${group_id}: Syncing is paused`, advice: 'Open mini-torrent to resume it.' }
+      );
     case 'offline':
       return {
         state,
         text: 'Not syncing: the server cannot be reached',
-        advice: 'Your changes wait on this computer. Check your network, or ask the person who runs the server.',
+        advice: 'Your changes wait on this computer. Check your network, or tell whoever runs the server.',
       };
     case 'held':
       return {
         state,
-        text: `${group_id}: a large change is held back${held ? ` (${heldChanges(held)})` : ''}`,
+        text: `${group_id}: A large change is held back${held ? ` (${heldChanges(held)})` : ''}`,
         advice: 'Open mini-torrent to confirm or undo it.',
       };
-    case 'attention':
-      return { state, text: `${group_id} needs attention`, advice: 'Open mini-torrent to see why.' };
+    case 'attention': {
+      const text = troubles[0]?.file === null ? 'The folder does not sync' : 'Some files do not sync';
+      return knownCause(folder, troubles) ?? { state, text: `${group_id}: ${text}`, advice: SEE_WHY };
+    }
   }
+}
+
+function knownCause({ status, group_id }: FolderRow, troubles: FolderRow['troubles']): Condition | undefined {
+  const cause = CAUSES.find(([pattern]) => troubles.some(({ message }) => pattern.test(message)));
+  return cause && { state: status, text: `${group_id}: ${cause[1]}`, advice: cause[2] };
 }

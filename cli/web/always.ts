@@ -2,10 +2,11 @@
 // so its file is private. There is one such page per daemon.
 import { spawn } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
-import { readFileSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, RequestOptions } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
+import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
@@ -25,10 +26,13 @@ const keptSchema = v.object({
   withDaemon: v.boolean(),
 });
 export type KeptPage = v.InferOutput<typeof keptSchema>;
+/** `off`: no page runs in the background. */
+export type IconState = 'shown' | 'unavailable' | 'off';
 type Place = Pick<KeptPage, 'port' | 'key'>;
 
 const whoSchema = v.object({ life: v.string(), proof: v.string() });
 const launchSchema = v.object({ result: v.object({ once: v.string() }) });
+const iconSchema = v.object({ result: v.object({ isShown: v.boolean() }) });
 const saidSchema = v.union([v.object({ url: v.string() }), v.object({ error: errorWireSchema })]);
 
 export function newKey(): string {
@@ -41,17 +45,36 @@ export function urlOf({ port, key }: Place): string {
 
 /** @param socket of the daemon that the page is for. @returns null when none is kept. */
 export function readKept(socket: string): KeptPage | null {
-  return orNull(() => v.parse(keptSchema, JSON.parse(readFileSync(fileFor(socket), 'utf8'))));
+  return orNull(() => v.parse(keptSchema, JSON.parse(readFileSync(pageFile(socket, 'json'), 'utf8'))));
 }
 
 export function keep(socket: string, page: KeptPage): void {
-  const path = fileFor(socket);
+  // So the page starts on a full disk too, and can announce it.
+  if (isDeepStrictEqual(readKept(socket), page)) return;
   makePrivateDirectory(stateDir(process.env));
-  replaceFileSync(path, JSON.stringify(page));
+  replaceFileSync(pageFile(socket, 'json'), JSON.stringify(page));
+  rmSync(pageFile(socket, 'declined'), { force: true });
 }
 
 export function forget(socket: string): void {
-  rmSync(fileFor(socket), { force: true });
+  rmSync(pageFile(socket, 'json'), { force: true });
+}
+
+/** Records that the user wants no permanent page, so that no command starts one unasked. */
+export function decline(socket: string): void {
+  forget(socket);
+  orNull(() => writeFileSync(pageFile(socket, 'declined'), ''));
+}
+
+export function isDeclined(socket: string): boolean {
+  return existsSync(pageFile(socket, 'declined'));
+}
+
+export async function iconOfPage(socket: string): Promise<IconState> {
+  const page = readKept(socket);
+  const answer = v.safeParse(iconSchema, page && (await post(page, '/icon')));
+  if (!answer.success) return 'off';
+  return answer.output.result.isShown ? 'shown' : 'unavailable';
 }
 
 /** Whether our page answers at that address. Another program would not know its key. */
@@ -111,8 +134,9 @@ export async function startWithDaemon(socket: string): Promise<string> {
   return answer.output.url;
 }
 
-function fileFor(socket: string): string {
-  return join(stateDir(process.env), `page-${hash('sha256', socket).slice(0, 16)}.json`);
+/** The path of a file that belongs to this daemon's page. */
+export function pageFile(socket: string, kind: 'json' | 'lock' | 'declined' | 'standstills'): string {
+  return join(stateDir(process.env), `page-${hash('sha256', socket).slice(0, 16)}.${kind}`);
 }
 
 /** @returns the bearer token of the running page; null if none runs there, or another program does. */

@@ -1,7 +1,7 @@
 // Hands a file to the system's own programs. The caller decides whether the file is safe to open.
 
 import { spawn } from 'node:child_process';
-import { dirname } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { MtError } from '../errors.ts';
 import { SYSTEM } from './kind.ts';
 import { systemProgram } from './tools.ts';
@@ -16,6 +16,13 @@ export function openFile(path: string): Promise<void> {
 export function revealFile(path: string): Promise<void> {
   if (SYSTEM === 'windows') return launch('explorer', ['/select,', path]);
   return SYSTEM === 'macos' ? launch('open', ['-R', path]) : launch('xdg-open', [dirname(path)]);
+}
+
+/** Shows what a directory contains, in the file manager. */
+export function openDirectory(path: string): Promise<void> {
+  // With a final backslash, Windows cannot mistake it for a program of the same name.
+  if (SYSTEM === 'windows') return openFile(join(path, sep));
+  return SYSTEM === 'macos' ? revealFile(path) : openFile(path);
 }
 
 function launch(command: string, words: readonly string[]): Promise<void> {

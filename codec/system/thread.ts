@@ -1,5 +1,6 @@
 // Starts a worker thread. Its code is the .ts file when run from source, a bundle beside main.js, or a part of the
 // single executable.
+import { extname } from 'node:path';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { IS_SINGLE, readOwnFile } from './own-files.ts';
 
@@ -16,6 +17,6 @@ export function startThread(name: string, beside: string, options: WorkerOptions
 
 /** The URL of a worker's code, unless this is the single executable. */
 export function workerUrl(name: string, beside: string): URL {
-  const ending = beside.endsWith('.ts') ? '.ts' : '.js';
+  const ending = extname(beside);
   return new URL(`./${name}${ending}`, beside);
 }

@@ -6,6 +6,9 @@ import { runWords } from '../../cli/run.ts';
 import { onlyOnLinux } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 
+/** At a desktop, `mt join` and `mt sync` would start the status icon. */
+const NO_DESKTOP = { DISPLAY: '', WAYLAND_DISPLAY: '' };
+
 export const MT = join(import.meta.dirname, '../../cli/bin/mt.cjs');
 export const whyNoTerminal: string | null = onlyOnLinux("util-linux's script, which makes the terminal");
 /** A run that takes longer hangs. */
@@ -40,7 +43,13 @@ export class RunningMt {
   stderr = '';
 
   constructor(words: readonly string[], options: MtOptions = {}) {
-    const env: NodeJS.ProcessEnv = { ...process.env, TERM: 'xterm', XDG_STATE_HOME: '/nonexistent', ...options.env };
+    const env: NodeJS.ProcessEnv = {
+      ...process.env,
+      ...NO_DESKTOP,
+      TERM: 'xterm',
+      XDG_STATE_HOME: '/nonexistent',
+      ...options.env,
+    };
     if (options.socket) env.MT_SOCKET = options.socket;
     const line = [...(options.netns ? ['ip', 'netns', 'exec', options.netns] : []), process.execPath, MT, ...words];
     const size = options.columns ? `stty cols ${options.columns}; ` : '';
@@ -114,7 +123,13 @@ async function runHere(words: readonly string[], { socket, env, cwd }: MtOptions
       process[name].write = write;
     };
   });
-  process.env = { ...ownEnv, XDG_STATE_HOME: '/nonexistent', ...env, ...(socket && { MT_SOCKET: socket }) };
+  process.env = {
+    ...ownEnv,
+    ...NO_DESKTOP,
+    XDG_STATE_HOME: '/nonexistent',
+    ...env,
+    ...(socket && { MT_SOCKET: socket }),
+  };
   process.chdir(cwd ?? ownCwd);
   try {
     const exit = await runWords(words, new AbortController().signal);

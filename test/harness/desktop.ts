@@ -99,6 +99,7 @@ export class Desktop {
       return now.includes(label) && now;
     });
     await this.openMenu();
+    await this.screenshot(label);
     await this.xdotool('key', 'End', ...labels.slice(labels.indexOf(label) + 1).map(() => 'Up'), 'Return');
   }
 

@@ -1,0 +1,23 @@
+// Starts the page's background process for somebody who sets up syncing in a desktop's terminal. Without it, nothing
+// would tell them when syncing stops.
+import { existsSync } from 'node:fs';
+import { isAtDesktop } from '../../codec/system/session.ts';
+import type { Ask } from '../client/folders.ts';
+import { readDocument } from '../server/files.ts';
+import { isDeclined, readKept, startWithDaemon } from '../web/always.ts';
+
+/** The command has done its work already, so nothing here makes it fail. */
+export async function monitorIfAtDesktop(ask: Ask, socket: string, note: (text: string) => void): Promise<void> {
+  const kept = readKept(socket);
+  // A service runs the page, or a server runs the daemon.
+  const isManaged = kept?.withDaemon === false || readDocument('options') !== null;
+  if (!isAtDesktop(process.env) || isManaged || isDeclined(socket)) return;
+  try {
+    // A daemon in a container has its data elsewhere.
+    if (!existsSync((await ask('status', {})).data_dir)) return;
+    await startWithDaemon(socket);
+    if (!kept) note('You get a notification if syncing stops. To turn that off: mt daemon start --no-web');
+  } catch (error) {
+    note(`Warning: you get no notification if syncing stops. ${(error as Error).message}`);
+  }
+}

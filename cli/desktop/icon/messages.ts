@@ -1,0 +1,29 @@
+// The messages between the page's process and the worker thread that shows the icon.
+
+export type Shape = 'check' | 'arrows' | 'pause' | 'slash' | 'warning' | 'cross' | 'logo';
+
+/** Everything that a menu can do. Other changes need a click on the page. */
+export type Action =
+  | { readonly kind: 'open_page' | 'quit' }
+  | { readonly kind: 'open_folder'; readonly path: string }
+  | { readonly kind: 'open_url'; readonly url: string }
+  | { readonly kind: 'pause' | 'resume'; readonly groupIds: readonly string[] };
+
+/** null is a separator. An item without an action is disabled. */
+export type MenuItem = { readonly label: string; readonly action?: Action } | null;
+
+export interface IconView {
+  readonly shape: Shape;
+  readonly text: string;
+  readonly menu: readonly MenuItem[];
+}
+
+export type ToIcon =
+  | { readonly type: 'view'; readonly view: IconView }
+  | { readonly type: 'notify'; readonly id: number; readonly text: string }
+  | { readonly type: 'close' };
+
+export type FromIcon =
+  | { readonly type: 'shown'; readonly isShown: boolean }
+  | { readonly type: 'notified'; readonly id: number; readonly isDelivered: boolean }
+  | { readonly type: 'action'; readonly action: Action };

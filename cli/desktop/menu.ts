@@ -1,0 +1,54 @@
+// The icon's shape and menu for an observation. Pure.
+import { basename } from 'node:path';
+import type { FolderRow } from '../../codec/control/folder-api.ts';
+import type { IconView, MenuItem, Shape } from './icon/messages.ts';
+import { type DesktopState, foldersOf, type Observation, summarize } from './status.ts';
+
+/** The page lists the others. */
+const FOLDERS_LISTED_MAX = 8;
+
+const SHAPES: Readonly<Record<DesktopState, Shape>> = {
+  stopped: 'cross',
+  logged_out: 'cross',
+  attention: 'warning',
+  held: 'warning',
+  offline: 'slash',
+  paused: 'pause',
+  syncing: 'arrows',
+  up_to_date: 'check',
+  no_folder: 'logo',
+};
+
+interface Extras {
+  /** The daemon is late with its next answer, so "Up to date" may no longer be true. */
+  readonly isStale?: boolean;
+  readonly update?: { readonly version: string; readonly url: string } | null;
+}
+
+export function viewOf(observation: Observation, { isStale, update }: Extras = {}): IconView {
+  const summary = summarize(observation);
+  const { state, text } =
+    isStale && summary.state === 'up_to_date' ? ({ state: 'syncing', text: 'Checking' } as const) : summary;
+  const folders = foldersOf(observation);
+  const menu: MenuItem[] = [{ label: text }, null];
+  for (const { path } of folders.slice(0, FOLDERS_LISTED_MAX)) {
+    const label = folders.length === 1 ? 'Open folder' : `Open folder ${basename(path) || path}`;
+    menu.push({ label, action: { kind: 'open_folder', path } });
+  }
+  menu.push({ label: 'Open mini-torrent', action: { kind: 'open_page' } });
+  if (update)
+    menu.push({ label: `Version ${update.version} is available`, action: { kind: 'open_url', url: update.url } });
+  menu.push(null, ...pauseItems(folders), { label: 'Quit', action: { kind: 'quit' } });
+  return { shape: SHAPES[state], text, menu };
+}
+
+/** Both items, if only some folders are paused. A folder of `mt watch` cannot pause. */
+function pauseItems(folders: readonly FolderRow[]): MenuItem[] {
+  return (['pause', 'resume'] as const).flatMap((kind) => {
+    const meant = folders.filter(
+      ({ mode, status }) => mode !== 'send' && (status === 'paused') === (kind === 'resume'),
+    );
+    const action = { kind, groupIds: meant.map(({ group_id }) => group_id) };
+    return meant.length === 0 ? [] : { label: kind === 'pause' ? 'Pause syncing' : 'Resume syncing', action };
+  });
+}

@@ -1,0 +1,133 @@
+// Runs in the page's background process, which outlives a daemon. It polls the daemon, updates the icon, sends the
+// notifications, carries out the menu's actions, and restarts a crashed daemon where the system does not.
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { nullOn, toMtError } from '../../codec/errors.ts';
+import { openBrowser } from '../../codec/system/desktop.ts';
+import { openDirectory } from '../../codec/system/open-file.ts';
+import { startRecordsDir } from '../../codec/system/places.ts';
+import { adoptDisplay, mustRestartDaemon } from '../../codec/system/session.ts';
+import type { DaemonClient } from '../client/daemon-client.ts';
+import { startDaemon } from '../client/daemon-process.ts';
+import type { Ask } from '../client/folders.ts';
+import { askSupervisor } from '../server/socket.ts';
+import { launchUrlOf, readKept } from '../web/always.ts';
+import type { Action } from './icon/messages.ts';
+import { StatusIcon } from './icon/status-icon.ts';
+import { viewOf } from './menu.ts';
+import { Notices } from './notices.ts';
+import { observe } from './observe.ts';
+import { Restarts } from './restarts.ts';
+import type { Observation } from './status.ts';
+
+const POLL_MS = 10_000;
+/** The icon says "Up to date" for at most 15 s after the daemon did. Windows may take a second to redraw it. */
+const STALE_MS = 14_000;
+
+interface MonitorOptions {
+  readonly daemon: DaemonClient;
+  readonly page: { readonly port: number; readonly key: string };
+  /** Ends the page's process. */
+  readonly onQuit: () => void;
+}
+
+export class Monitor {
+  readonly #options: MonitorOptions;
+  readonly #closed = new AbortController();
+  readonly #icon = new StatusIcon((action) => void this.#onAction(action));
+  readonly #restarts = new Restarts();
+  readonly #ask: Ask = (method, params) => this.#options.daemon.ask(method, params, { signal: this.#closed.signal });
+  readonly #running: Promise<void>;
+  #staleTimer: NodeJS.Timeout | undefined;
+  #hasSeenDaemon = false;
+  #pollNow: () => void = () => {};
+
+  constructor(options: MonitorOptions) {
+    this.#options = options;
+    this.#running = this.#run();
+  }
+
+  get isIconShown(): boolean {
+    return this.#icon.isShown;
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort();
+    this.#pollNow();
+    await this.#running;
+    clearTimeout(this.#staleTimer);
+    await this.#icon.close();
+  }
+
+  async #run(): Promise<void> {
+    const notices = new Notices(this.#ask, this.#options.daemon.socketPath);
+    while (!this.#closed.signal.aborted) {
+      const next = new Promise<void>((resolve) => {
+        this.#pollNow = resolve;
+        void sleep(POLL_MS, undefined, { ref: false }).then(resolve);
+      });
+      const observation = await observe(this.#ask).catch(nullOn('INTERRUPTED'));
+      if (observation === null || this.#closed.signal.aborted) return;
+      this.#show(observation);
+      for (const text of await notices.after(observation)) this.#icon.notify(text);
+      if (observation === 'not_running') void this.#restartIfCrashed().catch(() => {});
+      else this.#hasSeenDaemon = true;
+      await next;
+    }
+  }
+
+  #show(observation: Observation): void {
+    const show = (isStale: boolean): void => this.#icon.show(viewOf(observation, { isStale }));
+    show(false);
+    clearTimeout(this.#staleTimer);
+    this.#staleTimer = setTimeout(show, STALE_MS, true);
+  }
+
+  /** A daemon that was stopped on purpose has removed its socket. One that was never seen has failed to start at login. */
+  async #restartIfCrashed(): Promise<void> {
+    const socket = this.#options.daemon.socketPath;
+    const hasFailed = existsSync(this.#hasSeenDaemon ? socket : startRecordsDir(process.env));
+    if (!hasFailed || !mustRestartDaemon() || !readKept(socket)?.withDaemon || (await isServerRunning())) return;
+    if (this.#closed.signal.aborted || !this.#restarts.take(Date.now())) return;
+    await startDaemon(['--socket', socket]);
+    this.#pollNow();
+  }
+
+  async #onAction(action: Action): Promise<void> {
+    try {
+      await adoptDisplay(process.env);
+      await this.#perform(action);
+    } catch (error) {
+      this.#icon.notify(`That did not work. ${toMtError(error).message}.`);
+    }
+    this.#pollNow();
+  }
+
+  async #perform(action: Action): Promise<void> {
+    const { daemon, page, onQuit } = this.#options;
+    switch (action.kind) {
+      case 'open_folder':
+        // The page says what has happened to a missing folder.
+        return existsSync(action.path) ? openDirectory(action.path) : this.#perform({ kind: 'open_page' });
+      case 'open_page':
+        return openBrowser((await launchUrlOf(page)) ?? `http://127.0.0.1:${page.port}/`);
+      case 'open_url':
+        return openBrowser(action.url);
+      case 'pause':
+      case 'resume': {
+        const change = { path: null, selection: null, paused: action.kind === 'pause' };
+        await Promise.all(action.groupIds.map((group_id) => this.#ask('sync', { group_id, ...change })));
+        return;
+      }
+      case 'quit':
+        if (!(await isServerRunning()))
+          await daemon.stopDaemon(this.#closed.signal).catch(nullOn('DAEMON_UNREACHABLE'));
+        return onQuit();
+    }
+  }
+}
+
+/** `mt server` starts and stops its own daemon. */
+async function isServerRunning(): Promise<boolean> {
+  return (await askSupervisor().catch(nullOn())) !== null;
+}

@@ -1,0 +1,84 @@
+// Finds the notifications that an observation calls for: standstills, new conflict copies and join requests.
+import { existsSync, readFileSync } from 'node:fs';
+import * as v from 'valibot';
+import type { FolderRow } from '../../codec/control/folder-api.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { replaceFileSync } from '../../codec/system/durable.ts';
+import { startRecordsDir } from '../../codec/system/places.ts';
+import type { Ask } from '../client/folders.ts';
+import { pageFile } from '../web/always.ts';
+import { Standstills } from './standstills.ts';
+import type { Observation } from './status.ts';
+
+/** Bounds the wait for the trackers, which would delay the next observation. */
+const TRACKER_MS_MAX = 2_000;
+
+const storedSchema = v.array(
+  v.object({
+    path: v.string(),
+    cause: v.string(),
+    delayMs: v.number(),
+    sinceMs: v.nullable(v.number()),
+    announcedMs: v.nullable(v.number()),
+  }),
+);
+
+export class Notices {
+  readonly #ask: Ask;
+  readonly #file: string;
+  readonly #standstills: Standstills;
+  #stored: string;
+  #hasSeenLogin = false;
+  #isFirstRun = false;
+  #folders: readonly FolderRow[] = [];
+  #requests: readonly string[] = [];
+
+  constructor(ask: Ask, socket: string) {
+    this.#ask = ask;
+    this.#file = pageFile(socket, 'standstills');
+    this.#stored = orNull(() => readFileSync(this.#file, 'utf8')) ?? '[]';
+    this.#standstills = new Standstills(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
+  }
+
+  async after(observation: Observation): Promise<string[]> {
+    this.#hasSeenLogin ||= typeof observation !== 'string';
+    if (!this.#hasSeenLogin && !(await this.#isSetUp(observation))) return [];
+    const due = this.#standstills.update(observation, Date.now());
+    this.#store();
+    if (typeof observation === 'string') return due;
+    return [...due, ...this.#newConflicts(observation), ...(await this.#newRequests())];
+  }
+
+  /** A newcomer on the welcome page has no daemon or no login, and nothing has stopped. */
+  async #isSetUp(observation: Observation): Promise<boolean> {
+    this.#isFirstRun ||= observation === 'not_running' && !existsSync(startRecordsDir(process.env));
+    if (this.#isFirstRun) return false;
+    if (observation !== 'logged_out') return true;
+    const status = await this.#ask('status', {}).catch(() => null);
+    return status !== null && status.can_move !== true;
+  }
+
+  /** On a full disk this fails, and the timers go on in memory. */
+  #store(): void {
+    const text = JSON.stringify(this.#standstills.lasting);
+    if (text !== this.#stored && orNull(() => replaceFileSync(this.#file, text)) !== null) this.#stored = text;
+  }
+
+  /** Conflict copies from before the start are not announced. */
+  #newConflicts(folders: readonly FolderRow[]): string[] {
+    const before = this.#folders;
+    this.#folders = folders;
+    return folders
+      .filter((now) =>
+        before.some((was) => was.group_id === now.group_id && was.path === now.path && was.conflicts < now.conflicts),
+      )
+      .map(({ group_id }) => `${group_id}: Two people changed the same file. Both versions are kept.`);
+  }
+
+  async #newRequests(): Promise<string[]> {
+    const before = this.#requests;
+    const listed = await this.#ask('list_requests', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
+    this.#requests = listed?.requests.map(({ user_id, group_id }) => `${user_id} asks to join ${group_id}.`) ?? before;
+    return this.#requests.filter((text) => !before.includes(text));
+  }
+}

@@ -1,0 +1,88 @@
+// Decides when to announce that syncing has stopped: once after a delay, and then daily. Pure; the time is an input.
+import { type Condition, conditionOf, type Observation, summarize } from './status.ts';
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 24 * 60 * MINUTE_MS;
+/** A restart or a remount takes less than a minute. A pause or a day without a network is normal. */
+const DELAYS_MS: Partial<Record<Condition['state'], number>> = {
+  held: 0,
+  stopped: MINUTE_MS,
+  logged_out: MINUTE_MS,
+  attention: MINUTE_MS,
+  offline: DAY_MS,
+  paused: DAY_MS,
+  syncing: DAY_MS,
+};
+
+/** Times are Unix ms. */
+export interface Standstill {
+  /** Of its folder; null for the whole computer. */
+  readonly path: string | null;
+  readonly cause: string;
+  readonly delayMs: number;
+  /** null: it was announced, and is not observed at the moment. */
+  readonly sinceMs: number | null;
+  readonly announcedMs: number | null;
+}
+
+export class Standstills {
+  #known: readonly Standstill[];
+  #observedMs = Number.NEGATIVE_INFINITY;
+  /** When this program started, or the computer last woke up. */
+  #awakeSinceMs = 0;
+
+  /** @param stored an earlier run's `lasting`. */
+  constructor(stored: readonly Standstill[] = []) {
+    this.#known = stored;
+  }
+
+  /** What must outlast a restart, since a computer that is shut down each evening never runs for a day. */
+  get lasting(): Standstill[] {
+    return this.#known.filter(({ delayMs }) => delayMs === DAY_MS);
+  }
+
+  /** @returns the notifications that are due. */
+  update(observation: Observation, nowMs: number): string[] {
+    if (Math.abs(nowMs - this.#observedMs) > MINUTE_MS) this.#awakeSinceMs = nowMs;
+    this.#observedMs = nowMs;
+    const absent = new Set(this.#known);
+    const due = new Set<string>();
+    const current = standstillsIn(observation).map(({ path, cause, state, text, advice }): Standstill => {
+      const known = this.#known.find((other) => other.path === path && other.cause === cause);
+      if (known) absent.delete(known);
+      const delayMs = DELAYS_MS[state]!;
+      // Math.min and Math.abs allow for a clock that was set back.
+      const sinceMs = Math.min(known?.sinceMs ?? nowMs, nowMs);
+      const announcedMs = known?.announcedMs ?? null;
+      const mayBeReconnecting = state !== 'paused' && delayMs === DAY_MS && nowMs - this.#awakeSinceMs < MINUTE_MS;
+      const isRecent = announcedMs !== null && Math.abs(nowMs - announcedMs) < DAY_MS;
+      const isDue = nowMs - sinceMs >= delayMs && !isRecent && !mayBeReconnecting;
+      if (isDue) due.add(`${text}. ${advice}`);
+      return { path, cause, delayMs, sinceMs, announcedMs: isDue ? nowMs : announcedMs };
+    });
+    this.#known = [...current, ...[...absent].flatMap((standstill) => remainderOf(standstill, observation) ?? [])];
+    return [...due];
+  }
+}
+
+function standstillsIn(observation: Observation): (Condition & Pick<Standstill, 'path' | 'cause'>)[] {
+  if (typeof observation === 'string') {
+    const condition = summarize(observation);
+    return [{ ...condition, path: null, cause: condition.state }];
+  }
+  return observation.flatMap((folder) => {
+    const condition = conditionOf(folder);
+    // A hold's text has counts, which grow.
+    const cause = condition.state === 'held' ? `held ${folder.held?.since}` : condition.text;
+    return condition.advice ? { ...condition, path: folder.path, cause } : [];
+  });
+}
+
+/** What to remember of a standstill that this observation does not show. */
+function remainderOf(standstill: Standstill, observation: Observation): Standstill | null {
+  if (standstill.path === null) return null;
+  if (typeof observation === 'string') return standstill;
+  // A folder with a stuck file reports `syncing` during each other edit, which must not cause a new notification.
+  const isUnresolved = observation.some(({ path, status }) => path === standstill.path && status !== 'up_to_date');
+  return isUnresolved && standstill.announcedMs !== null ? { ...standstill, sinceMs: null } : null;
+}
