@@ -13,8 +13,9 @@ const ROOT = join(import.meta.dirname, '..', '..');
 const NOTICE = /^(licen[cs]e|copying|notice|third-party)/i;
 /** The notices of the data and decoders that the page's build copies out of pdf.js. */
 const PDFJS_NOTICES = ['cmaps/LICENSE', 'standard_fonts/LICENSE_FOXIT', 'wasm/LICENSE_*{JBIG2,OPENJPEG}'];
+const BUNDLED_SOURCES = ['cli/web/page/**/*.{ts,tsx}', 'cli/desktop/icon/*.ts', 'codec/system/addons.ts'];
 
-/** Every package whose code is shipped, by its path. The page's libraries are devDependencies, since the build bundles them. */
+/** Every package whose code is shipped, by its path. The page's and the icon's libraries are devDependencies, since the build bundles them. */
 export function shippedPackages(): Map<string, LockedPackage> {
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, LockedPackage>;
@@ -27,9 +28,9 @@ export function shippedPackages(): Map<string, LockedPackage> {
     bundled.add(path);
     for (const dependency of Object.keys(packages[path]?.dependencies ?? {})) add(dependency, path);
   };
-  for (const file of globSync('cli/web/page/**/*.{ts,tsx}', { cwd: ROOT })) {
+  for (const file of globSync(BUNDLED_SOURCES, { cwd: ROOT })) {
     const source = readFileSync(join(ROOT, file), 'utf8');
-    for (const [, name] of source.matchAll(/(?:from |import\()'((?:@[\w-]+\/)?\w[\w.-]*)/g)) add(name!, '');
+    for (const [, name] of source.matchAll(/(?:from |import\()'((?:@[\w-]+\/)?\w[\w.-]*)['/]/g)) add(name!, '');
   }
   const isShipped = ([path, { dev }]: [string, LockedPackage]): boolean =>
     path !== '' && (!dev || bundled.has(path)) && existsSync(join(ROOT, path));

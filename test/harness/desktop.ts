@@ -20,6 +20,14 @@ const PANEL_CONFIG = `<channel name="xfce4-panel" version="1.0"><property name="
 <property name="plugin-ids" type="array"><value type="int" value="1"/></property></property></property>
 <property name="plugins" type="empty"><property name="plugin-1" type="string" value="systray"/></property></channel>`;
 
+/** Tooltips are lower. */
+const MENU_HEIGHT_MIN = 75;
+
+interface XWindow {
+  readonly id: string;
+  readonly height: number;
+}
+
 const xfceService = (name: string): string | undefined => globSync(`/usr/lib/*/xfce4/*/${name}`)[0];
 
 /** Why no desktop can run here; null: it can. */
@@ -84,12 +92,22 @@ export class Desktop {
     return [...layout.matchAll(/'label': <(['"])(.*?)\1>/g)].map(([, , label]) => label!);
   }
 
-  /** Clicks the icon with the mouse. */
-  async openMenu(): Promise<void> {
-    await until('the menu opens', async () => {
+  /** Clicks the icon with the mouse. @param program the one that draws the menu; by default the panel's tray. */
+  openMenu(program = 'wrapper'): Promise<XWindow> {
+    return until('the menu opens', async () => {
       await this.xdotool('mousemove', '14', '16', 'click', '1');
-      return await until('it is drawn', () => this.#isMenuOpen(), { timeoutMs: 5_000 }).catch(() => false);
+      const drawn = () => this.findWindow(program, MENU_HEIGHT_MIN);
+      return await until('it is drawn', drawn, { timeoutMs: 5_000 }).catch(() => null);
     });
+  }
+
+  /** @param program a part of the class of a visible top-level window. */
+  async findWindow(program: string, heightMin: number): Promise<XWindow | undefined> {
+    const words = `search --onlyvisible --maxdepth 1 --class ${program} getwindowgeometry %@`.split(' ');
+    const found = (await this.xdotool(...words).catch(() => '')).matchAll(/Window (\d+).*?Geometry: \d+x(\d+)/gs);
+    return [...found]
+      .map(([, id, height]) => ({ id: id!, height: Number(height) }))
+      .find(({ height }) => height >= heightMin);
   }
 
   /** Chooses an item of the menu with the mouse and the keyboard. */
@@ -142,13 +160,6 @@ export class Desktop {
     this.#spawn(xfceService('xfce4-notifyd')!);
     await this.#untilOwned('org.freedesktop.Notifications');
     await until('the bus is monitored', () => this.#monitored.includes('NameLost'));
-  }
-
-  async #isMenuOpen(): Promise<boolean> {
-    const words = 'search --onlyvisible --maxdepth 1 --class wrapper getwindowgeometry %@'.split(' ');
-    // A tooltip is a window of the tray too, but is lower than any menu.
-    const sizes = (await this.xdotool(...words).catch(() => '')).matchAll(/Geometry: \d+x(\d+)/g);
-    return [...sizes].some(([, height]) => Number(height) > 70);
   }
 
   async #untilOwned(name: string): Promise<void> {

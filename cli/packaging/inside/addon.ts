@@ -1,20 +1,20 @@
 // Loads SQLite's native addon from the single executable. Native code can only be loaded from a file, so it is written
 // to one that nobody else can modify or replace.
-import { hash, randomUUID } from 'node:crypto';
-import { closeSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getRawAsset } from 'node:sea';
+import { openAddon, storeAddon } from '../../../codec/system/addons.ts';
 import { SYSTEM } from '../../../codec/system/kind.ts';
 import { explainOldSystem } from '../../../codec/system/libraries.ts';
 import { CAN_HOLD, rootOf } from '../../../codec/system/open-files.ts';
 import { stateDir } from '../../../codec/system/places.ts';
-import { makePrivateDirectory } from '../../../codec/system/private.ts';
 
 /** @throws the system's last error, if code cannot be loaded from any of the directories. */
 export function loadAddon(): unknown {
   const code = Buffer.from(getRawAsset('better-sqlite3.node'));
-  if (SYSTEM === 'windows') return load(keptFile(code));
+  if (SYSTEM === 'windows') return openAddon(storeAddon('sqlite', code));
   const folders = [tmpdir(), process.env.XDG_RUNTIME_DIR, stateDir(process.env)];
   let refusal: unknown;
   // Any of them may be mounted noexec.
@@ -36,31 +36,9 @@ function loadUnnamed(code: Buffer, folder: string): unknown {
   try {
     writeFileSync(fd, code);
     if (CAN_HOLD) rmSync(path);
-    return load(CAN_HOLD ? rootOf(fd, path) : path);
+    return openAddon(CAN_HOLD ? rootOf(fd, path) : path);
   } finally {
     closeSync(fd);
     rmSync(path, { force: true });
   }
-}
-
-/** Windows cannot delete a loaded library, so the file stays in the user's profile and is compared before each use. */
-function keptFile(code: Buffer): string {
-  const folder = join(stateDir(process.env), 'code');
-  makePrivateDirectory(folder);
-  const path = join(folder, `sqlite-${hash('sha256', code).slice(0, 16)}.node`);
-  try {
-    if (readFileSync(path).equals(code)) return path;
-  } catch {
-    // The first start of this version.
-  }
-  const unfinished = `${path}.${process.pid}.new`;
-  writeFileSync(unfinished, code);
-  renameSync(unfinished, path);
-  return path;
-}
-
-function load(path: string): unknown {
-  const module = { exports: {} };
-  process.dlopen(module, path);
-  return module.exports;
 }
