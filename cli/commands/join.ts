@@ -107,6 +107,8 @@ It starts the daemon, creates your account and makes you a member of the group. 
         ? `You are in, as ${user_id}. ${await this.#nextStep()}${there}`
         : `You are a member of ${group_id}, as ${user_id}. See its files: mt list_files ${group_id}${there}\nSync them with a folder: mt sync ${group_id} <directory>${there}`,
     );
+    const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
+    if (!flags.json) await monitorIfAtDesktop(this.ask.bind(this), this.socket!, (text) => this.note(text));
     await offerAtLogin({ after: 'join', flags, status: () => this.ask('status', {}), signal: this.signal });
   }
 

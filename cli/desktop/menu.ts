@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import type { IconView, MenuItem, Shape } from './icon/messages.ts';
 import { type DesktopState, foldersOf, type Observation, summarize } from './status.ts';
+import type { Update } from './update.ts';
 
 /** The page lists the others. */
 const FOLDERS_LISTED_MAX = 8;
@@ -22,7 +23,7 @@ const SHAPES: Readonly<Record<DesktopState, Shape>> = {
 interface Extras {
   /** The daemon is late with its next answer, so "Up to date" may no longer be true. */
   readonly isStale?: boolean;
-  readonly update?: { readonly version: string; readonly url: string } | null;
+  readonly update?: Update | null;
 }
 
 export function viewOf(observation: Observation, { isStale, update }: Extras = {}): IconView {

@@ -18,11 +18,14 @@ import { viewOf } from './menu.ts';
 import { Notices } from './notices.ts';
 import { observe } from './observe.ts';
 import { Restarts } from './restarts.ts';
-import type { Observation } from './status.ts';
+import { foldersOf, type Observation } from './status.ts';
+import { findUpdate, type Update } from './update.ts';
 
 const POLL_MS = 10_000;
 /** The icon says "Up to date" for at most 15 s after the daemon did. Windows may take a second to redraw it. */
 const STALE_MS = 14_000;
+/** `findUpdate` asks the server only once a day. */
+const FIND_UPDATE_MS = 3_600_000;
 
 interface MonitorOptions {
   readonly daemon: DaemonClient;
@@ -40,6 +43,8 @@ export class Monitor {
   readonly #running: Promise<void>;
   #staleTimer: NodeJS.Timeout | undefined;
   #hasSeenDaemon = false;
+  #update: Update | null = null;
+  #findUpdateAtMs = 0;
   #pollNow: () => void = () => {};
 
   constructor(options: MonitorOptions) {
@@ -72,15 +77,22 @@ export class Monitor {
       for (const text of await notices.after(observation)) this.#icon.notify(text);
       if (observation === 'not_running') void this.#restartIfCrashed().catch(() => {});
       else this.#hasSeenDaemon = true;
+      if (foldersOf(observation).some(({ status }) => status !== 'offline')) void this.#refreshUpdate();
       await next;
     }
   }
 
   #show(observation: Observation): void {
-    const show = (isStale: boolean): void => this.#icon.show(viewOf(observation, { isStale }));
+    const show = (isStale: boolean): void => this.#icon.show(viewOf(observation, { isStale, update: this.#update }));
     show(false);
     clearTimeout(this.#staleTimer);
     this.#staleTimer = setTimeout(show, STALE_MS, true);
+  }
+
+  async #refreshUpdate(): Promise<void> {
+    if (Date.now() < this.#findUpdateAtMs) return;
+    this.#findUpdateAtMs = Date.now() + FIND_UPDATE_MS;
+    this.#update = await findUpdate(this.#ask, this.#options.daemon.socketPath);
   }
 
   /** A daemon that was stopped on purpose has removed its socket. One that was never seen has failed to start at login. */

@@ -1,6 +1,7 @@
 // The answer of `mt desktop status`.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import type { Ask } from '../client/folders.ts';
+import { type IconState, iconOfPage } from '../web/always.ts';
 import { observe } from './observe.ts';
 import { type DesktopState, foldersOf, summarize } from './status.ts';
 import { findUpdate, type Update } from './update.ts';
@@ -8,7 +9,7 @@ import { findUpdate, type Update } from './update.ts';
 interface Report {
   readonly state: DesktopState;
   readonly text: string;
-  readonly icon: 'shown' | 'unavailable' | 'off';
+  readonly icon: IconState;
   readonly folders: readonly Pick<FolderRow, 'group_id' | 'path' | 'status'>[];
   readonly update: Update | null;
 }
@@ -17,5 +18,5 @@ export async function reportStatus(ask: Ask, socket: string): Promise<Report> {
   const observation = await observe(ask);
   const { state, text } = summarize(observation);
   const folders = foldersOf(observation).map(({ group_id, path, status }) => ({ group_id, path, status }));
-  return { state, text, icon: 'off', folders, update: await findUpdate(ask, socket) };
+  return { state, text, icon: await iconOfPage(socket), folders, update: await findUpdate(ask, socket) };
 }

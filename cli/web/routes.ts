@@ -29,6 +29,7 @@ export interface RouteContext {
   readonly previews: Previews;
   /** Ends the page's server. */
   readonly onClose: () => void;
+  readonly isIconShown?: () => boolean;
   /** Aborted when the browser no longer waits. */
   readonly signal: AbortSignal;
 }
@@ -72,6 +73,8 @@ const ROUTES: Readonly<Record<string, Route>> = {
     }),
   /** From `mt web`, for the browser that it starts. */
   'POST /link': async (_, response, { launchTokens }) => finish(response, { once: launchTokens.make() }),
+  /** From `mt desktop status`. */
+  'POST /icon': async (_, response, { isIconShown }) => finish(response, { isShown: isIconShown?.() ?? false }),
   /** From `mt daemon stop`. */
   'POST /close': async (_, response, { onClose }) => {
     response.once('finish', onClose);

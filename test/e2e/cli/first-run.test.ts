@@ -90,7 +90,7 @@ testOrSkip(
         await mt('wait', 'lab');
         for (let at = 0; at < 100; at++) writeFileSync(join(folder, `${at}`), 'overwritten');
         await notified('lab: Two people changed the same file');
-        await notified('lab: The guard has stopped publishing');
+        await notified('lab: A large change is held back');
         assert.is(read(join(desktop, 'notify-send.log')).trimEnd().split('\n').length, 3);
       } finally {
         await browser.close();
