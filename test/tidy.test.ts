@@ -28,7 +28,7 @@ const LAYERS: Record<string, string> = {
   'daemon/folder/engine': 'store base private workspace bundles scan archive apply round commands keeper .',
   'daemon/gateway': 'peers process acme access spool http dav .',
   cli: 'bin render client server input common read doctor . shell web desktop commands man packaging',
-  'cli/desktop': '. install',
+  'cli/desktop': 'icon . install',
   'cli/packaging': 'inside .',
   'cli/web': '. page',
   'cli/web/page': 'api widgets viewer state transfers files folder people views gateway .',

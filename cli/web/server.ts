@@ -26,6 +26,7 @@ export interface PageOptions {
   readonly key?: string | undefined;
   /** Called when an authorised client asks the server to stop. */
   readonly onClose: () => void;
+  readonly isIconShown?: () => boolean;
 }
 
 export interface RunningPage {
