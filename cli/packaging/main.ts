@@ -12,6 +12,7 @@ import {
   PACKAGE_NAMES,
   type PackageIndex,
 } from '../../codec/http/packages.ts';
+import { FFI_ADDON } from '../../codec/system/addons.ts';
 import { LAUNCHER_NAME } from '../../codec/system/menu-formats.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { type Entry, tar, zip } from './archives.ts';
@@ -20,7 +21,7 @@ import { debianPackage } from './debian.ts';
 import { linuxExecutable, makeBlob } from './executable.ts';
 import { allLicences } from './licences.ts';
 import { macFiles } from './macos.ts';
-import { fetchNode, nodeLicence, TARGETS, type Target } from './targets.ts';
+import { fetchFfiAddon, fetchNode, nodeLicence, TARGETS, type Target } from './targets.ts';
 import { hasMakensis, windowsExecutable, windowsIcon, windowsInstaller, windowsLauncher } from './windows.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -69,7 +70,7 @@ async function packLinux(target: Target, node: string, folder: string): Promise<
 
 async function packWindows(target: Target, node: string, folder: string): Promise<void> {
   const icon = await windowsIcon();
-  const assets = new Map<string, Buffer>();
+  const assets = new Map<string, Buffer>([[FFI_ADDON.asset, fetchFfiAddon(folder)]]);
   if (hasMakensis()) assets.set(LAUNCHER_NAME, windowsLauncher(icon, folder));
   const executable = windowsExecutable(readFileSync(node), blobFor(target, assets, folder), icon);
   const path = saveExecutable(target, executable);
