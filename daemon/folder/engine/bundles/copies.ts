@@ -44,7 +44,9 @@ export class BundleCopies {
     if (base && base.local.kind !== 'bundle') return null;
     const isCopied = base !== null && db.progress.staleIdentities === 'copied';
     const isReadOnly = policy.mode === 'receive' || (remote?.kind === 'bundle' && !policy.mayEdit(remote));
-    if (!isCopied && !isReadOnly) return null;
+    // A folder that was restored from a backup may have the only copy, so it cannot fetch the bundle to compare it.
+    const isFound = base === null && remote?.kind === 'bundle';
+    if (!isCopied && !isReadOnly && !isFound) return null;
     const known = [base?.local, marks.staged, remote, ...(marks.incoming ?? [])];
     return this.recognise(
       diskPath,
