@@ -109,7 +109,8 @@ function requireNoData(dataDir: string): void {
   );
 }
 
-async function readBackup(file: string): Promise<{ found: Found; saved: BackupInfo }> {
+/** @throws MtError PATH_NOT_FOUND */
+export function requireBackupFile(file: string): void {
   if (!statSync(file, { throwIfNoEntry: false })?.isFile()) {
     throw new MtError(
       'PATH_NOT_FOUND',
@@ -117,6 +118,10 @@ async function readBackup(file: string): Promise<{ found: Found; saved: BackupIn
       'Name the file that mt server backup or mt trackerd backup wrote.',
     );
   }
+}
+
+async function readBackup(file: string): Promise<{ found: Found; saved: BackupInfo }> {
+  requireBackupFile(file);
   return withArchive(file, (archive) => {
     // Such a copy remembers its votes only up to the moment of copying.
     if (archive.origin === null) {

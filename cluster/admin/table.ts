@@ -3,6 +3,7 @@ import { backup } from './backup.ts';
 import { events } from './events.ts';
 import { groups } from './groups.ts';
 import { init } from './init.ts';
+import { inventory } from './inventory.ts';
 import { limits } from './limits.ts';
 import { members } from './members.ts';
 import { recover } from './recover.ts';
@@ -25,6 +26,7 @@ export const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   replay: replayCommand,
   verify,
   backup,
+  inventory,
   restore,
   recover,
   relay,

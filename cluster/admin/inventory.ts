@@ -1,0 +1,78 @@
+// mt-trackerd inventory: streams the entries and versions that a restore of a backup would have (codec/control/inventory.ts).
+import { pipeline } from 'node:stream/promises';
+import type { InventoryLine } from '../../codec/control/inventory.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { sha256 } from '../node/base/digest.ts';
+import { parseOptions, usage } from '../process/arguments.ts';
+import { type EntryRow, entryOfRow } from '../state/model/entry.ts';
+import type { State } from '../state/model/state.ts';
+import { LIMIT } from '../state/storage/database.ts';
+import { paged } from '../state/storage/sequences.ts';
+import { replayLatest } from '../store/replay.ts';
+import { readBackupInfo } from './backup-info.ts';
+import { requireBackupFile } from './restore.ts';
+import type { Subcommand } from './subcommand.ts';
+import { verifyArchive } from './verify.ts';
+import { withArchive } from './with-archive.ts';
+
+/** A pipe's capacity. */
+const CHUNK_LENGTH = 65_536;
+
+export const inventory: Subcommand = {
+  usage: 'FILE [--verify] [--json]',
+  summary: "list a backup's groups, files and versions, one JSON object a line",
+  async run(argv, env) {
+    const { values, positionals } = parseOptions(argv, { verify: { type: 'boolean' }, json: { type: 'boolean' } });
+    if (positionals.length !== 1) throw usage('Name one backup file');
+    const file = resolveTypedPath(positionals[0]!, env);
+    requireBackupFile(file);
+    await withArchive(file, async (archive) => {
+      // A restore also keeps the entries that were not recorded as committed yet.
+      const whole = { ...archive, commit: () => archive.log.lastIndex() };
+      if (values.verify) verifyArchive(archive);
+      const { state, more } = replayLatest(whole, sha256);
+      for (const _ of more());
+      const [daemonKey] = readBackupInfo(file).server?.computers ?? [];
+      await pipeline(chunksOf(linesOf(state, daemonKey)), process.stdout, { end: false });
+    });
+  },
+};
+
+function* linesOf(state: State, daemonKey: string | undefined): Generator<InventoryLine> {
+  const numbers = new Set<number>();
+  for (const { id, number, tree } of state.groupsInOrder.values()) {
+    numbers.add(number);
+    yield { kind: 'group', group_id: id, number, revision: tree?.revision ?? 0 };
+  }
+  const rows = paged<EntryRow>((last, limit) => {
+    state.directories.limitCache();
+    return state.entries.table.select(null, `rowid > ? ORDER BY rowid ${LIMIT}`, last?.rowid ?? 0, limit);
+  });
+  for (const row of rows) {
+    // The rows of a deleted group stay until a job has removed them.
+    if (!numbers.has(row.tree)) continue;
+    const { kind, group, path, sharers, mtime } = entryOfRow(state, row);
+    if (kind === 'removed') continue;
+    const { size, tree_size, piece_size, hash, target, executable } = row;
+    yield {
+      kind: tree_size > 0 ? 'bundle' : kind,
+      group_id: group.id,
+      path,
+      current: row.retired === 0,
+      ...{ size, tree_size, piece_size, hash, target, executable, mtime },
+      copies: sharers.completeCount,
+      held: sharers.values().some(({ daemon, complete }) => complete && daemon.fingerprint === daemonKey),
+    };
+  }
+}
+
+function* chunksOf(lines: Iterable<InventoryLine>): Generator<string> {
+  let chunk = '';
+  for (const line of lines) {
+    chunk += `${JSON.stringify(line)}\n`;
+    if (chunk.length < CHUNK_LENGTH) continue;
+    yield chunk;
+    chunk = '';
+  }
+  yield chunk;
+}

@@ -1,0 +1,32 @@
+// The lines of `mt-trackerd inventory`, which `mt offsite` reads through a pipe. All groups come first.
+
+export interface InventoryGroup {
+  readonly kind: 'group';
+  readonly group_id: string;
+  /** A later group of the same name has another one. */
+  readonly number: number;
+  readonly revision: number;
+}
+
+export interface InventoryEntry {
+  readonly kind: 'file' | 'bundle' | 'directory' | 'link';
+  readonly group_id: string;
+  readonly path: string;
+  /** False for an earlier version, and for a file in the Trash. */
+  readonly current: boolean;
+  /** Of a bundle, it includes the `tree_size` bytes of the tree document. */
+  readonly size: number;
+  readonly tree_size: number;
+  readonly piece_size: number;
+  /** The manifest hash, in hex. */
+  readonly hash: string;
+  readonly target: string;
+  readonly executable: boolean;
+  /** Unix ms. */
+  readonly mtime: number | null;
+  /** How many computers had all of it, and whether the server's daemon was one of them. */
+  readonly copies: number;
+  readonly held: boolean;
+}
+
+export type InventoryLine = InventoryGroup | InventoryEntry;
