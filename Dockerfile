@@ -12,6 +12,12 @@ COPY . .
 RUN npm run build && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 
 FROM ${BASE_IMAGE}
+# For mt offsite. A base image without apt-get has to bring its own restic.
+RUN if command -v apt-get >/dev/null; then \
+      apt-get update -qq \
+      && apt-get install -y -qq --no-install-recommends restic ca-certificates openssh-client \
+      && rm -rf /var/lib/apt/lists/*; \
+    fi
 # Monitoring listens on the container's own loopback: it is for the health check, and for who shares the network namespace.
 ENV NODE_ENV=production \
     XDG_STATE_HOME=/data \

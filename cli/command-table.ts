@@ -118,6 +118,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       'daemon',
       'desktop',
       'server',
+      'offsite',
       'gateway',
       'limits',
       'scrub',

@@ -27,7 +27,7 @@ const LAYERS: Record<string, string> = {
   'daemon/folder': 'core ports rules disk engine locks service scrub',
   'daemon/folder/engine': 'store base private workspace bundles scan archive apply round commands keeper .',
   'daemon/gateway': 'peers process acme access spool http dav .',
-  cli: 'bin render client server input common read doctor . shell web desktop commands man packaging',
+  cli: 'bin render client server offsite input common read doctor . shell web desktop commands man packaging',
   'cli/desktop': 'icon . install',
   'cli/packaging': 'inside .',
   'cli/web': '. page',

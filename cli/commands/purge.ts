@@ -8,6 +8,7 @@ import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { showsWhole } from '../render/screen.ts';
 import { plural } from '../render/units.ts';
+import { readDocument } from '../server/files.ts';
 
 const NAMED_MAX = 10;
 
@@ -16,7 +17,7 @@ export default class Purge extends BaseCommand {
 
 Its versions leave the listings, and every computer deletes them from its archive and cache, an offline one when it returns. First remove the path with mt remove_file, and any snapshot that contains it.
 
-Content that another path still uses stays, and is named. So do copies outside the synced folders, ignored files, and the disks of former members. The history keeps names and hashes. A secret that others have received is known to them: change it.`;
+Content that another path still uses stays, and is named. So do copies outside the synced folders, ignored files, earlier off-site copies, and the disks of former members. The history keeps names and hashes. A secret that others have received is known to them: change it.`;
   static override examples = [
     'mt purge lab config/keys.env',
     { description: 'From a script:', command: 'mt purge lab old-payroll/ --yes' },
@@ -59,6 +60,8 @@ Content that another path still uses stays, and is named. So do copies outside t
       `Purged ${target}: ${amountOf(purged)}.`,
       ...(remains.join() === shown.join() ? [] : remains),
       `To wait until every computer has deleted its copies: mt wait ${group_id} --everyone`,
+      // Only the server knows whether there are any.
+      `${readDocument('offsite') ? 'The off-site copies' : 'If the server makes off-site copies, they'} keep it until they expire. To delete it there now, run on the server: mt offsite run, then mt offsite forget --before now`,
     ];
     const isComplete = purged.kept.length + purged.bundles.length + purged.older.length === 0 && ignored_by === null;
     const json = { group_id, path, ...purged, ignored_by };

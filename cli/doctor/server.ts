@@ -8,6 +8,7 @@ import { packageWarnings } from '../server/packages.ts';
 import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf } from '../server/status.ts';
 import { checkAccounts } from './accounts.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
+import { checkOffsiteCopy } from './offsite.ts';
 
 /** One daily backup may be late. */
 const BACKUP_AGE_MS_GOOD = 2 * DAY_MS;
@@ -21,12 +22,16 @@ export async function checkServer(hasDaemon: boolean): Promise<Finding[]> {
       ...(await checkAccounts(status)),
       ...[...furtherWarnings(status), ...(await packageWarnings())].map(ofWarning),
       ...(status.backup_problem ? [] : [checkBackup(status, Date.now())]),
+      ...checkOffsiteCopy(),
     ];
   const [options, failure] = [readDocument('options'), readDocument('failure')];
-  if (options === null || (hasDaemon && failure === null && options.backup === undefined)) return [];
+  if (options === null || (hasDaemon && failure === null && options.backup === undefined)) return checkOffsiteCopy();
   const why = failure ? `: ${sentenceOf(failure)}` : options.backup ? ', so it makes no backups' : '';
   const finding = hasDaemon ? warn : bad;
-  return [finding('server', 'DAEMON_UNREACHABLE', `it is not running${why}`, 'Start it: mt server start')];
+  return [
+    finding('server', 'DAEMON_UNREACHABLE', `it is not running${why}`, 'Start it: mt server start'),
+    ...checkOffsiteCopy(),
+  ];
 }
 
 function checkPrograms({ programs, url }: ServerStatus): Finding[] {

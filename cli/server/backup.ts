@@ -32,6 +32,14 @@ export interface DaemonFacts {
 
 /** @param file absolute. @param daemon null if none answers. @throws MtError */
 export async function backUpServer(file: string, daemon: DaemonFacts | null, signal: AbortSignal) {
+  const made = await writeServerBackup(file, daemon, signal);
+  // The backup is good also if this disk is full.
+  orNull(() => writeDocument('last-backup', { at: made.last_backup_at }));
+  return made;
+}
+
+/** As `backUpServer`, for a temporary file, which does not count as the last backup. */
+export async function writeServerBackup(file: string, daemon: DaemonFacts | null, signal: AbortSignal) {
   const folders = daemon?.folders.map(({ group_id, path, mode }) => ({ group_id, path, mode })) ?? [];
   requireOutsideFolders(
     dirname(file),
@@ -54,10 +62,11 @@ export async function backUpServer(file: string, daemon: DaemonFacts | null, sig
   const at = Date.now();
   const words = ['trackerd', 'backup', file, '--with-key', '--server'];
   const { last_index } = await runMt<{ last_index: number }>(words, { input: JSON.stringify(server), signal });
-  // The backup is good also if this disk is full.
-  orNull(() => writeDocument('last-backup', { at }));
   return { file, last_index, last_backup_at: at };
 }
+
+/** By group, the steps for a synced or kept folder whose files are on this computer already. */
+type FolderSteps = ReadonlyMap<string, readonly string[]>;
 
 interface Restored {
   readonly counts: string;
@@ -68,8 +77,8 @@ interface Restored {
 }
 
 /** @param file absolute. @param daemon one that already runs on this computer. @throws MtError */
-export async function restoreServer(file: string, daemon: DaemonFacts | null) {
-  requireEmpty();
+export async function restoreServer(file: string, daemon: DaemonFacts | null, folderSteps: FolderSteps = new Map()) {
+  requireNoServerData();
   refuseDirectory(file);
   const here = keysIn(daemon?.data_dir ?? defaultPeerDir(process.env));
   const restored = await runMt<Restored>(['trackerd', 'restore', file, `--server=${here.join()}`]);
@@ -90,7 +99,7 @@ export async function restoreServer(file: string, daemon: DaemonFacts | null) {
       `Correct that, delete ${ownTrackerDir(process.env)}, and restore again.`,
     );
   }
-  const steps = remainingSteps(restored, options, daemon);
+  const steps = remainingSteps(restored, options, daemon, folderSteps);
   const { counts, alone, suspended_links } = restored;
   const text = [`Restored ${counts}. The remaining steps:`, ...steps.map((step, at) => `${at + 1}. ${step}`)].join(
     '\n',
@@ -111,7 +120,7 @@ function refuseDirectory(path: string): void {
 }
 
 /** A daemon may be here already, since a member's computer can become the server. */
-function requireEmpty(): void {
+export function requireNoServerData(): void {
   const marks = [join(ownTrackerDir(process.env), 'tracker.sqlite'), join(defaultGatewayDir(), 'identity.pem')];
   const used = marks.filter((path) => orNull(() => statSync(path).size)).map((path) => dirname(path));
   if (used.length === 0) return;
@@ -126,12 +135,15 @@ function remainingSteps(
   { server, alone, suspended_links }: Restored,
   options: ServerOptions,
   here: DaemonFacts | null,
+  folderSteps: FolderSteps,
 ): string[] {
   const address = orNull(() => readFileSync(ownTrackerInfo(ownTrackerDir(process.env)), 'utf8').split('\n')[0]);
   const name = options.domain ?? orNull(() => new URL(options.url as string).hostname);
   const missing = NAMED_FILES.filter((option) => typeof options[option] === 'string' && !existsSync(options[option]));
   const isNew = ({ group_id }: { group_id: string }): boolean =>
     !here?.folders.some((one) => one.group_id === group_id);
+  const stepsOf = (folder: ServerBackup['folders'][number]): readonly string[] =>
+    (folder.mode !== 'send' && folderSteps.get(folder.group_id)) || (isNew(folder) ? [folderCommand(folder)] : []);
   return [
     `Keep the old server off. ${name && !/^[\d.]+$|^\[/.test(String(name)) ? `Point ${name} to this computer, or give` : 'Give'} this computer the address at which members look for the tracker: ${address}. With another address, each member runs mt join with a new code, and old links work only with the new address in them.`,
     ...missing.map(
@@ -141,7 +153,7 @@ function remainingSteps(
     `mt server start${server ? '' : ', with the options that the gateway had: this backup has none'}`,
     ...(here?.user_id ? [] : [`mt login ${server?.user_id ?? '<user_id>'}`]),
     ...(server?.folders.length
-      ? server.folders.filter(isNew).map(folderCommand)
+      ? server.folders.flatMap(stepsOf)
       : ['mt sync <group_id> <directory>, for each group whose files this computer should have']),
     ...(server && alone
       ? []

@@ -11,6 +11,7 @@ import { fileError } from '../../codec/system/file-error.ts';
 import { ownServerDir, stateDir } from '../../codec/system/places.ts';
 import { makePrivateDirectory } from '../../codec/system/private.ts';
 import type { Launch } from './launch.ts';
+import type { OffsiteRecord, OffsiteSettings } from './offsite-state.ts';
 import { REACH_OPTIONS } from './reach-options.ts';
 import type { Outcome, ProgramName } from './status.ts';
 
@@ -42,6 +43,10 @@ interface Documents {
   'backup-due': Record<never, never>;
   /** It exists once this server has given a backup directory its marker. */
   'backup-marked': Record<never, never>;
+  offsite: OffsiteSettings;
+  'offsite-record': OffsiteRecord;
+  /** The last change of access since `mt offsite start`. `at` is Unix ms. */
+  'offsite-due': { readonly at: number };
   /** What `mt server start` wants of the supervisor that systemd is starting. `at` is Unix ms. */
   launch: { readonly at: number; readonly launch: Launch };
   /** That supervisor's answer. */

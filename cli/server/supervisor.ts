@@ -25,6 +25,7 @@ import { GatewayWatch } from './gateway-watch.ts';
 import { log, rotateLog } from './log.ts';
 import { explainedFailure, readyText } from './messages.ts';
 import { lacksListenAddress, NETWORK_MS_MAX, ownAddresses, WAITING_FOR_NETWORK, waitsForNetwork } from './network.ts';
+import { OffsiteSchedule } from './offsite-schedule.ts';
 import { Program, type ProgramSpec, STOP_MS_MAX } from './program.ts';
 import { reachVariables } from './reach-options.ts';
 import { abandonRegistration, registrationFlags } from './registration.ts';
@@ -38,6 +39,7 @@ export class Supervisor {
   readonly #options: ServerOptions;
   readonly #programs: Record<ProgramName, Program>;
   readonly #backups: BackupSchedule | null;
+  readonly #offsite: OffsiteSchedule;
   /** The newest value of each field that a program has reported. */
   #reported: Report = {};
   #stopped: Promise<void> | null = null;
@@ -64,6 +66,7 @@ export class Supervisor {
     this.#isRepeat = areStored(options);
     this.#watch = new GatewayWatch(this.#isRepeat ? this.#last : null);
     this.#backups = typeof backup === 'string' ? new BackupSchedule({ directory: backup, socket }) : null;
+    this.#offsite = new OffsiteSchedule(socket);
     this.#programs = {
       tracker: program('tracker', () => [
         'trackerd',
@@ -113,6 +116,7 @@ export class Supervisor {
     removeDocument('failure');
     if (this.#stopped) return;
     this.#backups?.start(seriesOf(this.#reported.cluster_id!));
+    this.#offsite.start();
     setInterval(async () => {
       const reason = gateway.status.state === 'running' && (await this.#watch.reasonToRestart());
       if (reason) gateway.restart(reason);
@@ -130,7 +134,7 @@ export class Supervisor {
   stop(isAsked: boolean): Promise<void> {
     const { tracker, daemon, gateway } = this.#programs;
     this.#stopped ??= (async () => {
-      await Promise.all([this.#backups?.stop(), gateway.stop(isAsked), daemon.stop(isAsked)]);
+      await Promise.all([this.#backups?.stop(), this.#offsite.stop(), gateway.stop(isAsked), daemon.stop(isAsked)]);
       await tracker.stop(isAsked);
       abandonRegistration();
     })();
@@ -187,6 +191,7 @@ export class Supervisor {
     if (!report.access_changed) return;
     noteAccessChanged();
     this.#backups?.onAccessChanged();
+    this.#offsite.onAccessChanged();
   }
 
   async #untilNetwork(): Promise<void> {

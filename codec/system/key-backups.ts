@@ -31,16 +31,21 @@ export function serverSecrets(env: NodeJS.ProcessEnv): string[] {
 /**
  * @param directory absolute. It need not exist.
  * @param roots the folders that the daemon has named, without symlinks.
+ * @param what is as secret as such a backup, as the start of a sentence.
  * @throws MtError INVALID_ARGUMENT
  */
-export function requireOutsideFolders(directory: string, roots: readonly string[] = []): void {
+export function requireOutsideFolders(
+  directory: string,
+  roots: readonly string[] = [],
+  what = 'A backup with the cluster key',
+): void {
   let existing = directory;
   while (!existsSync(existing) && existing !== dirname(existing)) existing = dirname(existing);
   for (let path = realpathSync.native(existing); ; path = dirname(path)) {
     if (roots.includes(path) || existsSync(join(path, FOLDER_MARK))) {
       throw new MtError(
         'INVALID_ARGUMENT',
-        `A backup with the cluster key must not be written into ${path}, which is a synced or watched folder`,
+        `${what} must not be written into ${path}, which is a synced or watched folder`,
         `Choose a directory outside it, best on another disk.${roots.includes(path) ? '' : ` If it is no longer synced, delete its ${FOLDER_MARK}.`}`,
       );
     }

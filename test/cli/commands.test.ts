@@ -500,6 +500,7 @@ test('every command that asks the daemon has a case here', () => {
     'link',
     'gateway',
     'server',
+    'offsite',
     'purge',
     'wait',
     'ignore',

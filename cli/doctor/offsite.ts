@@ -1,0 +1,20 @@
+// The check of `mt doctor` for a server that makes off-site copies. It is broken whenever `mt offsite status` exits with 9.
+import { isOverdue, OVERDUE, offsiteStatus } from '../offsite/status.ts';
+import { formatDuration } from '../render/units.ts';
+import { bad, type Finding, good, warn } from './checks.ts';
+
+const ADVICE = 'See: mt offsite. To make a copy now: mt offsite run';
+
+export function checkOffsiteCopy(): Finding[] {
+  const status = offsiteStatus();
+  const { state, problem, groups } = status;
+  if (state === 'off') return [];
+  if (isOverdue(status) || status.damaged) {
+    const detail = [isOverdue(status) && OVERDUE, state === 'running' && 'One is under way.', problem];
+    return [bad('offsite', 'NEEDS_ATTENTION', detail.filter(Boolean).join(' '), ADVICE)];
+  }
+  const uncopied = groups.flatMap(({ group_id, reason }) => (reason === 'no_folder' ? group_id : []));
+  const age = formatDuration(Math.max(0, Date.now() - status.last_complete_at!));
+  const detail = `the last complete copy is ${age} old${uncopied.length > 0 ? `; without a folder here, and not copied: ${uncopied.join(', ')}` : ''}`;
+  return [problem ? warn('offsite', 'NEEDS_ATTENTION', `${detail}. ${problem}`, ADVICE) : good('offsite', detail)];
+}

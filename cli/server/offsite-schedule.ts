@@ -1,0 +1,55 @@
+// Runs `mt offsite run` whenever a copy is due. All state is in the server's files, so a run that a person starts counts too.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { toMtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { readDocument, writeDocument } from './files.ts';
+import { log } from './log.ts';
+import { isCopyDue, OFFSITE_RETRY } from './offsite-state.ts';
+import { runMt } from './run-mt.ts';
+import { sentenceOf } from './status.ts';
+
+/** How often it looks at the clock, and for the settings of `mt offsite start`. */
+const CHECK_MS = 3_000;
+
+export class OffsiteSchedule {
+  readonly #socket: string;
+  readonly #stopping = new AbortController();
+  #running: Promise<void> = Promise.resolve();
+
+  constructor(socket: string) {
+    this.#socket = socket;
+  }
+
+  start(): void {
+    this.#running = this.#run();
+  }
+
+  onAccessChanged(): void {
+    if (readDocument('offsite')) orNull(() => writeDocument('offsite-due', { at: Date.now() }));
+  }
+
+  /** A copy under way is abandoned, and stays due. */
+  stop(): Promise<void> {
+    this.#stopping.abort();
+    return this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopping;
+    // On a full disk, a run cannot record its failure, and would be due again at once.
+    let pause = { startedAt: null as number | null, untilMs: 0 };
+    while (await sleep(CHECK_MS, true, { signal }).catch(() => false)) {
+      const settings = readDocument('offsite');
+      if (!settings || (pause.startedAt === settings.started_at && performance.now() < pause.untilMs)) continue;
+      const times = { nowMs: Date.now(), accessChangedAtMs: readDocument('offsite-due')?.at ?? 0 };
+      if (!isCopyDue(settings, readDocument('offsite-record'), times)) continue;
+      try {
+        const { state } = await runMt<{ state: string }>(['offsite', 'run', '--socket', this.#socket], { signal });
+        log(state === 'complete' ? 'info' : 'warn', `an off-site copy was made; its state is ${state}`);
+      } catch (error) {
+        if (!signal.aborted) log('error', `the off-site copy has failed: ${sentenceOf(toMtError(error))}`);
+        pause = { startedAt: settings.started_at, untilMs: performance.now() + OFFSITE_RETRY.minMs };
+      }
+    }
+  }
+}

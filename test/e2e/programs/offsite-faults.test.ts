@@ -1,0 +1,160 @@
+// `mt offsite` under faults, with the system's restic and a small disk as the bucket. The parts share one server, and run in order.
+import { randomBytes } from 'node:crypto';
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Finding } from '../../../cli/doctor/checks.ts';
+import type { Restored } from '../../../cli/offsite/restore.ts';
+import { findTool } from '../../../codec/system/tools.ts';
+import { contentOf } from '../../harness/folders.ts';
+import { whyNo } from '../../harness/gateway.ts';
+import { mountRefusal, withMount } from '../../harness/mount.ts';
+import { netnsRefusal } from '../../harness/netns.ts';
+import { answerOf, type Site, withSite, writeFiles } from '../../harness/offsite.ts';
+import { safety } from '../../harness/safety.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
+import { FOLDER_BACKUP, killedRuns } from './offsite-stories.ts';
+
+const test = suite('off-site copies under faults');
+const REPOSITORY = 'bucket/lab';
+
+testOrSkip(
+  test,
+  'the previous copy restores, and the status is true',
+  netnsRefusal() ?? mountRefusal() ?? whyNo('restic'),
+  () =>
+    withSite(findTool('restic')!, (site) =>
+      withMount(site.path('bucket'), 'size=4m', async () => {
+        await firstStart(site);
+        await killedRuns(site, { restoresEach: false });
+        await absentAndFullBucket(site);
+        await joinedWeeklyRun(site);
+        await missingFolder(site);
+        await damage(site);
+      }),
+    ),
+);
+
+const pingCount = (site: Site): number => statSync(site.path('pings')).size;
+
+async function firstStart(site: Site): Promise<void> {
+  const { server } = site;
+  const start = ['offsite', 'start', site.path(REPOSITORY), '--recovery'];
+  const monitor = `http.createServer((_, reply) => reply.end(fs.appendFileSync(process.argv[1], '.'))).listen(9000, '127.0.0.1')`;
+  site.background(process.execPath, '-e', monitor, site.path('pings'));
+  await server.fails('DAEMON_UNREACHABLE', ...start, 'file');
+  await site.found();
+  writeFiles(server.path('Team'), { 'plan.txt': 'plan', 'photo.txt': randomBytes(300_000).toString('hex') });
+  await server.ok('sync', 'lab', 'Team');
+  await server.fails('INVALID_ARGUMENT', ...start, 'Team/file');
+  safety.not.ok(existsSync(server.path('Team/file')));
+  await server.fails('INVALID_ARGUMENT', 'offsite', 'start', 'Team/bucket', '--recovery', 'file');
+  await site.start(site.path(REPOSITORY), '--ping', 'http://127.0.0.1:9000/');
+  assert.is(pingCount(site), 1);
+  writeFileSync(server.path('wrong'), readFileSync(site.recoveryFile, 'utf8').replace("PASSWORD='", "PASSWORD='x"));
+  await server.fails('BAD_CREDENTIALS', ...start, 'wrong');
+  const bare = site.computer();
+  bare.env.PATH = bare.home;
+  const { code } = await site.world.mt('', ['offsite', 'list', '--recovery', site.recoveryFile], bare.home, bare.env);
+  assert.is(code, 9);
+}
+
+async function absentAndFullBucket(site: Site): Promise<void> {
+  const { server } = site;
+  const [content, pings] = [contentOf(server.path('Team')), pingCount(site)];
+  renameSync(site.path(REPOSITORY), site.path('bucket/away'));
+  await server.fails('PATH_NOT_FOUND', 'offsite', 'run');
+  safety.not.ok(existsSync(site.path(REPOSITORY)));
+  renameSync(site.path('bucket/away'), site.path(REPOSITORY));
+
+  writeFiles(server.path('Team'), { 'video.bin': randomBytes(5 * 2 ** 20) });
+  await server.fails('DISK_FULL', 'offsite', 'run');
+  const { state, problem } = await answerOf(server, 0, 'offsite');
+  safety.equal([state, problem!.includes('is full'), pingCount(site)], ['failed', true, pings]);
+  await site.expectRestorable(content);
+  rmSync(server.path('Team/video.bin'));
+  await server.ok('wait', 'lab');
+  assert.match(await server.text('purge', 'lab', 'video.bin', '--yes'), 'mt offsite forget');
+}
+
+/** Also an edit on the server after the backup, which keeps the size and leaves nothing in the archive. */
+async function joinedWeeklyRun(site: Site): Promise<void> {
+  const { server } = site;
+  const aged = { ...site.document('offsite-record'), maintained_at: 1, last_complete_at: 1 };
+  writeFileSync(server.state('server/offsite-record.json'), JSON.stringify(aged));
+  await answerOf(server, 9, 'offsite');
+  const { checks } = JSON.parse((await server.mt('doctor', '--json')).stdout) as { checks: Finding[] };
+  assert.is(checks.find(({ check }) => check === 'offsite')?.level, 'broken');
+  const pings = pingCount(site);
+  let [said, exit] = ['', null as number | null];
+  const status = await site.during(
+    FOLDER_BACKUP,
+    () => answerOf(server, 0, 'offsite', 'run'),
+    async () => {
+      const second = site.world.startMt('', ['offsite', 'run'], server.home, server.env, server.netns);
+      second.on('close', (code) => (exit = code)).stdout.resume();
+      second.stderr.on('data', (text) => (said += text));
+      await until('the second run waits', () => said.includes('already running'));
+      assert.is((await answerOf(server, 0, 'offsite')).state, 'running');
+      writeFiles(server.path('Team'), { 'plan.txt': 'PLAN' });
+    },
+  );
+  await until('the second run has ended', () => exit !== null);
+  assert.equal([exit, pingCount(site), status.problem, status.checked_at !== null], [0, pings + 1, null, true]);
+  assert.match(site.calls, /^check --read-data-subset=1\/26.*^prune/ms);
+}
+
+async function missingFolder(site: Site): Promise<void> {
+  const { server } = site;
+  const [content, pings] = [contentOf(server.path('Team')), pingCount(site)];
+  renameSync(server.path('Team'), server.path('unmounted'));
+  mkdirSync(server.path('Team'));
+  const { state, problem } = await answerOf(server, 9, 'offsite', 'run');
+  safety.equal([state, problem!.includes('is missing'), pingCount(site)], ['incomplete', true, pings]);
+  assert.match(await server.fails('USAGE', 'offsite', 'forget', '--before', 'now'), '--yes');
+  assert.ok((await server.ok<{ forgotten: number }>('offsite', 'forget', '--before', 'now', '--yes')).forgotten > 0);
+  const { copies } = await server.ok<{ copies: { complete: boolean }[] }>('offsite', 'list');
+  safety.equal(
+    copies.map(({ complete }) => complete),
+    [false, true],
+  );
+  await site.expectRestorable(content);
+  rmdirSync(server.path('Team'));
+  renameSync(server.path('unmounted'), server.path('Team'));
+}
+
+async function damage(site: Site): Promise<void> {
+  const { server } = site;
+  const [pack] = globSync(site.path(`${REPOSITORY}/data/*/*`)).sort((a, b) => statSync(b).size - statSync(a).size);
+  const bytes = readFileSync(pack!);
+  writeFileSync(pack!, Buffer.from(bytes).fill(0, 150_000, 150_010));
+  await server.fails('INTEGRITY', 'offsite', 'check', '--all');
+  safety.is((await answerOf(server, 9, 'offsite')).state, 'failed');
+  const { missing } = await answerOf<Restored>(
+    server,
+    9,
+    'offsite',
+    'restore',
+    site.recoveryFile,
+    'back',
+    '--files-only',
+  );
+  safety.ok(missing > 0 && !existsSync(server.path('back/lab/photo.txt')));
+  writeFileSync(pack!, bytes);
+  assert.is((await server.ok('offsite', 'check')).all, true);
+  const { state, damaged } = await answerOf(server, 0, 'offsite', 'stop');
+  assert.equal([state, damaged], ['off', false]);
+}
+
+test.run();
