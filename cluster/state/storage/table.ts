@@ -144,12 +144,10 @@ export class Table<S extends Schema = Schema> {
     this.#count(receipt, -1);
   }
 
-  /** The rows that an index has named. The caller checks that they have the key. @throws StateDamageError */
+  /** The few rows that an index has named. The caller checks that they have the key. @throws StateDamageError */
   withRowids(rowids: readonly number[]): Stored<S>[] {
-    const unknown = rowids.filter((rowid) => !this.#recent?.get(rowid));
-    const read = new Map(this.#readRowids(unknown).map((row) => [row.rowid, row]));
     return rowids.map((rowid) => {
-      const row = read.get(rowid) ?? this.#recent?.get(rowid);
+      const row = this.#recent?.get(rowid) ?? this.first(null, 'rowid = ?', rowid);
       if (row === undefined) throw new StateDamageError(`row ${rowid} of the table ${this.name} is missing`);
       return row;
     });
@@ -210,11 +208,6 @@ export class Table<S extends Schema = Schema> {
       this.#statements.get(condition) ??
       this.#prepare(condition, `SELECT ${this.#selected} FROM ${this.#from(index)} WHERE ${condition}`);
     return statement.all(parameters);
-  }
-
-  #readRowids(rowids: readonly number[]): Stored<S>[] {
-    if (rowids.length <= 1) return rowids.flatMap((rowid) => this.select(null, 'rowid = ?', rowid));
-    return this.select(null, 'rowid IN (SELECT value FROM json_each(?))', JSON.stringify(rowids));
   }
 
   #from(index: string | null): string {
