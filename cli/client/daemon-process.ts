@@ -29,6 +29,7 @@ export async function startDaemon(words: readonly string[], firstTrackers?: stri
   const child = spawn(process.execPath, [peerdProgram(), ...words, '--detach'], {
     env: { ...process.env, MT_ERRORS: 'json', ...(firstTrackers && { MT_FIRST_TRACKERS: firstTrackers }) },
     stdio: ['ignore', 'pipe', 'pipe'],
+    windowsHide: true,
   });
   const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
   if (code !== 0) throw failure(stderr);

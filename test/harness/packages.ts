@@ -6,8 +6,16 @@ import { PROJECT } from './program.ts';
 export const PACKAGES = join(PROJECT, 'dist', 'packages');
 export const DOWNLOAD_BYTES_MAX = 55_000_000;
 
-/** As `npm run package` does, for one system. With KEEP_PACKAGES=1, a test uses those that are there. */
+/** The stamp, $0, is written after a build, and is outdated by the next `npm run build`. */
+const UNLESS_BUILT = '[ "$0" -nt dist/cli/main.cjs ] || { "$@" && touch "$0"; }';
+
+/**
+ * As `npm run package` does, for one system. Test files that run side by side share one build.
+ * With KEEP_PACKAGES=1, a test uses the packages that are there.
+ */
 export function makePackages(system: string): void {
   if (process.env.KEEP_PACKAGES === '1') return;
-  execFileSync(process.execPath, [join(PROJECT, 'cli', 'packaging', 'main.ts'), system], { stdio: 'pipe' });
+  const build = [process.execPath, join('cli', 'packaging', 'main.ts'), system];
+  const stamp = join(PACKAGES, system, 'built');
+  execFileSync('flock', ['dist', 'sh', '-c', UNLESS_BUILT, stamp, ...build], { cwd: PROJECT, stdio: 'pipe' });
 }
