@@ -49,7 +49,7 @@ const OPTIONS: BuildOptions = {
   logLevel: 'warning',
   // Without its native addon, which makes no difference for small messages.
   alias: { 'better-sqlite3': 'better-sqlite3/linux-x64', 'cbor-x': join(ROOT, 'node_modules/cbor-x/index.js') },
-  define: { 'import.meta.url': '"file:///"' },
+  define: { 'import.meta.url': '"file:///"', 'import.meta.dirname': '""' },
   supported: { 'dynamic-import': false, using: true }, // esbuild.config.ts has the reason for `using`
   plugins: [addon],
 };
