@@ -240,4 +240,13 @@ play('a scan ends although it is asked for again and again', {}, async (script) 
   assert.ok(computer.engine!.view.fullScanCount > 0);
 });
 
+test(
+  'a scan applies a new rule to a file whose stamp is unchanged',
+  scripted({ a: 'a', b: 'b' }, async ({ bob }) => {
+    await bob.configure({ localRules: ['a'] });
+    const stateOf = bob.computer.database.prepare('SELECT state FROM entries WHERE name = ?').pluck();
+    assert.equal([stateOf.get('a'), stateOf.get('b')], ['ignored', 'synced']);
+  }),
+);
+
 test.run();
