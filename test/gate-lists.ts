@@ -105,6 +105,7 @@ const LONG = files(
  * scale and the tuning of transfers. A test that guards against a loss or a leak does not belong here.
  */
 const RELEASE = files(
+  'e2e/programs/desktop-journey',
   'e2e/programs/from-checkout',
   'e2e/programs/git-install',
   'e2e/programs/lintian',
@@ -136,7 +137,13 @@ export function tierOf(file: string): 'daily' | 'long' | 'release' {
   return (file.startsWith('e2e/') ? !DAILY.has(file) : LONG.has(file)) ? 'long' : 'daily';
 }
 /** They check times that SECURITY.md promises, which another file on the same cores would lengthen. */
-export const ALONE = files('e2e/gateway/gateway-removal', 'e2e/cluster/no-quorum', 'e2e/security/thrown-out');
+export const ALONE = files(
+  'e2e/gateway/gateway-removal',
+  'e2e/cluster/no-quorum',
+  'e2e/security/thrown-out',
+  // For another reason: it serves dist/packages, which other files rebuild.
+  'e2e/programs/desktop-journey',
+);
 /** Begun first, so that none of them is left alone at the end. */
 export const LONGEST = files(
   'e2e/transfers/no-source',

@@ -18,5 +18,7 @@ export async function reportStatus(ask: Ask, socket: string): Promise<Report> {
   const observation = await observe(ask);
   const { state, text } = summarize(observation);
   const folders = foldersOf(observation).map(({ group_id, path, status }) => ({ group_id, path, status }));
-  return { state, text, icon: await iconOfPage(socket), folders, update: await findUpdate(ask, socket) };
+  // A daemon that hangs is not waited for twice.
+  const update = observation === 'no_answer' ? null : await findUpdate(ask, socket);
+  return { state, text, icon: await iconOfPage(socket), folders, update };
 }

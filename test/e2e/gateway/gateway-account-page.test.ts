@@ -141,6 +141,10 @@ testOrSkip(
     const { entries } = await (await page.context().newCDPSession(page)).send('Page.getNavigationHistory');
     safety.not.match(entries.map((entry) => entry.url).join(), 'mt1');
     await inspect(page, 'join');
+    await click('Sync to this computer');
+    await see('mt server start --packages DIR');
+    await inspect(page, 'no-packages');
+    await click('Close');
     await enter('Join', 'carol', 'a long password');
     await see('thesis');
     await follow('People');
