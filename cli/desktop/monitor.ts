@@ -12,6 +12,7 @@ import { startDaemon } from '../client/daemon-process.ts';
 import type { Ask } from '../client/folders.ts';
 import { askSupervisor } from '../server/socket.ts';
 import { launchUrlOf, readKept } from '../web/always.ts';
+import { findUpdate, type Update } from '../web/update.ts';
 import type { Action } from './icon/messages.ts';
 import { StatusIcon } from './icon/status-icon.ts';
 import { viewOf } from './menu.ts';
@@ -19,7 +20,6 @@ import { Notices } from './notices.ts';
 import { observe } from './observe.ts';
 import { Restarts } from './restarts.ts';
 import { foldersOf, type Observation } from './status.ts';
-import { findUpdate, type Update } from './update.ts';
 
 const POLL_MS = 10_000;
 /** The icon says "Up to date" for at most 15 s after the daemon did. Windows may take a second to redraw it. */

@@ -13,7 +13,6 @@ import { startDaemon } from '../client/daemon-process.ts';
 import { shouldMove, startElsewhere, startFor } from '../client/joining.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { startAtLogin, startsAtLogin, stopAtLogin } from '../common/at-login.ts';
-import { findUpdate } from '../desktop/update.ts';
 import { serverStartsAtLogin } from '../server/at-login.ts';
 import { readDocument } from '../server/files.ts';
 import type { AtLogin } from './answers.ts';
@@ -22,6 +21,7 @@ import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
 import type { LaunchTokens } from './launch-tokens.ts';
 import type { Previews } from './previews.ts';
+import { findUpdate } from './update.ts';
 
 export interface RouteContext {
   readonly daemon: DaemonClient;

@@ -107,6 +107,11 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       `${gateway.AT_ONCE.linkDownloads.each} for one link; members have ${gateway.AT_ONCE.memberDownloads.total} more`,
     ],
     [
+      'downloads of the program at once',
+      count(gateway.AT_ONCE.packageDownloads.total),
+      `${gateway.AT_ONCE.packageDownloads.each} for one address`,
+    ],
+    [
       'uploads through links at once',
       count(gateway.AT_ONCE.linkUploads.total),
       `${gateway.AT_ONCE.linkUploads.each} for one link; members have ${gateway.AT_ONCE.memberUploads.total} more`,
