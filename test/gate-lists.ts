@@ -112,6 +112,7 @@ const RELEASE = files(
   'e2e/programs/offsite-s3',
   'e2e/programs/packaged-macos',
   'e2e/programs/packaged-windows',
+  'e2e/programs/windows-journey',
   'e2e/programs/windows',
   'e2e/gateway/gateway-homes',
   'e2e/transfers/anywhere-else',
