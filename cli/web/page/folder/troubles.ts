@@ -2,7 +2,7 @@
 // The daemon reports troubles as text, so test/web/troubles.test.ts feeds this file the daemon's own messages.
 import type { FolderRow, Waiting } from '../../../../codec/control/folder-api.ts';
 import { describeHold } from '../../../../codec/control/hold-text.ts';
-import { SERVER_FULL } from '../../../../codec/text/server-full.ts';
+import { TROUBLE_PATTERNS } from '../../../../codec/control/trouble-patterns.ts';
 import { plural } from '../../../render/numbers.ts';
 import { withoutCommands } from '../api/words.ts';
 
@@ -39,7 +39,7 @@ const waiting = (title: string): Cause => ({
 const FILES_STAY = 'The files stay on this computer, and no longer sync.';
 const CAUSES: readonly (readonly [message: RegExp, cause: (match: RegExpExecArray) => Cause])[] = [
   [
-    /^The directory .*: its disk may not be mounted/s,
+    TROUBLE_PATTERNS.folderMissing,
     () =>
       stopped(
         'The folder cannot be found',
@@ -47,10 +47,10 @@ const CAUSES: readonly (readonly [message: RegExp, cause: (match: RegExpExecArra
         'locate',
       ),
   ],
-  [/^You are no longer a member of [^\s:]+/, ([title]) => stopped(title, FILES_STAY, 'stop')],
-  [/^The group (\S+) has ended/, ([, group]) => stopped(`The group ${group} was deleted`, FILES_STAY, 'stop')],
+  [TROUBLE_PATTERNS.notMember, ([title]) => stopped(title, FILES_STAY, 'stop')],
+  [TROUBLE_PATTERNS.groupEnded, ([, group]) => stopped(`The group ${group} was deleted`, FILES_STAY, 'stop')],
   [
-    /^The trackers are of an older release/,
+    TROUBLE_PATTERNS.olderTrackers,
     () => stopped('The server needs an upgrade', 'Tell whoever runs it. Syncing then continues by itself.', null),
   ],
   [
@@ -63,10 +63,7 @@ const CAUSES: readonly (readonly [message: RegExp, cause: (match: RegExpExecArra
       ),
   ],
   [
-    new RegExp(
-      `^(?:(\\d+) files are missing, such as .*)?(?:The disk (?:of the daemon's data directory )?is full|${SERVER_FULL})`,
-      's',
-    ),
+    TROUBLE_PATTERNS.diskFull,
     ([, count]) => ({
       title: 'This computer’s disk is full',
       text: `${count ? `${count} files do not fit. ` : ''}Free some space, or keep fewer folders here. Syncing then continues by itself.`,
