@@ -114,6 +114,7 @@ const RELEASE = files(
   'e2e/programs/packaged-windows',
   'e2e/programs/windows-journey',
   'e2e/programs/windows',
+  'e2e/programs/windows-icon',
   'e2e/gateway/gateway-homes',
   'e2e/transfers/anywhere-else',
   'e2e/transfers/far',
@@ -142,7 +143,8 @@ export const ALONE = files(
   'e2e/gateway/gateway-removal',
   'e2e/cluster/no-quorum',
   'e2e/security/thrown-out',
-  // For another reason: it serves dist/packages, which other files rebuild.
+  // For another reason: they use dist/packages, which other files rebuild.
+  'e2e/programs/windows-icon',
   'e2e/programs/desktop-journey',
 );
 /** Begun first, so that none of them is left alone at the end. */
