@@ -151,7 +151,7 @@ The exit number is 9 if run or restore lacks files, and if status finds no compl
     const copied = folders.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id));
     const lines = [
       `${created ? 'Created' : 'Using'} the repository ${address}.`,
-      `The server copies ${['its accounts', ...copied].join(', ')} now and then daily. It keeps ${settings.keep === null ? 'every copy' : `the copies of ${plural(settings.keep, 'day')}`}. See: mt offsite`,
+      `The server copies ${new Intl.ListFormat('en').format(['its accounts', ...copied])} daily, starting now. It keeps ${settings.keep === null ? 'every copy' : `the copies of ${plural(settings.keep, 'day')}`}. See: mt offsite`,
       '',
       `The recovery file is ${recoveryFile}`,
       'Move it to a password manager, or print it. Keep it on no computer of the team. Without it nothing can be restored, and whoever has it can read everything.',
