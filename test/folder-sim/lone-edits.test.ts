@@ -109,4 +109,20 @@ test(
   }),
 );
 
+test(
+  'an edit does not overtake an ignore rule whose notification waits in a stream',
+  scripted(CONTENT, async (script) => {
+    const { sim, ann, bob } = script;
+    for (let count = 0; count < 10; count++) {
+      sim.trackers.setRules([`unrelated${count}`], []);
+      ann.computer.engine!.onTreeEvent({ revision: sim.trackers.revision, sources: false });
+    }
+    await pass(script, 25);
+    sim.trackers.setRules(['plan'], []);
+    assert.not.ok(await isPublishedAtOnce(script, [{ plan: 'a secret text' }]));
+    await sim.rest();
+    assert.equal(bob.content(), CONTENT);
+  }),
+);
+
 test.run();

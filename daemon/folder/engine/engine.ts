@@ -134,6 +134,7 @@ export class Engine {
     if (this.signal.aborted) return;
     if (sources) this.#turns.wakeAt(this.#maintenance.onSources());
     if (sources) this.#keeper.onSources();
+    this.#space.notifiedRevision = revision;
     this.#notifications.add(revision, !this.#loop.isSettled);
     this.#turns.notify();
   }

@@ -12,6 +12,8 @@ export function isFinishedSave(space: Workspace, path: string, { size }: Stat): 
   // Only exact events show that nothing else is changing. A change of the rules has a debounce of its own.
   if (space.disk.events !== 'exact' || lastName(path) === GITIGNORE) return false;
   if (base?.local.kind !== 'file' || remote?.kind !== 'file' || space.db.progress.firstScan !== null) return false;
+  // An unread revision may have a rule that ignores the file.
+  if (space.notifiedRevision > space.db.progress.revision) return false;
   // A watch shares what programs put out, often in steps.
   if (space.record.mode !== 'two-way') return false;
   // A file that has lost half of its bytes is probably being written again.

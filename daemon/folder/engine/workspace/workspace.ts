@@ -57,6 +57,8 @@ export class Workspace {
   failure: MtError | null = null;
   /** Why the trackers could not be used in the last round. */
   trackerError: MtError | null = null;
+  /** The revision in the trackers' latest notification. The feed may be read up to half a second later. */
+  notifiedRevision = 0;
   /** Counts the scans of the whole folder that have finished. */
   fullScanCount = 0;
   /** Contents whose eviction is on its way through the log. No other daemon may rely on them. */
