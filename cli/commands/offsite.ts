@@ -20,6 +20,7 @@ import { runOffsite } from '../offsite/run.ts';
 import { KEEP_DAYS, type StartOptions, startOffsite } from '../offsite/start.ts';
 import { isOverdue, offsiteStatus, statusText } from '../offsite/status.ts';
 import { readRecoveryFile } from '../offsite/variables.ts';
+import { columnsOf } from '../render/screen.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
 import { readDocument, writeDocument } from '../server/files.ts';
@@ -223,7 +224,7 @@ The exit number is 9 if run or restore lacks files, and if status finds no compl
       warn: (sentence) => this.warning(sentence),
     });
     if (restored.missing > 0) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    this.answerWhole(restored, restoredText(restored));
+    this.answerWhole(restored, restoredText(restored, columnsOf(process.stdout)));
   }
 
   async #forget({ before, yes }: Given): Promise<void> {
@@ -242,7 +243,10 @@ The exit number is 9 if run or restore lacks files, and if status finds no compl
     const plan = await forgetBefore(this.#caller, beforeMs, yes ? null : confirm);
     const oldest = plan.remaining.at(-1);
     const rest = oldest ? ` The oldest copy is now that of ${formatTime(oldest.at)}.` : '';
-    const why = oldest && oldest.at < beforeMs ? ' The newest copy and the newest complete one always stay.' : '';
+    const why =
+      oldest && oldest.at < beforeMs
+        ? ' The newest copy and the newest complete one always stay. So does the last one from before files were lost.'
+        : '';
     this.done({ forgotten: plan.dropped.length }, `Deleted ${droppedText(plan)}.${rest}${why}`);
   }
 

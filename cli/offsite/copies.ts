@@ -43,6 +43,7 @@ const documentSchema = v.object({
       files: countSchema,
       size: countSchema,
       missing: countSchema,
+      lost: countSchema,
       reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
       folder: v.nullable(folderSchema),
     }),
@@ -65,7 +66,7 @@ export interface Copy extends Snapshot {
   readonly complete: boolean;
   readonly files: number;
   readonly size: number;
-  readonly folders: readonly { group_id: string; number: number; snapshot: string; complete: boolean }[];
+  readonly folders: readonly { group_id: string; number: number; snapshot: string; complete: boolean; lost: number }[];
 }
 
 export interface Catalog {
@@ -120,8 +121,8 @@ export async function storeCopy(
   const tags = [
     'mt-copy',
     ...Object.entries(facts).map(([name, value]) => `${name}=${value}`),
-    ...groups.flatMap(({ group_id, number, folder, reason }) =>
-      folder ? `folder=${group_id}:${number}:${shortId({ id: folder.snapshot })}:${reason === null}` : [],
+    ...groups.flatMap(({ group_id, number, folder, reason, lost }) =>
+      folder ? `folder=${group_id}:${number}:${shortId({ id: folder.snapshot })}:${reason === null}:${lost}` : [],
     ),
   ];
   writeFileSync(join(directory, DOCUMENT_FILE), `${JSON.stringify(document, null, 2)}\n`);
@@ -174,12 +175,13 @@ function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
     tags.flatMap((tag) => (tag.startsWith(`${name}=`) ? tag.slice(name.length + 1) : []));
   const count = (name: string): number => Number(all(name)[0]) || 0;
   const folders = all('folder').map((tag) => {
-    const [group_id, number, snapshot, complete] = tag.split(':');
+    const [group_id, number, snapshot, complete, lost] = tag.split(':');
     return {
       group_id: group_id!,
       number: Number(number),
       snapshot: understood(snapshotIdSchema, snapshot),
       complete: complete === 'true',
+      lost: Number(lost) || 0,
     };
   });
   const complete = tags.includes('complete=true');

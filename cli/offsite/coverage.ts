@@ -31,6 +31,8 @@ export interface Coverage {
   files: number;
   size: number;
   missing: number;
+  /** Files that neither the snapshot nor any computer has. They do not count as missing. */
+  lost: number;
   /** Those of the missing files that the server held at the time of the backup. */
   skipped: number;
   /** Of the whole snapshot. */
@@ -49,6 +51,7 @@ export async function measureCoverage(
     files: 0,
     size: 0,
     missing: 0,
+    lost: 0,
     skipped: 0,
     bytes: await loadNodes(restic, inventory, source.snapshot),
   };
@@ -69,7 +72,8 @@ export async function measureCoverage(
     if ((node && (await isSameVersion(entry, node, source, signal))) || find(entry, `${archived}-`, `${archived}.`)) {
       coverage.files++;
       coverage.size += entry.size - entry.tree_size;
-    } else {
+    } else if (entry.copies === 0) coverage.lost++;
+    else {
       coverage.missing++;
       coverage.skipped += Number(entry.held);
     }

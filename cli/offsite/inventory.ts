@@ -86,9 +86,9 @@ export class Inventory implements Disposable {
   }
 }
 
-/** Directories and symlinks are restored from the backup alone, and a file that no computer has cannot be copied. */
-export function needsContent({ kind, copies }: InventoryEntry): boolean {
-  return (kind === 'file' || kind === 'bundle') && copies > 0;
+/** Directories and symlinks are restored from the backup alone. */
+export function needsContent({ kind }: InventoryEntry): boolean {
+  return kind === 'file' || kind === 'bundle';
 }
 
 function entryOf(row: Record<string, unknown> | undefined): InventoryEntry | undefined {

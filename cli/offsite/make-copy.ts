@@ -128,9 +128,10 @@ async function copyGroup(
   const hasChanged = isHere && (skipped > 0 || (folder.reached?.revision ?? group.revision) < group.revision);
   const listed = await job.ask('ignore', { group_id, add: [], remove: [], local: true }).catch(nullOn());
   const local_rules = listed?.rules.flatMap((rule) => (rule.source === 'local' ? rule.pattern : [])) ?? [];
+  const isAllLost = counts.lost > 0 && counts.files === 0;
   return {
     ...{ group_id, number, ...counts },
-    reason: isHere && counts.missing === 0 ? null : hasChanged ? 'changing' : 'not_here',
+    reason: isHere && counts.missing === 0 && !isAllLost ? null : hasChanged ? 'changing' : 'not_here',
     folder: { snapshot, mode: folder.mode === 'two-way' ? 'two-way' : 'receive', local_rules, bytes },
   };
 }
@@ -140,9 +141,10 @@ function uncopied(
   { group_id, number }: InventoryGroup,
   reason: CopiedGroup['reason'],
 ): CopiedGroup {
-  let missing = 0;
-  for (const entry of inventory.entriesOf(group_id)) missing += Number(needsContent(entry));
-  return { group_id, number, files: 0, size: 0, missing, reason, folder: null };
+  const counts = { files: 0, size: 0, missing: 0, lost: 0 };
+  for (const entry of inventory.entriesOf(group_id))
+    if (needsContent(entry)) counts[entry.copies > 0 ? 'missing' : 'lost']++;
+  return { group_id, number, ...counts, reason, folder: null };
 }
 
 function lastSnapshotOf({ catalog, series }: Job, { number }: InventoryGroup): string | undefined {

@@ -10,6 +10,7 @@ import { requireOutsideFolders } from '../../codec/system/key-backups.ts';
 import { ownTrackerDir } from '../../codec/system/places.ts';
 import { makePrivateDirectory } from '../../codec/system/private.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
+import { wrap } from '../render/text.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
 import { type DaemonFacts, requireNoServerData, restoreServer } from '../server/backup.ts';
 import { readDocument } from '../server/files.ts';
@@ -121,7 +122,7 @@ export async function restoreOffsite(request: RestoreRequest): Promise<Restored>
   return restored;
 }
 
-export function restoredText({ copy_id, at, groups, steps }: Restored): string {
+export function restoredText({ copy_id, at, groups, steps }: Restored, columns: number): string {
   const linesOf = ({ group_id, path, missing, set_aside, set_aside_in }: RestoredGroup): string[] => [
     `${group_id} ${path ? `is in ${path}` : 'has no folder in this copy'}.`,
     ...(missing > 0
@@ -134,13 +135,23 @@ export function restoredText({ copy_id, at, groups, steps }: Restored): string {
   return [
     `Restored the copy ${copy_id} of ${formatTime(at)}.`,
     ...groups.flatMap(linesOf),
-    ...(steps.length > 0 ? ['', 'The remaining steps:', ...steps.map((step, index) => `${index + 1}. ${step}`)] : []),
+    ...(steps.length > 0
+      ? ['', 'The remaining steps:', ...steps.flatMap((step, index) => stepLines(`${index + 1}. `, step, columns))]
+      : []),
   ].join('\n');
 }
 
+/** A command or a path stays on one line, so that users can copy it. */
+function stepLines(label: string, step: string, columns: number): string[] {
+  return step
+    .split(/(?<=:) (?=mt (?:computers|offsite) )/)
+    .flatMap((part) => (/^mt |[/\\]/.test(part) ? part : wrap(part, columns - label.length)))
+    .map((line, index) => (index === 0 ? label : ' '.repeat(label.length)) + line);
+}
+
 async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup): Promise<RestoredGroup> {
-  const { group_id, folder, missing } = group;
-  if (folder === null) return { group_id, path: null, missing, set_aside: 0, set_aside_in: null };
+  const { group_id, folder, missing, lost } = group;
+  if (folder === null) return { group_id, path: null, missing: missing + lost, set_aside: 0, set_aside_in: null };
   const { root, unpublished, fetched } = placesOf(job, group);
   if (!existsSync(fetched)) {
     job.note(`Fetching ${group_id} (${formatSize(folder.bytes)}).`);

@@ -9,7 +9,11 @@ import { type Catalog, type Copy, type Snapshot, shortId } from './copies.ts';
 export function expiredCopies(copies: readonly Copy[], dayCount: number): Copy[] {
   const own = copies.filter(({ series }) => series === copies[0]!.series);
   const days = [...Map.groupBy(own, ({ at }) => Math.floor(at / DAY_MS)).values()].slice(0, dayCount);
-  const kept = new Set([...days.flatMap((day) => [day[0], day.at(-1)]), ...newestComplete(own, own)]);
+  const kept = new Set([
+    ...days.flatMap((day) => [day[0], day.at(-1)]),
+    ...newestComplete(own, own),
+    ...beforeLosses(own, own),
+  ]);
   return own.filter((copy) => !kept.has(copy));
 }
 
@@ -17,7 +21,8 @@ export function expiredCopies(copies: readonly Copy[], dayCount: number): Copy[]
 export function copiesBefore(copies: readonly Copy[], series: string, beforeMs: number): Copy[] {
   const keys = new Set(copies.flatMap((copy) => (copy.series === series ? copy.key : [])));
   const own = copies.filter(({ key }) => keys.has(key));
-  const kept = new Set([own[0], ...newestComplete(own, own.slice(0, 1))]);
+  const newest = own.slice(0, 1);
+  const kept = new Set([...newest, ...newestComplete(own, newest), ...beforeLosses(own, newest)]);
   return own.filter((copy) => copy.at < beforeMs && !kept.has(copy));
 }
 
@@ -37,10 +42,32 @@ export function unusedSnapshots({ copies, folders }: Catalog, dropped: readonly 
 
 /** The newest complete copy, and that of each group in `ofGroups`. A group that never had a complete one keeps its newest. */
 function newestComplete(copies: readonly Copy[], ofGroups: readonly Copy[]): (Copy | undefined)[] {
-  const numbers = new Set(ofGroups.flatMap(({ folders }) => folders.map(({ number }) => number)));
   const bestOf = (number: number): Copy | undefined => {
     const folderIn = ({ folders }: Copy) => folders.find((folder) => folder.number === number);
     return copies.find((copy) => folderIn(copy)?.complete) ?? copies.find(folderIn);
   };
-  return [copies.find(({ complete }) => complete), ...Array.from(numbers, bestOf)];
+  return [copies.find(({ complete }) => complete), ...groupNumbersOf(ofGroups).map(bestOf)];
+}
+
+/**
+ * The last copy, and the last complete one, from before each time that a group's files were lost on every computer. Nothing else may have
+ * those files. Such a copy has fewer lost files than every later one, so it is released once they are restored or removed from the group.
+ */
+function beforeLosses(copies: readonly Copy[], ofGroups: readonly Copy[]): Copy[] {
+  return groupNumbersOf(ofGroups).flatMap((number) => {
+    let fewest: { ofAny: number; ofComplete: number } | undefined;
+    return copies.filter(({ folders }) => {
+      const folder = folders.find((one) => one.number === number);
+      if (!folder) return false;
+      const { lost, complete } = folder;
+      fewest ??= { ofAny: lost, ofComplete: lost };
+      if (lost >= (complete ? fewest.ofComplete : fewest.ofAny)) return false;
+      fewest = { ofAny: Math.min(lost, fewest.ofAny), ofComplete: complete ? lost : fewest.ofComplete };
+      return true;
+    });
+  });
+}
+
+function groupNumbersOf(copies: readonly Copy[]): number[] {
+  return [...new Set(copies.flatMap(({ folders }) => folders.map(({ number }) => number)))];
 }

@@ -34,9 +34,7 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
   const { last_at, last_complete_at, oldest_at, checked_at, groups, is_running, damage, error } = record;
   const wasKilled = is_running && !isHeld && record.attempts > 0;
   const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && sentenceOf(error);
-  const gaps = groups.flatMap((one) =>
-    one.missing > 0 && one.reason !== 'no_folder' ? `${one.group_id} ${gapOf(one)}.` : [],
-  );
+  const gaps = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
   const problem = [damage, ...(failure ? [failure] : [...gaps, ...record.problems])].filter(Boolean).join(' ') || null;
   const stateOf = (): OffsiteStatus['state'] => {
     if (!settings?.started_at) return 'off';
@@ -86,10 +84,14 @@ function groupText({ group_id, files, size, missing, reason }: GroupCoverage): s
   return `${group_id}: ${plural(files, 'file')}, ${formatSize(size)}${missing > 0 ? `; ${missing} missing` : ''}`;
 }
 
-function gapOf({ group_id, missing, reason }: GroupCoverage): string {
+function gapsOf({ group_id, missing, lost, reason }: GroupCoverage): string[] {
   const why =
     reason === 'changing'
       ? 'kept changing or could not be read'
-      : `the server does not have (see: mt sync ${group_id})`;
-  return `lacks ${plural(missing, 'file')} that ${why}`;
+      : `the server has not received, or ignores (see: mt sync ${group_id})`;
+  return [
+    missing > 0 && `${group_id} lacks ${plural(missing, 'file')} that ${why}.`,
+    lost > 0 &&
+      `${plural(lost, 'file')} of ${group_id} can be found on no computer. Try an earlier copy (see: mt offsite list).`,
+  ].filter((gap) => gap !== false);
 }

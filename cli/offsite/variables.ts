@@ -13,8 +13,10 @@ const ALLOWED =
   /^((AWS|B2|AZURE|GOOGLE|OS|ST|RCLONE)_\w+|RESTIC_(REPOSITORY|PASSWORD|REST_USERNAME|REST_PASSWORD|CACERT|TLS_CLIENT_CERT|COMPRESSION|PACK_SIZE)|(HTTPS?|NO)_PROXY|SSL_CERT_FILE)$/;
 /** As sh, cmd.exe, PowerShell and INI files write it. */
 const ASSIGNMENT = /^(?:export\s+|set\s+|\$env:)?([a-z_]\w*)\s*=\s*(.*)$/i;
-/** An empty line, a comment, or a section such as `[default]` of an AWS credentials file. */
-const SKIPPED = /^($|#|;|\[[\w -]+\]$)/;
+/** An empty line, a comment, the `export` of a wrapped line, or a section such as `[default]` of an AWS credentials file. */
+const SKIPPED = /^($|#|;|export$|\[[\w -]+\]$)/;
+/** What a mail program puts before each line of a reply. */
+const MAIL_QUOTE = /^[>\s]+/;
 /** Word processors replace straight quotes with typographic ones. */
 const QUOTED = /^(?:'((?:[^']|'\\'')*)'|"((?:[^"\\]|\\.)*)"|[‘’‚“”„](.*?)[‘’“”]);?(?:\s+#.*)?$/;
 
@@ -38,10 +40,12 @@ export function readEnvFile(path: string): Variables {
   throw new MtError('INVALID_ARGUMENT', `${path} sets ${own}, which mt offsite start sets itself`, advice);
 }
 
+/** The comments are short, so that a mail program does not wrap them. */
 export function recoveryText(variables: Variables): string {
   return [
-    '# mini-torrent recovery file, format 1. Keep it secret, and on no computer of the team.',
-    '# To get everything back: mt offsite restore THIS_FILE DIRECTORY',
+    '# mini-torrent recovery file, format 1.',
+    '# Keep it secret, and on no computer of the team.',
+    '# To restore: mt offsite restore THIS_FILE DIRECTORY',
     '# Without mini-torrent: . ./THIS_FILE && restic snapshots',
     ...Object.entries(variables).map(([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'`),
     '',
@@ -54,11 +58,17 @@ function readVariables(path: string): Variables {
     const refuse = (what: string, advice: string): never => {
       throw new MtError('INVALID_ARGUMENT', `Line ${index + 1} of ${path} ${what}`, advice);
     };
-    const line = raw.replaceAll(/\p{Cf}/gu, '').trim();
+    const line = raw
+      .replaceAll(/\p{Cf}/gu, '')
+      .replace(MAIL_QUOTE, '')
+      .trim();
     if (SKIPPED.test(line)) continue;
     const [, typedName, typedValue] =
       (line.includes('\0') ? null : ASSIGNMENT.exec(line)) ??
-      refuse('is not of the form NAME=value', 'Save the file as plain text, with one variable on each line.');
+      refuse(
+        'is not of the form NAME=value',
+        'Save the file as plain text, with one variable on each line. Remove any other text.',
+      );
     const name = typedName!.toUpperCase();
     if (!ALLOWED.test(name))
       refuse(

@@ -28,6 +28,8 @@ export interface GroupCoverage {
   readonly files: number;
   readonly size: number;
   readonly missing: number;
+  /** Current files that neither the copy nor any computer has. */
+  readonly lost: number;
   readonly reason: 'no_folder' | 'not_here' | 'changing' | null;
 }
 

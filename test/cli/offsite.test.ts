@@ -47,6 +47,13 @@ test('a recovery file survives every encoding and line end', () => {
   assert.equal(outsideCredentials(variables), ['the SSH key for that server']);
 });
 
+test('a recovery file survives the wrapping and quoting of a mail program', () => {
+  const variables = { RESTIC_REPOSITORY: 'sftp:nas:lab', RESTIC_PASSWORD: 'f'.repeat(48) };
+  const wrapped = recoveryText(variables).replaceAll(/^(?=.{73})(.{1,72}) /gm, '$1 \n');
+  for (const quote of ['', '> ', '> > '])
+    assert.equal(readRecoveryFile(saved(wrapped.replaceAll(/^/gm, quote))), variables);
+});
+
 test('variables are read as shells and editors write them', () => {
   const forms = [
     'N=V',
@@ -115,6 +122,7 @@ function copyAt(hour: number, groups = 'A', series = 'own', key = 'key'): Copy {
     number: Number.parseInt(letter, 36),
     snapshot: `${letter}${hour}`,
     complete: letter < 'a',
+    lost: 0,
   }));
   return {
     id: String(hour),
@@ -162,6 +170,18 @@ test("forget reaches the lost server's copies, and neither another team's nor th
   ];
   assert.is(idsOf(copiesBefore(copies, 'own', 9 * HOUR_MS)), '4 2');
   assert.is(idsOf(copiesBefore(copies, 'own', 4 * HOUR_MS)), '2');
+});
+
+test('the last copy from before each loss stays until the lost files are restored or removed', () => {
+  const losing = (lost: number, copy: Copy): Copy => ({ ...copy, folders: [{ ...copy.folders[0]!, lost }] });
+  const copies = [
+    ...[losing(9, copyAt(99)), losing(9, copyAt(6))],
+    ...[losing(1, copyAt(5, 'a')), losing(1, copyAt(4)), losing(1, copyAt(3))],
+    ...[copyAt(2), copyAt(1)],
+  ];
+  assert.is(idsOf(expiredCopies(copies, 1)), '6 3 1');
+  assert.is(idsOf(copiesBefore(copies, 'own', 999 * HOUR_MS)), '6 3 1');
+  assert.equal(expiredCopies([copyAt(999), ...copies], 1), copies);
 });
 
 test('a snapshot stays while any copy names it', () => {

@@ -42,6 +42,7 @@ testOrSkip(
         await joinedWeeklyRun(site);
         await missingFolder(site);
         await damage(site);
+        await replacedDisk(site);
       }),
     ),
 );
@@ -155,6 +156,25 @@ async function damage(site: Site): Promise<void> {
   assert.is((await server.ok('offsite', 'check')).all, true);
   const { state, damaged } = await answerOf(server, 0, 'offsite', 'stop');
   assert.equal([state, damaged], ['off', false]);
+}
+
+/** The server had the only copy of the files, and goes on with an empty folder. */
+async function replacedDisk(site: Site): Promise<void> {
+  const { server } = site;
+  const content = contentOf(server.path('Team'));
+  renameSync(server.path('Team'), server.path('dead'));
+  await server.ok('sync', 'lab', 'Next');
+  writeFiles(server.path('Next'), { 'after.txt': 'after' });
+  await until('the files are lost', async () => /3 files .* no copy/.test((await server.mt('sync', 'lab')).stdout));
+  await until('the new file is published', async () => (await server.text('list_files', 'lab')).includes('after.txt'));
+  await site.start(site.path(REPOSITORY));
+  safety.match((await answerOf(server, 0, 'offsite')).problem!, '3 files of lab can be found on no computer');
+  const restore = ['offsite', 'restore', site.recoveryFile, '--files-only'];
+  safety.is((await answerOf<Restored>(server, 9, ...restore, 'newest')).missing, 3);
+  await server.ok('offsite', 'forget', '--before', 'now', '--yes');
+  const { copies } = await server.ok<{ copies: { copy_id: string }[] }>('offsite', 'list');
+  await server.mt(...restore, 'earlier', '--copy', copies.at(-1)!.copy_id);
+  safety.equal(contentOf(server.path('earlier/lab')), content);
 }
 
 test.run();
