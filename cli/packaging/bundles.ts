@@ -76,9 +76,14 @@ export async function bundlePrograms(): Promise<Map<string, Buffer>> {
 }
 
 /** Wraps the text as Node wraps a module. One byte per character, so that V8 can read it in place. */
-function asFunction(text: Buffer): Buffer {
+export function asFunction(text: Buffer): Buffer {
   const body = text.toString().replace(/\n\/\/# sourceMappingURL=.*\n?$/, '');
-  return Buffer.from(`(function(exports,require,module,__filename,__dirname){${body}\n})`, 'ascii');
+  // esbuild leaves regular expressions and tagged templates unescaped, and Buffer.from would keep only each character's low byte.
+  const escaped = body.replaceAll(
+    /[\u0100-\uffff]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  return Buffer.from(`(function(exports,require,module,__filename,__dirname){${escaped}\n})`, 'latin1');
 }
 
 /** Builds V8's code cache, for a faster start. It is valid only for this system and processor. */
