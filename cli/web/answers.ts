@@ -4,6 +4,8 @@ export interface Computer {
   readonly home: string;
   /** Where downloads go unless another place is chosen. */
   readonly downloads: string;
+  /** A daemon has run here, so one that does not answer has stopped. */
+  readonly is_set_up: boolean;
 }
 
 export interface FolderEntry {

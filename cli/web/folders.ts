@@ -1,9 +1,9 @@
 // Folders of this computer, for choosing a file to share or a place for a download. The server runs as the user, and sees what the user sees.
-import type { Dirent } from 'node:fs';
+import { type Dirent, existsSync } from 'node:fs';
 import { lstat, mkdir, opendir, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { downloadsDir, homeDir } from '../../codec/system/places.ts';
+import { defaultPeerDir, downloadsDir, homeDir } from '../../codec/system/places.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { VERSION } from '../client/version.ts';
 import type { Computer, Folder, FolderEntry, FolderSize } from './answers.ts';
@@ -14,10 +14,12 @@ const ENTRIES_MAX = 2_000;
 const COUNTED_MAX = 100_000;
 
 /** Creates the download directory if it is missing. A download would otherwise become a file of that name. */
-export async function aboutComputer(env: NodeJS.ProcessEnv): Promise<Computer> {
+export async function aboutComputer(env: NodeJS.ProcessEnv, socket: string): Promise<Computer> {
   const downloads = downloadsDir(env);
   await mkdir(downloads, { recursive: true }).catch(() => {});
-  return { version: VERSION, home: homeDir(env), downloads };
+  // A killed daemon leaves its socket, wherever its data is.
+  const is_set_up = [defaultPeerDir(env), socket].some(existsSync);
+  return { version: VERSION, home: homeDir(env), downloads, is_set_up };
 }
 
 /**

@@ -41,7 +41,8 @@ const BODY_BYTES_MAX = 256 * 1024;
 const startSchema = v.strictObject({ code: v.optional(v.string()) });
 
 const ROUTES: Readonly<Record<string, Route>> = {
-  'GET /computer': async (_, response) => finish(response, await aboutComputer(process.env)),
+  'GET /computer': async (_, response, { daemon }) =>
+    finish(response, await aboutComputer(process.env, daemon.socketPath)),
   'GET /folder': async (request, response) => finish(response, await listFolder(queryOf(request, 'path'))),
   'GET /size': async (request, response, { signal }) =>
     finish(response, await measureFolder(queryOf(request, 'path'), signal)),

@@ -109,6 +109,9 @@ testOrSkip(
 
           await dora.program.kill();
           await page.getByText('mini-torrent is not running').waitFor();
+          await page.reload(); // as when the status icon opens the page
+          await page.getByText('mini-torrent is not running').waitFor();
+          assert.is(await page.getByLabel('Invitation code').count(), 0);
           await page.getByRole('button', { name: 'Start' }).click();
           await page.getByText('mini-torrent is not running').waitFor({ state: 'hidden' });
           await page.getByText('Waiting for ann').waitFor();

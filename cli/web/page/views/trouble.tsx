@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';
 import { adviceOf } from '../api/words.ts';
-import { isServerDown, refreshDaemon, status, trouble } from '../state/store.ts';
+import { computer, isServerDown, refreshDaemon, status, trouble } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
@@ -26,8 +26,8 @@ const REFUSALS: Readonly<Record<string, Outage>> = {
 export function TroubleBar() {
   const why = trouble.value;
   if (why?.code === 'DAEMON_UNREACHABLE') {
-    // If no daemon has answered yet, this may be a new installation, which the welcome takes care of.
-    return status.value === null ? null : <StoppedDaemon />;
+    // A new installation has no daemon yet, and gets the welcome.
+    return status.value === null && !computer.value?.is_set_up ? null : <StoppedDaemon />;
   }
   if (why) return <Bar title={why.message} text={adviceOf(why)} />;
   if (!isServerDown.value) {

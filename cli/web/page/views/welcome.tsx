@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { AnswerError, ask, request } from '../api/server.ts';
 import { FirstRunStep, firstRun, logInAndSetUp } from '../folder/first-run.tsx';
 import { JoinForm, UserFields } from '../people/join.tsx';
-import { refreshDaemon, status, userId } from '../state/store.ts';
+import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { requireNewPassword } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
@@ -14,9 +14,9 @@ const TITLES: Record<Way, string> = { join: 'Join a group', login: 'Log in', cre
 
 export function Welcome() {
   // Without a daemon only a code helps: it tells where the trackers are.
-  const [{ way, note }, setChoice] = useState<{ way: Way; note?: string }>({
-    way: status.value === null ? 'join' : 'login',
-  });
+  const [firstWay] = useState<Way>(status.value === null ? 'join' : 'login');
+  const [choice, setChoice] = useState<{ way: Way; note?: string } | null>(null);
+  const way = choice?.way ?? (computer.value?.is_set_up ? 'login' : firstWay);
   const setWay = (chosen: Way) => setChoice({ way: chosen });
   const start = async () => {
     if (await attempt(() => request('POST', '/start'))) setWay('login');
@@ -31,11 +31,21 @@ export function Welcome() {
     );
   }
   const hasDaemon = status.value !== null;
+  // The banner offers to start the daemon, which is probably still logged in.
+  if (!hasDaemon && way !== 'join') {
+    return (
+      <section class="welcome">
+        <img src="/icon.svg" alt="" width="56" height="56" />
+        <h1>mini-torrent</h1>
+        <WayButton text="I have an invitation code" onClick={() => setWay('join')} />
+      </section>
+    );
+  }
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>{TITLES[way]}</h1>
-      {note && <p>{note}</p>}
+      {choice?.note && <p>{choice.note}</p>}
       {way === 'join' ? (
         <JoinForm onLoginNeeded={(why) => setChoice({ way: 'login', note: why })} />
       ) : (
