@@ -181,6 +181,19 @@ atPage('free up space, keep on this computer, sizes and copies, the gateway', NO
   await inspect(page, 'gateway');
 });
 
+atPage('the warning about a single copy ends when the file arrives', {}, async ({ page, b }) => {
+  await click(page, 'Pause');
+  await page.getByText(': paused').waitFor();
+  b.write({ 'new.txt': 'new' });
+  await b.ok('wait');
+  // Turns off the slow polls, one of which would end the warning later.
+  await page.addInitScript('{ const set = setTimeout; setTimeout = (run, ms) => (ms >= 5000 ? 0 : set(run, ms)); }');
+  await page.reload();
+  await page.getByText('only one copy').waitFor();
+  await click(page, 'Resume');
+  await page.getByText('only one copy').waitFor({ state: 'detached' });
+});
+
 const MANY = Object.fromEntries(Array.from({ length: 120 }, (_, index) => [`data/${index}.txt`, `${index}`]));
 
 atPage(

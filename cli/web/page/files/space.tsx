@@ -1,4 +1,5 @@
 // What this computer keeps of a group, and how many copies its files have.
+import { useEffect } from 'preact/hooks';
 import type { EntryRow } from '../../../../codec/control/browse-api.ts';
 import { copyWarnings } from '../../../render/copies.ts';
 import { freedText } from '../../../render/freed.ts';
@@ -78,9 +79,13 @@ export function Copies({ entry: { file, totals } }: { entry: EntryRow }) {
   return <span class="badge">{file ? text : `has files with ${text}`}</span>;
 }
 
-export function CopyWarning({ groupId }: { groupId: string }) {
-  const { answer, problem } = useAnswer('count_copies', { group_id: groupId }, COPIES_MS);
+/** @param progress changes when a computer has caught up. A warning is then checked at once, without waiting for the next poll. */
+export function CopyWarning({ groupId, progress }: { groupId: string; progress: string }) {
+  const { answer, problem, refresh } = useAnswer('count_copies', { group_id: groupId }, COPIES_MS);
   const warnings = problem ? [] : copyWarnings(answer);
+  useEffect(() => {
+    if (warnings.length > 0) void refresh();
+  }, [progress]);
   if (warnings.length === 0) return null;
   return (
     <div class="status-line team-folder copy-warning">

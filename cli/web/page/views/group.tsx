@@ -37,6 +37,7 @@ export function GroupView({ groupId }: { groupId: string }) {
     [answer, hasNone, isServerDown.value],
   );
   const isStopped = troubles[0]?.severity === 'stopped';
+  const progress = `${answer?.status} ${answer?.devices.filter(({ up_to_date }) => up_to_date).length}`;
   const statusLine = folder && (
     <StatusLine folder={folder} troubles={troubles} isStale={problem !== null} onChanged={refresh} />
   );
@@ -73,7 +74,7 @@ export function GroupView({ groupId }: { groupId: string }) {
           <TroubleList folder={answer!} troubles={troubles} onChanged={refresh} />
         </div>
       )}
-      {!isStopped && <CopyWarning groupId={groupId} />}
+      {!isStopped && <CopyWarning groupId={groupId} progress={progress} />}
       <nav class="tabs" aria-label={`Views of ${groupId}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
