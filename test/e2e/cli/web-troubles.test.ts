@@ -69,6 +69,7 @@ const run = inWorld(async (world) => {
     await saysOnce(page, 'The folder cannot be found');
     await isAccessible(page);
     await click(page, 'Locate folder');
+    safety.ok(await page.getByRole('button', { name: 'Use this folder' }).isDisabled(), 'the home is not offered');
     await click(page, 'Private');
     await page.getByRole('button', { name: /^salaries/ }).waitFor();
     await click(page, 'Use this folder');

@@ -3,6 +3,7 @@ import type { FolderRow } from '../../../../codec/control/folder-api.ts';
 import { firstSyncWarnings } from '../../../render/first-sync.ts';
 import { ask } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
+import { computer } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { Chooser } from '../widgets/chooser.tsx';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
@@ -35,7 +36,7 @@ export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
             <p>It was {shortPath(folder.path)}. Open it in its new place.</p>
             <Chooser start="" onFile={null}>
               {({ path }) => (
-                <button type="button" onClick={() => continueIn(path)}>
+                <button type="button" disabled={path === computer.value?.home} onClick={() => continueIn(path)}>
                   Use this folder
                 </button>
               )}
