@@ -1,7 +1,7 @@
 // `mt desktop install` and `uninstall`. Until the old daemon has stopped, a failure puts the old program back. Afterwards nothing does,
 // because the new daemon may have converted its data.
-import { existsSync, rmdirSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { isNewerVersion } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
@@ -74,7 +74,10 @@ export async function installAndOpen(context: Context): Promise<Installed> {
     if (isServer && copy === null) return null;
     throw error;
   });
-  if (installed) await open(program);
+  if (installed) {
+    await restoreLoginEntry(program, context);
+    await open(program);
+  }
   return installed ?? { path: program.at(-1)!, version: VERSION, replaced: null };
 }
 
@@ -88,6 +91,7 @@ export async function uninstall(context: Context): Promise<{ removed: string[]; 
   const hasCopy = existsSync(program);
   const entry = loginEntryName(context.socket);
   const removed = hasAutostart(entry, env) ? [autostartPlace(entry, env)] : [];
+  if (removed.length > 0) orNull(() => writeFileSync(removedEntryMarker(context.socket), ''));
   const atLogin = stopAtLogin(context.socket);
   if (hasAutostart(PACKAGED_UNIT, env)) context.warn(atLogin);
   if (hasCopy && layout.copy && removeAutostart(SERVER_ENTRY, env)) removed.push(autostartPlace(SERVER_ENTRY, env));
@@ -101,6 +105,23 @@ export async function uninstall(context: Context): Promise<{ removed: string[]; 
   orNull(() => rmdirSync(programDir(env)));
   const kept = new Set([stateDir(env), configDir(env), ...(layout.copy ? [] : [layout.path])]);
   return { removed: hasCopy ? [...removed, program] : removed, kept: [...kept].filter(existsSync) };
+}
+
+/** A reinstalled program is still logged in and skips the set-up. Without the entry, it would stop syncing at the next restart. */
+async function restoreLoginEntry(program: readonly string[], { socket, warn }: Context): Promise<void> {
+  const marker = removedEntryMarker(socket);
+  if (!existsSync(marker)) return;
+  try {
+    await runProgram(program, ['daemon', 'start', '--at-login', '--socket', socket]);
+    rmSync(marker, { force: true });
+  } catch (error) {
+    warn(`It does not start at login. ${toMtError(error).message}.`);
+  }
+}
+
+/** An empty file that records that `uninstall` has removed the login entry. */
+function removedEntryMarker(socket: string): string {
+  return join(stateDir(process.env), `${loginEntryName(socket)}.was-at-login`);
 }
 
 function refuseDowngrade(versions: readonly (string | null | undefined)[]): void {

@@ -114,6 +114,8 @@ export async function installOverLastRelease(world: World): Promise<void> {
     assert.is(execFileSync('find', ['.local', '.config', '!', '-type', 'd'], { cwd: home, encoding: 'utf8' }), '');
     assert.is((await ok(download, 'desktop', 'status')).state, 'stopped');
     safety.is(read(file), 'two');
+    assert.is(await click(download), 0);
+    assert.ok(existsSync(removed.find((path: string) => path.endsWith('.service'))), 'it starts at login again');
     await ok(download, 'daemon', 'start', '--no-web');
     safety.is((await ok(download, 'whoami')).user_id, 'bob');
     await ok(download, 'logout');
