@@ -73,8 +73,10 @@ export class Monitor {
       });
       const observation = await observe(this.#ask).catch(nullOn('INTERRUPTED'));
       if (observation === null || this.#closed.signal.aborted) return;
-      this.#show(observation);
-      for (const text of await notices.after(observation)) this.#icon.notify(text);
+      const isSetUp = await notices.isSetUp(observation);
+      // A newcomer's icon says that there is no folder yet.
+      this.#show(isSetUp ? observation : []);
+      if (isSetUp) for (const text of await notices.after(observation)) this.#icon.notify(text);
       if (observation === 'not_running') void this.#restartIfCrashed().catch(() => {});
       else this.#hasSeenDaemon = true;
       if (foldersOf(observation).some(({ status }) => status !== 'offline')) void this.#refreshUpdate();

@@ -40,9 +40,8 @@ export class Notices {
     this.#standstills = new Standstills(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
   }
 
+  /** Call it only once this computer is set up. */
   async after(observation: Observation): Promise<string[]> {
-    this.#hasSeenLogin ||= typeof observation !== 'string';
-    if (!this.#hasSeenLogin && !(await this.#isSetUp(observation))) return [];
     const due = this.#standstills.update(observation, Date.now());
     this.#store();
     if (typeof observation === 'string') return due;
@@ -50,7 +49,9 @@ export class Notices {
   }
 
   /** A newcomer on the welcome page has no daemon or no login, and nothing has stopped. */
-  async #isSetUp(observation: Observation): Promise<boolean> {
+  async isSetUp(observation: Observation): Promise<boolean> {
+    this.#hasSeenLogin ||= typeof observation !== 'string';
+    if (this.#hasSeenLogin) return true;
     this.#isFirstRun ||= observation === 'not_running' && !existsSync(startRecordsDir(process.env));
     if (this.#isFirstRun) return false;
     if (observation !== 'logged_out') return true;
