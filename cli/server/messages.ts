@@ -59,7 +59,7 @@ export function addressChanged(formerUrl: string): string {
 }
 
 function aboutBackups({ backup }: ServerOptions): string {
-  if (backup === undefined) return 'It makes no backups without --backup DIR.';
+  if (backup === undefined) return 'For backups, use --backup DIR or mt offsite.';
   return `Backups go to ${backup}. They contain the cluster key: keep them secret.`;
 }
 

@@ -501,6 +501,7 @@ test('every command that asks the daemon has a case here', () => {
     'gateway',
     'server',
     'offsite',
+    'desktop',
     'purge',
     'wait',
     'ignore',
