@@ -64,7 +64,7 @@ function aboutBackups({ backup }: ServerOptions): string {
 }
 
 function aboutPackages({ packages }: ServerOptions, url: string): string {
-  if (packages === undefined) return 'It offers members no installer without --packages DIR.';
+  if (packages === undefined) return 'The server offers no installer without --packages DIR.';
   return `Members download the program at ${url}/get/`;
 }
 
