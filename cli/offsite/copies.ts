@@ -61,6 +61,8 @@ export interface Snapshot {
 export interface Copy extends Snapshot {
   /** The start of the cluster key's fingerprint, which a restored server shares with the lost one. */
   readonly key: string;
+  /** Greater than that of every earlier copy in the repository. It orders the copies, since a clock may have been wrong. */
+  readonly sequence: number;
   /** Unix ms of its backup. */
   readonly at: number;
   readonly complete: boolean;
@@ -93,7 +95,7 @@ export async function readCatalog(restic: Restic): Promise<Catalog> {
     copies: own
       .filter(({ tags }) => tags.includes('mt-copy'))
       .map((snapshot) => copyOf(snapshot, snapshot.tags))
-      .sort((a, b) => b.at - a.at),
+      .sort((a, b) => b.sequence - a.sequence || b.at - a.at),
     folders: own.filter(({ tags }) => tags.includes('mt-folder')),
   };
 }
@@ -111,13 +113,13 @@ export function storeFolder(
 /** Only this makes a copy exist. @param directory has BACKUP_FILE. @throws MtError */
 export async function storeCopy(
   restic: Restic,
-  { series, key }: Pick<Copy, 'series' | 'key'>,
+  { series, key, sequence }: Pick<Copy, 'series' | 'key' | 'sequence'>,
   directory: string,
   document: CopyDocument,
 ): Promise<Copy> {
   const { at, complete, groups } = document;
   const total = (field: 'files' | 'size'): number => groups.reduce((sum, group) => sum + group[field], 0);
-  const facts = { key, at, complete, files: total('files'), size: total('size') };
+  const facts = { key, sequence, at, complete, files: total('files'), size: total('size') };
   const tags = [
     'mt-copy',
     ...Object.entries(facts).map(([name, value]) => `${name}=${value}`),
@@ -189,6 +191,7 @@ function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
     id,
     series,
     key: all('key')[0] ?? '',
+    sequence: count('sequence'),
     at: count('at'),
     complete,
     files: count('files'),

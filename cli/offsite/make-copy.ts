@@ -82,7 +82,8 @@ export async function makeCopy(job: Job): Promise<Made> {
     const complete = here.length > 0 && here.every(({ reason }) => reason === null);
     const document = { format: 1, at, complete, keep: settings.keep, limit: settings.limit, groups } as const;
     const key = shortId({ id: daemon.cluster_keys?.[0] ?? series });
-    const copy = await storeCopy(job.restic, { series, key }, scratch, document);
+    const sequence = (catalog.copies[0]?.sequence ?? 0) + 1;
+    const copy = await storeCopy(job.restic, { series, key, sequence }, scratch, document);
     const problems = folders
       .filter((folder) => !hasMarker(folder))
       .map(({ group_id, path }) => `The folder ${path} is missing. Mount its disk, or see: mt sync ${group_id}`);

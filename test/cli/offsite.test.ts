@@ -128,6 +128,7 @@ function copyAt(hour: number, groups = 'A', series = 'own', key = 'key'): Copy {
     id: String(hour),
     series,
     key,
+    sequence: hour,
     at: hour * HOUR_MS,
     complete: /^[A-Z]+$/.test(groups),
     files: 0,

@@ -43,6 +43,7 @@ testOrSkip(
         await missingFolder(site);
         await damage(site);
         await replacedDisk(site);
+        await correctedClock(site);
       }),
     ),
 );
@@ -175,6 +176,17 @@ async function replacedDisk(site: Site): Promise<void> {
   const { copies } = await server.ok<{ copies: { copy_id: string }[] }>('offsite', 'list');
   await server.mt(...restore, 'earlier', '--copy', copies.at(-1)!.copy_id);
   safety.equal(contentOf(server.path('earlier/lab')), content);
+}
+
+/** One copy is dated in the future, by an `at` tag that comes before its own. */
+async function correctedClock(site: Site): Promise<void> {
+  const { server } = site;
+  const futureMs = 2 * Date.now();
+  site.before('backup\\ server*', `shift; set -- backup --tag=at=${futureMs} "$@"`);
+  for (const _ of [1, 2]) await server.mt('offsite', 'run');
+  await server.ok('offsite', 'forget', '--before', 'now', '--yes');
+  const { copies } = await server.ok<{ copies: { at: number }[] }>('offsite', 'list');
+  safety.is(copies[1]?.at, futureMs);
 }
 
 test.run();
