@@ -99,6 +99,7 @@ export async function restoreOffsite(request: RestoreRequest): Promise<Restored>
     if (!existsSync(join(progress, 'copy'))) requireUnused(directory);
     const restic = new Restic({ variables, signal, cacheDir: join(progress, 'cache') });
     const job = { ...request, restic, scratch, document: await fetchDocument(restic, copy, scratch) };
+    unmarkDeletedGroups(job);
     requireRoom(job);
     using inventory = new Inventory(scratch);
     await inventory.load(signal);
@@ -202,6 +203,14 @@ function placesOf(
     unpublished: root + UNPUBLISHED,
     fetched: join(directory, PROGRESS, `fetched-${group.folder!.snapshot}`),
   };
+}
+
+/** `rm -r DIRECTORY/*` between two attempts deletes the fetched files, but leaves the hidden record of them. */
+function unmarkDeletedGroups(job: Job): void {
+  for (const group of job.document.groups.filter(({ folder }) => folder)) {
+    const { root, unpublished, fetched } = placesOf(job, group);
+    if (!existsSync(root) && !existsSync(unpublished)) rmSync(fetched, { force: true });
+  }
 }
 
 /** It first deletes what an interrupted fetch has left, which restic 0.14 cannot continue. */

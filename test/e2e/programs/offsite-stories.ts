@@ -131,12 +131,15 @@ async function renameDuringCopy(site: Site, bob: Computer): Promise<void> {
   await site.expectRestorable(contentOf(bob.path('Team')));
 }
 
-/** The first attempt is killed. It then types the steps that are commands. */
+/** Two attempts are killed, and the first one's files are deleted. It then types the steps that are commands. */
 async function restoreServer(site: Site): Promise<Computer> {
   const next = site.computer();
   writeFileSync(next.path('saved.txt'), asPowerShell(readFileSync(site.recoveryFile, 'utf8')));
   const words = ['offsite', 'restore', 'saved.txt', 'back'];
   await next.fails('DESTINATION_EXISTS', 'offsite', 'restore', 'saved.txt', '.');
+  site.before('restore*vault.unpublished*', 'kill -9 $PPID; exit');
+  assert.is.not((await next.mt(...words)).code, 0);
+  for (const name of ['back/lab', 'back/lab.unpublished']) rmSync(next.path(name), { recursive: true });
   site.before('restore*unpublished*', '"$real" "$@"; kill -9 $PPID; exit');
   assert.is.not((await next.mt(...words)).code, 0);
   const { missing, set_aside, steps } = await next.ok<Restored>(...words);
