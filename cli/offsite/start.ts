@@ -55,6 +55,14 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   });
   const restic = new Restic({ variables, signal });
   const created = (await restic.probe().catch(nullOn('PATH_NOT_FOUND'))) === null;
+  // A new repository on the empty mount point would put every later copy on the server's own disk.
+  if (created && same?.started_at && isAbsolute(address)) {
+    throw new MtError(
+      'PATH_NOT_FOUND',
+      `The repository at ${address} is gone`,
+      'Mount its disk. To create a new repository there, first run: mt offsite stop',
+    );
+  }
   if (!isDeepStrictEqual(variables, adopted)) writeRecoveryFile(recoveryFile, variables);
   if (created) await restic.run(['init']);
   const settings = {

@@ -77,6 +77,7 @@ async function absentAndFullBucket(site: Site): Promise<void> {
   const [content, pings] = [contentOf(server.path('Team')), pingCount(site)];
   renameSync(site.path(REPOSITORY), site.path('bucket/away'));
   await server.fails('PATH_NOT_FOUND', 'offsite', 'run');
+  await server.fails('PATH_NOT_FOUND', 'offsite', 'start', site.path(REPOSITORY), '--recovery', site.recoveryFile);
   safety.not.ok(existsSync(site.path(REPOSITORY)));
   renameSync(site.path('bucket/away'), site.path(REPOSITORY));
 
