@@ -38,7 +38,7 @@ const PHRASES: readonly (readonly [technical: RegExp, plain: string])[] = [
   [/\b[Tt]he (running )?daemon\b(?!\.\w)/g, 'mini-torrent'],
   [/\bThe peer (?=at |does |ended |went |was )/g, 'The other computer '],
   [/\b(a|only|\d+) peer(s?)(?= that | online | sent |$)/g, '$1 computer$2'],
-  [/(?<!\/)\b(a|[Tt]he|your|its|this|that|same|another|empty|removed) directory\b(?!\.\w|\/)/g, '$1 folder'],
+  [/(^|[^/\w])(a|[Tt]he|your|its|this|that|same|another|empty|removed) directory\b(?!\.\w|\/)/g, '$1$2 folder'],
   [/\b(its|their|list|files,|separate) directories\b/g, '$1 folders'],
   [/is not valid UTF-8/, 'has characters that other computers cannot read'],
   [/differs only in Unicode normalisation/, 'looks exactly the same'],
