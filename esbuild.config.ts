@@ -37,7 +37,7 @@ const COMMAND_LINE: BuildOptions = {
     { name: 'builtins-when-needed', setup: builtinsWhenNeeded },
     { name: 'ascii-only', setup: asciiOnly },
   ],
-  // cli/command-table.ts finds the commands by these names; the bundle has no folder to read.
+  // cli/help/command-table.ts finds the commands by these names; the bundle has no folder to read.
   define: {
     COMMAND_FILES: JSON.stringify(readdirSync(join(import.meta.dirname, 'cli/commands'))),
     'import.meta.dirname': '__dirname',
@@ -132,7 +132,7 @@ for (const folder of chosen) {
   replaceFiles(outdir, files);
 }
 
-if (chosen.includes('cli')) await buildPage(join(root, 'cli', 'web', 'page'), join(root, 'dist', 'web'));
+if (chosen.includes('cli')) await buildPage(join(root, 'cli', 'page'), join(root, 'dist', 'web'));
 
 /** Both servers serve every file of `outdir`, and let browsers keep those in assets/ (codec/http/page-files.ts). */
 async function buildPage(page: string, outdir: string): Promise<void> {

@@ -1,7 +1,7 @@
 // `mt`: wires the words, signals and broken pipes to the runner. Does nothing else.
 
 import { EXIT_OF } from '../codec/errors.ts';
-import { isOutOfSpace } from '../codec/system/errno.ts';
+import { isOutOfSpace } from '../codec/system/base/errno.ts';
 import { runWords } from './run.ts';
 
 // For a caller that runs many commands with one loaded bundle, as the tests do.

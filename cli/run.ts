@@ -4,15 +4,15 @@
 import { CLIError } from '@oclif/core/errors';
 import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
 import { VERSION } from './client/version.ts';
-import { commandNamed, loadCommand } from './command-table.ts';
+import { commandNamed, loadCommand } from './help/command-table.ts';
+import type { Line } from './help/near-names.ts';
+import { oclifConfig } from './help/oclif-config.ts';
+import { unknownCommand } from './help/unknown-command.ts';
+import { usageError } from './help/usage-error.ts';
 import { hasFlag } from './input/arguments.ts';
-import type { Line } from './near-names.ts';
-import { oclifConfig } from './oclif-config.ts';
 import { escapeForTerminal } from './render/escape.ts';
 import { withSlashes } from './render/paths.ts';
 import { print } from './render/screen.ts';
-import { unknownCommand } from './unknown-command.ts';
-import { usageError } from './usage-error.ts';
 
 const HELP_FLAGS = ['--help', '-h'];
 
@@ -37,7 +37,7 @@ export async function runWords(
 async function dispatch(words: readonly string[], signal: AbortSignal): Promise<number> {
   const [first, ...rest] = words;
   if (first === undefined || first === 'help' || HELP_FLAGS.includes(first)) {
-    const { printHelp } = await import('./help.ts');
+    const { printHelp } = await import('./help/help.ts');
     await printHelp(first === undefined ? undefined : rest.find((word) => !word.startsWith('-')));
     return 0;
   }
@@ -48,7 +48,7 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
   const name = commandNamed(first);
   if (!name) throw unknownCommand(first);
   if (HELP_FLAGS.some((flag) => hasFlag(rest, flag))) {
-    const { printHelp } = await import('./help.ts');
+    const { printHelp } = await import('./help/help.ts');
     await printHelp(name);
     return 0;
   }
@@ -68,8 +68,8 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
 
 async function withNearName(error: MtError, line: Line, socket: string): Promise<MtError> {
   const [near, { daemonLists, daemonFolders }] = await Promise.all([
-    import('./near-names.ts'),
-    import('./daemon-lists.ts'),
+    import('./help/near-names.ts'),
+    import('./help/daemon-lists.ts'),
   ]);
   return near.withNearName(
     error,

@@ -9,8 +9,8 @@ import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/serv
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { IS_SUPERVISED, tellSupervisor } from '../codec/service/supervised.ts';
-import { isForeground } from '../codec/system/processes.ts';
-import { onReloadSignal } from '../codec/system/signals.ts';
+import { isForeground } from '../codec/system/process/processes.ts';
+import { onReloadSignal } from '../codec/system/process/signals.ts';
 import { SUBCOMMANDS } from './admin/table.ts';
 import { monitorTracker } from './metrics.ts';
 import { parseTrackerArguments, type TrackerArguments } from './process/arguments.ts';

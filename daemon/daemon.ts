@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../codec/auth/identity.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
-import { serverSecrets } from '../codec/system/key-backups.ts';
+import { serverSecrets } from '../codec/system/files/key-backups.ts';
 import packageJson from '../package.json' with { type: 'json' };
 import type { ControlContext } from './control/context.ts';
 import { ControlServer } from './control/server.ts';

@@ -5,8 +5,8 @@ import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/serv
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { tellSupervisor } from '../codec/service/supervised.ts';
-import { onReloadSignal } from '../codec/system/signals.ts';
-import { enterDirectory } from '../codec/system/working-directory.ts';
+import { onReloadSignal } from '../codec/system/process/signals.ts';
+import { enterDirectory } from '../codec/system/process/working-directory.ts';
 import { monitorDaemon } from './control/metrics.ts';
 import { limitsAtStart } from './control/transfers.ts';
 import { type RunningDaemon, startDaemon, VERSION } from './daemon.ts';

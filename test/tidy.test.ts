@@ -14,6 +14,7 @@ const ROOT = join(import.meta.dirname, '..');
  */
 const LAYERS: Record<string, string> = {
   codec: '. text wire content auth tracker peer cluster control http bin system service',
+  'codec/system': 'base files process network desktop packages',
   cluster: 'raft state store node relay process admin . bin',
   'cluster/state': 'base log storage model access tree queries rules .',
   'cluster/state/rules': 'accounts files gateway groups cluster',
@@ -27,12 +28,12 @@ const LAYERS: Record<string, string> = {
   'daemon/folder': 'core ports rules disk engine locks service scrub',
   'daemon/folder/engine': 'store base private workspace bundles scan archive apply round commands keeper .',
   'daemon/gateway': 'peers process acme access spool http dav .',
-  cli: 'bin render client server offsite input common read doctor . shell web desktop commands man packaging',
-  'cli/desktop': 'icon . install',
+  cli: 'bin render client server input common read doctor help . shell desktop page commands man packaging',
+  'cli/desktop': 'icon address . web install',
   'cli/packaging': 'inside .',
-  'cli/web': '. page',
-  'cli/web/page': 'api widgets viewer state transfers files folder people views gateway .',
-  'cli/web/page/viewer': 'formats frame .',
+  'cli/server': '. offsite',
+  'cli/page': 'api widgets viewer state transfers files folder people views gateway .',
+  'cli/page/viewer': 'formats frame .',
 };
 
 const PURE = ['cluster/raft/', 'cluster/state/', 'daemon/pieces/', 'daemon/folder/core/'];

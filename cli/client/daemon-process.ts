@@ -7,8 +7,8 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../../codec/errors.ts';
-import { ownProgram } from '../../codec/system/own-files.ts';
-import { isRunning } from '../../codec/system/processes.ts';
+import { ownProgram } from '../../codec/system/base/own-files.ts';
+import { isRunning } from '../../codec/system/process/processes.ts';
 import { WARNING_PREFIX } from '../../codec/text/warning.ts';
 
 const POLL_MS = 20;

@@ -3,11 +3,11 @@
 import { constants, existsSync, fstatSync, lstatSync, type Stats } from 'node:fs';
 import { connect, type OnReadOpts, type Socket } from 'node:net';
 import { basename, dirname } from 'node:path';
-import { openDescriptor } from '../../codec/system/descriptor.ts';
-import { AS_PLACE, rootOf } from '../../codec/system/open-files.ts';
-import { HAS_PIPES, type Pipe, readPipe } from '../../codec/system/pipes.ts';
-import { lastingSocket, runtimeSocket } from '../../codec/system/places.ts';
-import { ownUid } from '../../codec/system/users.ts';
+import { openDescriptor } from '../../codec/system/base/descriptor.ts';
+import { lastingSocket, runtimeSocket } from '../../codec/system/base/places.ts';
+import { ownUid } from '../../codec/system/base/users.ts';
+import { AS_PLACE, rootOf } from '../../codec/system/files/open-files.ts';
+import { HAS_PIPES, type Pipe, readPipe } from '../../codec/system/network/pipes.ts';
 
 const STICKY = 0o1000;
 const OTHERS_WRITE = constants.S_IWGRP | constants.S_IWOTH;

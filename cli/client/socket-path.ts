@@ -1,8 +1,8 @@
 // Finds the path of the daemon's socket for a command.
-import { defaultSocket, requireSocketPath } from '../../codec/system/places.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { defaultSocket, requireSocketPath } from '../../codec/system/base/places.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 
-/** --socket, else where the daemon puts it (codec/system/places.ts). @throws MtError USAGE when the path is too long for a socket */
+/** --socket, else where the daemon puts it (codec/system/base/places.ts). @throws MtError USAGE when the path is too long for a socket */
 export function socketPath(flag: string | undefined, env: NodeJS.ProcessEnv): string {
   return requireSocketPath(resolveTypedPath(flag || defaultSocket(env), env));
 }

@@ -25,9 +25,9 @@ export default class Completion extends BaseCommand {
     const { args, flags } = await this.parseLine(Completion);
     if (args.shell === 'candidates' || args.shell === 'bash-line') {
       const [{ candidatesFor }, { bashReplies }, { daemonLists }] = await Promise.all([
-        import('../candidates.ts'),
+        import('../help/candidates.ts'),
         import('../shell/bash-replies.ts'),
-        import('../daemon-lists.ts'),
+        import('../help/daemon-lists.ts'),
       ]);
       const words = args.words ?? [];
       const lists = daemonLists(socketPath(flags.socket, process.env));

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError, nullOn, toMtError } from '../../codec/errors.ts';
-import { isInLoginUnit } from '../../codec/system/session.ts';
+import { isInLoginUnit } from '../../codec/system/desktop/session.ts';
 import { ControlClient } from '../client/control-client.ts';
 import { endOldDaemon, startDaemon } from '../client/daemon-process.ts';
 import { socketPath } from '../client/socket-path.ts';
@@ -135,7 +135,7 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
 
   /** @param wanted undefined keeps the last choice. @returns the page's address, or null if none is wanted. */
   async #startPage(socket: string, wanted: boolean | undefined): Promise<string | null> {
-    const { decline, readKept, startWithDaemon } = await import('../web/always.ts');
+    const { decline, readKept, startWithDaemon } = await import('../desktop/address/always.ts');
     if (wanted ?? readKept(socket)?.withDaemon) return startWithDaemon(socket);
     if (wanted === false) {
       await this.#endPage(socket);
@@ -145,7 +145,7 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
   }
 
   async #endPage(socket: string): Promise<void> {
-    const { endPage, readKept } = await import('../web/always.ts');
+    const { endPage, readKept } = await import('../desktop/address/always.ts');
     const kept = readKept(socket);
     if (kept?.withDaemon) await endPage(kept);
   }

@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import type { ControlApi, DownloadRow } from '../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { fileArgument } from '../../codec/system/shell-word.ts';
+import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import type { Params } from '../../codec/wire/rpc.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';

@@ -4,7 +4,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import { TEAMS_SINCE } from '../../codec/limits.ts';
-import { fileArgument } from '../../codec/system/shell-word.ts';
+import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import { HISTORY_START } from '../../codec/tracker/file-reads.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';

@@ -4,7 +4,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { withoutMark } from '../../codec/text/typed-text.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
 import { outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';

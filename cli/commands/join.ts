@@ -9,7 +9,7 @@ import {
 } from '../../codec/auth/invitation.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { idSchema, requireId, similarUserExists } from '../../codec/ids.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';

@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import type { FileTree } from '../../codec/content/file-tree.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
-import { WEBDAV_CLIENT as client, type Mount as Drive } from '../../codec/system/webdav-client.ts';
+import { WEBDAV_CLIENT as client, type Mount as Drive } from '../../codec/system/desktop/webdav-client.ts';
 import { DaemonClient } from '../client/daemon-client.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { groupArg } from '../input/arguments.ts';

@@ -1,5 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
-import { fileArgument } from '../../codec/system/shell-word.ts';
+import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';

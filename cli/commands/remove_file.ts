@@ -1,6 +1,6 @@
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { fileArgument } from '../../codec/system/shell-word.ts';
+import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';

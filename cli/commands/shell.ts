@@ -20,7 +20,7 @@ A q at the end of a line only ends it, unless the command needs it as an argumen
     for (const name of ['json', 'quiet', 'no-input'] as const) if (flags[name]) inherited.push([`--${name}`]);
     const [{ runShell }, { daemonLists }] = await Promise.all([
       import('../shell/prompt.ts'),
-      import('../daemon-lists.ts'),
+      import('../help/daemon-lists.ts'),
     ]);
     if (process.stdin.isTTY && !flags.quiet) await this.#greet();
     const lists = daemonLists(socketPath(flags.socket, process.env));

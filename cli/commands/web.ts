@@ -2,17 +2,17 @@ import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { openBrowser } from '../../codec/system/desktop.ts';
-import { IS_SINGLE } from '../../codec/system/own-files.ts';
-import { stateDir } from '../../codec/system/places.ts';
-import { makePrivateDirectory } from '../../codec/system/private.ts';
-import { enterDirectory } from '../../codec/system/working-directory.ts';
+import { IS_SINGLE } from '../../codec/system/base/own-files.ts';
+import { stateDir } from '../../codec/system/base/places.ts';
+import { openBrowser } from '../../codec/system/desktop/desktop.ts';
+import { makePrivateDirectory } from '../../codec/system/files/private.ts';
+import { enterDirectory } from '../../codec/system/process/working-directory.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
+import type { KeptPage } from '../desktop/address/always.ts';
 import type { Monitor } from '../desktop/monitor.ts';
-import type { KeptPage } from '../web/always.ts';
-import type { RunningPage } from '../web/server.ts';
+import type { RunningPage } from '../desktop/web/server.ts';
 
 export default class Web extends BaseCommand {
   static override description = `Opens a page for your groups, files and members in the browser.
@@ -41,8 +41,8 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Web);
     if (flags.desktop) return await this.#launch(flags.open);
-    const { isOpen, pageFile, readKept } = await import('../web/always.ts');
-    const { withStartLock } = await import('../web/start-lock.ts');
+    const { isOpen, pageFile, readKept } = await import('../desktop/address/always.ts');
+    const { withStartLock } = await import('../desktop/address/start-lock.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const ended = new AbortController();
     const findOrStart = async (): Promise<KeptPage | RunningPage> => {
@@ -68,7 +68,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
 
   /** What the menu entry and a double-click run. */
   async #launch(inBrowser: boolean): Promise<void> {
-    const { launchUrlOf, readKept, startWithDaemon } = await import('../web/always.ts');
+    const { launchUrlOf, readKept, startWithDaemon } = await import('../desktop/address/always.ts');
     const { startDaemon } = await import('../client/daemon-process.ts');
     const socket = socketPath(this.globals.socket, process.env);
     // It may be running already, or not be set up yet. The page shows which, and how to go on.
@@ -81,7 +81,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   }
 
   async #show(page: { readonly port: number; readonly key: string }, inBrowser: boolean): Promise<void> {
-    const { launchUrlOf, urlOf } = await import('../web/always.ts');
+    const { launchUrlOf, urlOf } = await import('../desktop/address/always.ts');
     const url = urlOf(page);
     this.answerWhole({ url }, url);
     if (!inBrowser || this.globals.json || !process.stdout.isTTY) return;
@@ -93,8 +93,8 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     flags: { port?: string | undefined; host?: string | undefined; always: boolean },
     onClose: () => void,
   ): Promise<RunningPage> {
-    const { keep, newKey, readKept } = await import('../web/always.ts');
-    const { startPage } = await import('../web/server.ts');
+    const { keep, newKey, readKept } = await import('../desktop/address/always.ts');
+    const { startPage } = await import('../desktop/web/server.ts');
     const { DaemonClient } = await import('../client/daemon-client.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const kept = flags.always ? readKept(socket) : null;

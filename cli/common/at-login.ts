@@ -3,10 +3,15 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isMtError } from '../../codec/errors.ts';
-import { autostartName, hasAutostart, installAutostart, removeAutostart } from '../../codec/system/autostart.ts';
-import { defaultPeerDir, lastingSocket, runtimeSocket, stateDir } from '../../codec/system/places.ts';
-import { makePrivateDirectory } from '../../codec/system/private.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { defaultPeerDir, lastingSocket, runtimeSocket, stateDir } from '../../codec/system/base/places.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
+import {
+  autostartName,
+  hasAutostart,
+  installAutostart,
+  removeAutostart,
+} from '../../codec/system/desktop/autostart.ts';
+import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { askLine } from '../input/passwords.ts';
 import { print } from '../render/screen.ts';
 import { readDocument } from '../server/files.ts';

@@ -11,7 +11,7 @@ import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { type ErrorCode, isMtError, MtError } from '../../codec/errors.ts';
 import { idSchema } from '../../codec/ids.ts';
 import { PATH_LENGTH_MAX } from '../../codec/limits.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { joinUnits } from '../../codec/text/typed-size.ts';
 import { WARNING_PREFIX } from '../../codec/text/warning.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';

@@ -1,8 +1,8 @@
 // Shows the error of a command that a menu or a file manager has started, where nobody reads its output.
 import type { MtError } from '../../codec/errors.ts';
-import { notify } from '../../codec/system/desktop.ts';
-import { SYSTEM } from '../../codec/system/kind.ts';
-import { findTool, runTool } from '../../codec/system/tools.ts';
+import { SYSTEM } from '../../codec/system/base/kind.ts';
+import { findTool, runTool } from '../../codec/system/base/tools.ts';
+import { notify } from '../../codec/system/desktop/desktop.ts';
 
 const SERVICE = 'org.freedesktop.Notifications';
 

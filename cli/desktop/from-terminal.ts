@@ -1,10 +1,10 @@
 // Starts the page's background process for somebody who sets up syncing in a desktop's terminal. Without it, nothing
 // would tell them when syncing stops.
 import { existsSync } from 'node:fs';
-import { isAtDesktop } from '../../codec/system/session.ts';
+import { isAtDesktop } from '../../codec/system/desktop/session.ts';
 import type { Ask } from '../client/folders.ts';
 import { readDocument } from '../server/files.ts';
-import { isDeclined, readKept, startWithDaemon } from '../web/always.ts';
+import { isDeclined, readKept, startWithDaemon } from './address/always.ts';
 
 /** The command has done its work already, so nothing here makes it fail. */
 export async function monitorIfAtDesktop(ask: Ask, socket: string, note: (text: string) => void): Promise<void> {

@@ -1,9 +1,9 @@
 // The icon's shape and menu for an observation. Pure.
 import { basename } from 'node:path';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
-import type { Update } from '../web/update.ts';
 import type { IconView, MenuItem, Shape } from './icon/messages.ts';
 import { type DesktopState, foldersOf, type Observation, summarize } from './status.ts';
+import type { Update } from './update.ts';
 
 /** The page lists the others. */
 const FOLDERS_LISTED_MAX = 8;

@@ -3,16 +3,15 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nullOn, toMtError } from '../../codec/errors.ts';
-import { openBrowser } from '../../codec/system/desktop.ts';
-import { openDirectory } from '../../codec/system/open-file.ts';
-import { startRecordsDir } from '../../codec/system/places.ts';
-import { adoptDisplay, mustRestartDaemon } from '../../codec/system/session.ts';
+import { startRecordsDir } from '../../codec/system/base/places.ts';
+import { openBrowser } from '../../codec/system/desktop/desktop.ts';
+import { openDirectory } from '../../codec/system/desktop/open-file.ts';
+import { adoptDisplay, mustRestartDaemon } from '../../codec/system/desktop/session.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 import { startDaemon } from '../client/daemon-process.ts';
 import type { Ask } from '../client/folders.ts';
 import { askSupervisor } from '../server/socket.ts';
-import { launchUrlOf, readKept } from '../web/always.ts';
-import { findUpdate, type Update } from '../web/update.ts';
+import { launchUrlOf, readKept } from './address/always.ts';
 import type { Action } from './icon/messages.ts';
 import { StatusIcon } from './icon/status-icon.ts';
 import { viewOf } from './menu.ts';
@@ -20,6 +19,7 @@ import { Notices } from './notices.ts';
 import { observe } from './observe.ts';
 import { Restarts } from './restarts.ts';
 import { foldersOf, type Observation } from './status.ts';
+import { findUpdate, type Update } from './update.ts';
 
 const POLL_MS = 10_000;
 /** The icon says "Up to date" for at most 15 s after the daemon did. Windows may take a second to redraw it. */

@@ -3,10 +3,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { replaceFileSync } from '../../codec/system/durable.ts';
-import { startRecordsDir } from '../../codec/system/places.ts';
+import { startRecordsDir } from '../../codec/system/base/places.ts';
+import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import type { Ask } from '../client/folders.ts';
-import { pageFile } from '../web/always.ts';
+import { pageFile } from './address/always.ts';
 import { Standstills } from './standstills.ts';
 import type { Observation } from './status.ts';
 

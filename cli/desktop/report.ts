@@ -1,10 +1,10 @@
 // The answer of `mt desktop status`.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import type { Ask } from '../client/folders.ts';
-import { type IconState, iconOfPage } from '../web/always.ts';
-import { findUpdate, type Update } from '../web/update.ts';
+import { type IconState, iconOfPage } from './address/always.ts';
 import { observe } from './observe.ts';
 import { type DesktopState, foldersOf, summarize } from './status.ts';
+import { findUpdate, type Update } from './update.ts';
 
 interface Report {
   readonly state: DesktopState;

@@ -2,10 +2,10 @@
 import { lstatSync } from 'node:fs';
 import { MtError, nullOn } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { openBrowser } from '../../codec/system/desktop.ts';
+import { openBrowser } from '../../codec/system/desktop/desktop.ts';
 import { type Ask, folderRoots } from '../client/folders.ts';
 import { foldersAround, pathBelow } from '../input/group-paths.ts';
-import { launchUrlOf, readKept, startWithDaemon } from '../web/always.ts';
+import { launchUrlOf, readKept, startWithDaemon } from './address/always.ts';
 
 /** Its errors name no file, since they may become notices. @throws MtError PATH_NOT_FOUND, NOT_LOGGED_IN, NO_SUCH_SHARE */
 export async function showOnPage(

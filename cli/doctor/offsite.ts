@@ -1,6 +1,7 @@
 // The check of `mt doctor` for a server that makes off-site copies. It is broken whenever `mt offsite status` exits with 9.
-import { isOverdue, OVERDUE, offsiteStatus } from '../offsite/status.ts';
+
 import { formatDuration } from '../render/units.ts';
+import { isOverdue, OVERDUE, offsiteStatus } from '../server/offsite/status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 
 const ADVICE = 'See: mt offsite. To make a copy now: mt offsite run';

@@ -7,7 +7,7 @@ import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, pathOfFileName, pathProblem } from '../../codec/group-path.ts';
 import { printable } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { expandPath, resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { expandPath, resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { unescapeBidi } from '../../codec/text/bidi.ts';
 import { type Ask, unlessTooOld } from '../client/folders.ts';
 import { quoted } from '../render/quoted.ts';

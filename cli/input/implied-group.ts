@@ -2,7 +2,7 @@
 // group. Loaded only for lines that may be such.
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { type Ask, folderRoots } from '../client/folders.ts';
 import { entryExists, foldersAround, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
 

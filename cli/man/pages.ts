@@ -2,10 +2,10 @@
 // their own --help. Text in, roff out (groff_man(7)): no file is touched here.
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
-import { COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../command-table.ts';
 import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
 import { byExit } from '../common/error-sets.ts';
-import { ERROR_GUIDE } from '../error-guide.ts';
+import { COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../help/command-table.ts';
+import { ERROR_GUIDE } from '../help/error-guide.ts';
 
 export interface Page {
   /** Such as mt-login.1. */

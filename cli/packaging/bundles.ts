@@ -4,7 +4,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
-import { readOwnFiles } from '../../codec/system/own-files.ts';
+import { readOwnFiles } from '../../codec/system/base/own-files.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const DAEMONS = {

@@ -1,5 +1,5 @@
 // The maintainer scripts of the Debian package (Debian Policy, chapter 6).
-import { DEBIAN_EXECUTABLE as EXECUTABLE } from '../../codec/system/menu-formats.ts';
+import { DEBIAN_EXECUTABLE as EXECUTABLE } from '../../codec/system/desktop/menu-formats.ts';
 
 export const MANUAL_PAGE = '/usr/share/man/man1/mini-torrent.1.gz';
 

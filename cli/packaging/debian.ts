@@ -6,12 +6,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip, gzipSync } from 'node:zlib';
-import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../codec/system/libraries.ts';
 import {
   applicationEntry,
   DEBIAN_EXECUTABLE as EXECUTABLE,
   INSTALL_AND_OPEN,
-} from '../../codec/system/menu-formats.ts';
+} from '../../codec/system/desktop/menu-formats.ts';
+import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../codec/system/packages/libraries.ts';
 import { ar, type Entry, tar } from './archives.ts';
 import { MAINTAINER_SCRIPTS, MANUAL_PAGE } from './debian-scripts.ts';
 
@@ -106,7 +106,7 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
     file('usr/lib/systemd/system/mt-gateway.service', unitOfMt('daemon/bin/mt-gateway.service')),
     file('usr/lib/sysusers.d/mini-torrent.conf', 'u mini-torrent - "mini-torrent trackers" /var/lib/mini-torrent\n'),
     file('usr/share/applications/mini-torrent.desktop', applicationEntry([EXECUTABLE], INSTALL_AND_OPEN)),
-    file('usr/share/icons/hicolor/scalable/apps/mini-torrent.svg', readFileSync(join(ROOT, 'cli/web/page/icon.svg'))),
+    file('usr/share/icons/hicolor/scalable/apps/mini-torrent.svg', readFileSync(join(ROOT, 'cli/page/icon.svg'))),
     ...pages,
     file('usr/share/bash-completion/completions/mt', completion('bash')),
     file('usr/share/zsh/vendor-completions/_mt', completion('zsh')),
@@ -116,7 +116,9 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
     file(`${DOCS}/licences.txt.gz`, gzipSync(licences, { level: 9 })),
     file(`${DOCS}/changelog.gz`, gzipSync(changelog(version, seconds), { level: 9 })),
     file(`${DOCS}/NEWS.gz`, gzipSync(readFileSync(join(ROOT, 'CHANGELOG.md')), { level: 9 })),
-    ...readdirSync(join(ROOT, 'docs')).map((name) => own(DOCS, `docs/${name}`)),
+    ...readdirSync(join(ROOT, 'docs'))
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => own(DOCS, `docs/${name}`)),
   ];
 }
 

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { inject } from 'postject';
-import { sealOf } from '../../codec/system/seal.ts';
+import { sealOf } from '../../codec/system/packages/seal.ts';
 
 /** Node's sentinel fuse: it looks for embedded programs only if this text was changed. */
 export const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';

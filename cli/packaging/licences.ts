@@ -13,7 +13,7 @@ const ROOT = join(import.meta.dirname, '..', '..');
 const NOTICE = /^(licen[cs]e|copying|notice|third-party)/i;
 /** The notices of the data and decoders that the page's build copies out of pdf.js. */
 const PDFJS_NOTICES = ['cmaps/LICENSE', 'standard_fonts/LICENSE_FOXIT', 'wasm/LICENSE_*{JBIG2,OPENJPEG}'];
-const BUNDLED_SOURCES = ['cli/web/page/**/*.{ts,tsx}', 'cli/desktop/icon/*.ts', 'codec/system/addons.ts'];
+const BUNDLED_SOURCES = ['cli/page/**/*.{ts,tsx}', 'cli/desktop/icon/*.ts', 'codec/system/process/addons.ts'];
 
 /** Every package whose code is shipped, by its path. The page's and the icon's libraries are devDependencies, since the build bundles them. */
 export function shippedPackages(): Map<string, LockedPackage> {

@@ -12,8 +12,8 @@ import {
   PACKAGE_NAMES,
   type PackageIndex,
 } from '../../codec/http/packages.ts';
-import { FFI_ADDON } from '../../codec/system/addons.ts';
-import { LAUNCHER_NAME } from '../../codec/system/menu-formats.ts';
+import { LAUNCHER_NAME } from '../../codec/system/desktop/menu-formats.ts';
+import { FFI_ADDON } from '../../codec/system/process/addons.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { type Entry, tar, zip } from './archives.ts';
 import { bundlePrograms, keepCompiled } from './bundles.ts';

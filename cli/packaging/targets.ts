@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { FFI_ADDON } from '../../codec/system/addons.ts';
-import type { System } from '../../codec/system/kind.ts';
+import type { System } from '../../codec/system/base/kind.ts';
+import { FFI_ADDON } from '../../codec/system/process/addons.ts';
 import manifest from '../../package.json' with { type: 'json' };
 
 export interface Target {

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Data, NtExecutable, NtExecutableResource, Resource } from 'resedit';
 import Vips from 'wasm-vips';
-import { SHOW_LABEL } from '../../codec/system/menu-formats.ts';
+import { SHOW_LABEL } from '../../codec/system/desktop/menu-formats.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { BLOB_NAME, FUSE } from './executable.ts';
 
@@ -19,7 +19,7 @@ export function hasMakensis(): boolean {
 
 /** The page's icon as an .ico file. */
 export async function windowsIcon(): Promise<Buffer> {
-  const svg = readFileSync(join(import.meta.dirname, '..', 'web', 'page', 'icon.svg'));
+  const svg = readFileSync(join(import.meta.dirname, '..', 'page', 'icon.svg'));
   const vips = await Vips({ dynamicLibraries: ['vips-resvg.wasm'] });
   const file = new Data.IconFile();
   file.icons = ICON_SIZES.map((size) => {

@@ -3,7 +3,7 @@
 import { Duplex } from 'node:stream';
 import type { ByteSink } from '../../codec/content/file-tree.ts';
 import { BYTES_FRAME } from '../../codec/control/read-api.ts';
-import type { Pipe } from '../../codec/system/pipes.ts';
+import type { Pipe } from '../../codec/system/network/pipes.ts';
 import { readFrameHeader } from '../../codec/wire/frames.ts';
 import { connectOwn } from '../client/own-socket.ts';
 

@@ -8,7 +8,7 @@ import type { FileTree } from '../../codec/content/file-tree.ts';
 import type { MtError } from '../../codec/errors.ts';
 import { sendText } from '../../codec/http/send-file.ts';
 import { answerOptions, serveWebDav } from '../../codec/http/webdav.ts';
-import { isOwnConnection } from '../../codec/system/connections.ts';
+import { isOwnConnection } from '../../codec/system/network/connections.ts';
 
 const HOST = '127.0.0.1';
 /** Longer than rclone keeps an idle connection, so that it never sends a request into one that is closing. */

@@ -4,8 +4,8 @@ import { basename, dirname, join, resolve } from 'node:path';
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { isRunning } from '../../codec/system/processes.ts';
-import type { WebDavClient } from '../../codec/system/webdav-client.ts';
+import type { WebDavClient } from '../../codec/system/desktop/webdav-client.ts';
+import { isRunning } from '../../codec/system/process/processes.ts';
 import { foldersAround } from '../input/group-paths.ts';
 
 const SYMLINKS_MAX = 40;

@@ -1,6 +1,6 @@
 // Quotes a word so that it can be typed in a shell again.
 
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { escapeBidi } from '../../codec/text/bidi.ts';
 import { escapeForTerminal } from './escape.ts';
 

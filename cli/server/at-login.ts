@@ -1,6 +1,12 @@
 // Starts the server at login: one entry, which replaces those of a separate tracker and gateway.
-import { BEFORE_LOGIN_COMMAND, hasAutostart, installAutostart, removeAutostart } from '../../codec/system/autostart.ts';
-import { SYSTEM } from '../../codec/system/kind.ts';
+
+import { SYSTEM } from '../../codec/system/base/kind.ts';
+import {
+  BEFORE_LOGIN_COMMAND,
+  hasAutostart,
+  installAutostart,
+  removeAutostart,
+} from '../../codec/system/desktop/autostart.ts';
 
 export const ENTRY_NAME = 'mini-torrent-server';
 const SEPARATE = ['tracker', 'gateway'];

@@ -4,9 +4,9 @@ import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { replaceFileSync } from '../../codec/system/durable.ts';
-import { fileError } from '../../codec/system/file-error.ts';
-import { requireOutsideFolders } from '../../codec/system/key-backups.ts';
+import { replaceFileSync } from '../../codec/system/files/durable.ts';
+import { fileError } from '../../codec/system/files/file-error.ts';
+import { requireOutsideFolders } from '../../codec/system/files/key-backups.ts';
 import { hasOwnBackup } from './backup-names.ts';
 import { readDocument, writeDocument } from './files.ts';
 

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../codec/backoff.ts';
 import { toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { fileError } from '../../codec/system/file-error.ts';
+import { fileError } from '../../codec/system/files/file-error.ts';
 import { markerError, upgradeMarker } from './backup-marker.ts';
 import { type BackupKind, backupName, DAY_MS, lastDailyAt, outdatedBackups } from './backup-names.ts';
 import { readDocument, removeDocument, writeDocument } from './files.ts';

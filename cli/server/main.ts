@@ -1,7 +1,7 @@
 // The process behind `mt server start`, a small bundle of its own. Its one argument is a `Launch` as JSON, which has no secret.
 import { toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { onReloadSignal, onStopSignal } from '../../codec/system/signals.ts';
+import { onReloadSignal, onStopSignal } from '../../codec/system/process/signals.ts';
 import { withLocalWarnings } from './current-status.ts';
 import { areStored, writeDocument } from './files.ts';
 import { removeJitless } from './jitless.ts';

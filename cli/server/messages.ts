@@ -1,8 +1,8 @@
 // What `mt server start` tells a person: once it is ready, and when a program cannot start.
 import type { Report } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { ownTrackerDir } from '../../codec/system/places.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { ownTrackerDir } from '../../codec/system/base/places.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { seriesOf } from './backup-names.ts';
 import { type LastStart, programOf, type ServerOptions } from './files.ts';
 import type { ServerStatus } from './status.ts';

@@ -1,4 +1,4 @@
-// What the server stores about its off-site copies (cli/offsite/), and when the next one is due.
+// What the server stores about its off-site copies (cli/server/offsite/), and when the next one is due.
 import { backoffMs } from '../../codec/backoff.ts';
 import type { ErrorWire } from '../../codec/errors.ts';
 import { DAY_MS } from './backup-names.ts';
@@ -33,7 +33,7 @@ export interface GroupCoverage {
   readonly reason: 'no_folder' | 'not_here' | 'changing' | null;
 }
 
-/** Written only under the lock of cli/offsite/lock.ts. */
+/** Written only under the lock of cli/server/offsite/lock.ts. */
 export interface OffsiteRecord {
   /** `id` and `started_at` of the settings of the last run. */
   readonly id: string;

@@ -5,7 +5,7 @@ import { parseDomain } from '../../codec/control/acme.ts';
 import { GATEWAY_OPTIONS } from '../../codec/control/gateway-options.ts';
 import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { parseRate } from '../../codec/text/typed-size.ts';
 import type { ServerOptions } from './files.ts';
 import { oppositesOf, REACH_OPTIONS } from './reach-options.ts';

@@ -1,6 +1,6 @@
 // The server's warning about its stored `--packages`. A fault there stops no start, since syncing does not need them.
 import { isNewerVersion } from '../../codec/http/packages.ts';
-import { PackageDirectory } from '../../codec/system/package-directory.ts';
+import { PackageDirectory } from '../../codec/system/packages/package-directory.ts';
 import { VERSION } from '../client/version.ts';
 import { readDocument } from './files.ts';
 import { type ServerWarning, sentenceOf } from './status.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { knownTrackers, ownTrackerDir } from '../../codec/system/places.ts';
+import { knownTrackers, ownTrackerDir } from '../../codec/system/base/places.ts';
 import { readDocument, removeDocument, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
 

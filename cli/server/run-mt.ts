@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { type ErrorWire, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { IS_SINGLE } from '../../codec/system/own-files.ts';
+import { IS_SINGLE } from '../../codec/system/base/own-files.ts';
 
 /** The arguments after `process.execPath` for `mt <words>`. */
 export function mtArguments(words: readonly string[]): string[] {

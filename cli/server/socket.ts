@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { errnoOf } from '../../codec/system/errno.ts';
-import { fileError } from '../../codec/system/file-error.ts';
-import { AS_PLACE, CAN_HOLD, rootOf } from '../../codec/system/open-files.ts';
-import { generatePipe, HAS_PIPES, notePipe, readPipe } from '../../codec/system/pipes.ts';
-import { makePrivateDirectory } from '../../codec/system/private.ts';
+import { errnoOf } from '../../codec/system/base/errno.ts';
+import { fileError } from '../../codec/system/files/file-error.ts';
+import { AS_PLACE, CAN_HOLD, rootOf } from '../../codec/system/files/open-files.ts';
+import { makePrivateDirectory } from '../../codec/system/files/private.ts';
+import { generatePipe, HAS_PIPES, notePipe, readPipe } from '../../codec/system/network/pipes.ts';
 import { serverDir } from './files.ts';
 import type { ServerStatus } from './status.ts';
 

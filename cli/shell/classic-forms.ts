@@ -1,7 +1,7 @@
 // The classic forms of `mt shell`: a trailing `q` ends any command, and `upload_file <group_id> <file_name> <size>` shares that file.
 
-import { positionals } from '../candidates.ts';
-import { commandNamed, loadCommand } from '../command-table.ts';
+import { positionals } from '../help/candidates.ts';
+import { commandNamed, loadCommand } from '../help/command-table.ts';
 
 /** The same line in the form that `mt` takes. */
 export async function fromClassicForm(typed: readonly string[], isQuotedAtEnd = false): Promise<readonly string[]> {

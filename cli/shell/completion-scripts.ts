@@ -1,10 +1,10 @@
 // Writes the completion scripts for bash, zsh and fish. Commands and flags are part of the script. For groups, files and users it runs
 // `mt completion` again.
 
-import { flagsOf } from '../candidates.ts';
-import { COMMAND_NAMES, loadCommand, summaryOf } from '../command-table.ts';
 import type { MtCommandClass } from '../common/base-command.ts';
 import { BaseCommand } from '../common/base-command.ts';
+import { flagsOf } from '../help/candidates.ts';
+import { COMMAND_NAMES, loadCommand, summaryOf } from '../help/command-table.ts';
 
 interface Entry {
   name: string;

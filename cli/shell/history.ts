@@ -2,8 +2,8 @@
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { orNull } from '../../codec/or-null.ts';
-import { stateDir } from '../../codec/system/places.ts';
-import { commandNamed } from '../command-table.ts';
+import { stateDir } from '../../codec/system/base/places.ts';
+import { commandNamed } from '../help/command-table.ts';
 import { quoted } from '../render/quoted.ts';
 
 const LINES_MAX = 1_000;

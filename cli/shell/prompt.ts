@@ -3,10 +3,10 @@
 import { createInterface, type Interface } from 'node:readline';
 import { addAbortSignal } from 'node:stream';
 import { EXIT_OF, isMtError } from '../../codec/errors.ts';
-import { expandHome } from '../../codec/system/typed-path.ts';
+import { expandHome } from '../../codec/system/base/typed-path.ts';
 import { decodeLines } from '../../codec/text/typed-text.ts';
-import { candidatesFor, type Lists } from '../candidates.ts';
-import { commandNamed } from '../command-table.ts';
+import { candidatesFor, type Lists } from '../help/candidates.ts';
+import { commandNamed } from '../help/command-table.ts';
 import { hasFlag } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { quoted } from '../render/quoted.ts';

@@ -2,8 +2,8 @@
 // and in "…" and outside a backslash takes the next character literally (not on Windows, where it stands in paths). On Windows a doubled quote
 // and a backtick escape instead, as `shellWord` writes them. There are no variables, globs or pipes.
 import { MtError } from '../../codec/errors.ts';
-import { ESCAPE } from '../../codec/system/shell-word.ts';
-import { expandHome } from '../../codec/system/typed-path.ts';
+import { ESCAPE } from '../../codec/system/base/shell-word.ts';
+import { expandHome } from '../../codec/system/base/typed-path.ts';
 
 interface SplitLine {
   words: string[];

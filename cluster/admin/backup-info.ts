@@ -5,7 +5,7 @@ import * as v from 'valibot';
 import { closing } from '../../codec/closing.ts';
 import { serverBackupSchema } from '../../codec/control/server-backup.ts';
 import { addressSchema, fingerprintSchema } from '../../codec/ids.ts';
-import { KEY_BACKUP_ID } from '../../codec/system/key-backups.ts';
+import { KEY_BACKUP_ID } from '../../codec/system/files/key-backups.ts';
 import { DamageError, openReadOnly } from '../store/database.ts';
 
 const infoSchema = v.object({

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { ownTrackerDir } from '../../codec/system/places.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { ownTrackerDir } from '../../codec/system/base/places.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { parseNumber } from '../process/arguments.ts';
 import { defaultDataDir } from '../process/paths.ts';
 import { DATABASE_FILE } from '../store/store.ts';

@@ -1,7 +1,7 @@
 // mt-trackerd inventory: streams the entries and versions that a restore of a backup would have (codec/control/inventory.ts).
 import { pipeline } from 'node:stream/promises';
 import type { InventoryLine } from '../../codec/control/inventory.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { sha256 } from '../node/base/digest.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { type EntryRow, entryOfRow } from '../state/model/entry.ts';

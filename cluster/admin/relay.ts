@@ -1,8 +1,8 @@
 import { parseAddress } from '../../codec/auth/tracker-info.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { createLog } from '../../codec/service/log.ts';
-import { onStopSignal } from '../../codec/system/signals.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
+import { onStopSignal } from '../../codec/system/process/signals.ts';
 import { parseRate } from '../../codec/text/typed-size.ts';
 import { badAddress, parseOptions, usage } from '../process/arguments.ts';
 import { openClusterKey } from '../process/cluster-key.ts';

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import { syncDirectorySync, syncFileSync } from '../../codec/system/durable.ts';
-import { fileError } from '../../codec/system/file-error.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
+import { syncDirectorySync, syncFileSync } from '../../codec/system/files/durable.ts';
+import { fileError } from '../../codec/system/files/file-error.ts';
 import { currentMembers, rosterOf } from '../node/replication/roster.ts';
 import { parseOptions, parseTrackerArguments, type TrackerArguments, usage } from '../process/arguments.ts';
 import {

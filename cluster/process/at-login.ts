@@ -1,12 +1,13 @@
 // mt-trackerd --at-login and --no-at-login: makes the system start this tracker whenever its user logs in, or ends that.
+
+import { IS_SINGLE } from '../../codec/system/base/own-files.ts';
+import { ownTrackerDir } from '../../codec/system/base/places.ts';
 import {
   autostartName,
   BEFORE_LOGIN_COMMAND,
   installAutostart,
   removeAutostart,
-} from '../../codec/system/autostart.ts';
-import { IS_SINGLE } from '../../codec/system/own-files.ts';
-import { ownTrackerDir } from '../../codec/system/places.ts';
+} from '../../codec/system/desktop/autostart.ts';
 import type { TrackerArguments } from './arguments.ts';
 
 /** @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT */

@@ -2,8 +2,8 @@
 import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { holdPrivateDir } from '../../codec/service/private-dir.ts';
-import { fileError } from '../../codec/system/file-error.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
+import { fileError } from '../../codec/system/files/file-error.ts';
 import { DATABASE_FILE } from '../store/store.ts';
 import type { TrackerArguments } from './arguments.ts';
 

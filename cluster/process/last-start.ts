@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as v from 'valibot';
 import { fingerprintSchema } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { replaceFileSync } from '../../codec/system/durable.ts';
+import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { DATABASE_FILE } from '../store/store.ts';
 
 const LAST_START_FILE = 'last-start.json';

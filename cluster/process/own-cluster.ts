@@ -8,10 +8,10 @@ import { isLoopback, isWildcard, type TrackerInfo } from '../../codec/auth/track
 import { MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { replaceFileSync } from '../../codec/system/durable.ts';
-import { fileError } from '../../codec/system/file-error.ts';
-import { knownTrackers } from '../../codec/system/places.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { knownTrackers } from '../../codec/system/base/places.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
+import { replaceFileSync } from '../../codec/system/files/durable.ts';
+import { fileError } from '../../codec/system/files/file-error.ts';
 import type { TrackerArguments } from './arguments.ts';
 import { fingerprintsOfPem, makeClusterKey, readKeyFile, requireNoDataWithoutKey } from './cluster-key.ts';
 

@@ -1,7 +1,7 @@
 // The default places of a tracker's files. Changes nothing on the disk.
 import { join } from 'node:path';
-import { stateDir } from '../../codec/system/places.ts';
-import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { stateDir } from '../../codec/system/base/places.ts';
+import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 
 export function defaultDataDir(env: NodeJS.ProcessEnv, number: number): string {
   return join(stateDir(env), `tracker-${number}`);

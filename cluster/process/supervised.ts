@@ -4,7 +4,7 @@ import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
 import type { Address } from '../../codec/ids.ts';
 import { tellSupervisor } from '../../codec/service/supervised.ts';
-import { ownServerDir } from '../../codec/system/places.ts';
+import { ownServerDir } from '../../codec/system/base/places.ts';
 import type { TrackerConfig } from '../node/tracker.ts';
 import type { StateEvent } from '../state/log/types.ts';
 

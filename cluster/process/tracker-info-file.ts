@@ -3,8 +3,8 @@ import { fsyncSync, ftruncateSync, readFileSync, writeSync } from 'node:fs';
 import { parseTrackerInfo, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import type { TrackerAt } from '../../codec/cluster/tracker-channel.ts';
 import { formatAddress } from '../../codec/ids.ts';
-import { openDescriptor } from '../../codec/system/descriptor.ts';
-import { fileError } from '../../codec/system/file-error.ts';
+import { openDescriptor } from '../../codec/system/base/descriptor.ts';
+import { fileError } from '../../codec/system/files/file-error.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
 
 /** @param shown as typed, for messages. @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_TRACKER_INFO */

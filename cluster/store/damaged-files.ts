@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../codec/closing.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { syncDirectorySync } from '../../codec/system/durable.ts';
+import { syncDirectorySync } from '../../codec/system/files/durable.ts';
 import type { Membership } from '../raft/types.ts';
 import { type Archive, membershipOfLog, openArchive } from './archive.ts';
 import { STATE_FILE } from './state-file.ts';

@@ -4,7 +4,7 @@
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { isMtError } from '../../codec/errors.ts';
-import { errnoOf, isOutOfSpace } from '../../codec/system/errno.ts';
+import { errnoOf, isOutOfSpace } from '../../codec/system/base/errno.ts';
 
 /** More than one page of SQLite, and more than the slack in a file's last block. */
 const PROBE = Buffer.alloc(128 * 1024);

@@ -25,7 +25,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { crc32 } from 'node:zlib';
-import { openDescriptor } from '../../codec/system/descriptor.ts';
+import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { isDiskFull } from './disk-full.ts';
 
 export interface Promised {

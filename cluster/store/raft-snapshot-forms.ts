@@ -10,7 +10,7 @@
 import { createHash } from 'node:crypto';
 import { fsyncSync, writeFileSync } from 'node:fs';
 import { MtError } from '../../codec/errors.ts';
-import { openDescriptor } from '../../codec/system/descriptor.ts';
+import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { encodeCbor } from '../../codec/wire/cbor.ts';
 import type { Sha256 } from '../state/log/types.ts';
 import { SnapshotImport } from '../state/old-rules/snapshot-import.ts';

@@ -9,7 +9,7 @@ import { closing } from '../../codec/closing.ts';
 import { snapshotMetaSchema } from '../../codec/cluster/raft-messages.ts';
 import { MtError } from '../../codec/errors.ts';
 import { sha256Schema } from '../../codec/ids.ts';
-import { FULL_SYNC, syncDirectorySync } from '../../codec/system/durable.ts';
+import { FULL_SYNC, syncDirectorySync } from '../../codec/system/files/durable.ts';
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
 import type { State } from '../state/model/state.ts';

@@ -364,7 +364,7 @@ export const controlApi = {
 
   /** Stops the daemon. There is no answer: the connection closes when the process exits. */
   stop_daemon: change({}),
-  /** On Windows: proves that the server knows the key of the named pipe (codec/system/pipes.ts). */
+  /** On Windows: proves that the server knows the key of the named pipe (codec/system/network/pipes.ts). */
   prove_socket: read({ challenge: tokenSchema }, v.strictObject({ proof: v.string() })),
 
   /** How far each tracker's clock is ahead of this machine's, in ms; wrong by at most `within_ms`. */

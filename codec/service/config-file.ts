@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
-import { configDir } from '../system/places.ts';
-import { resolveTypedPath } from '../system/typed-path.ts';
+import { configDir } from '../system/base/places.ts';
+import { resolveTypedPath } from '../system/base/typed-path.ts';
 import { decodeText, LINE_BREAK } from '../text/typed-text.ts';
 
 /** A hand-written file has a few lines. */

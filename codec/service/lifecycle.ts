@@ -1,7 +1,7 @@
 // How mt-trackerd, mt-peerd and the gateway end: on a signal, on an unexpected error, or because they cannot start.
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../errors.ts';
-import { onStopSignal } from '../system/signals.ts';
+import { onStopSignal } from '../system/process/signals.ts';
 import { notifySystemd } from './notify.ts';
 import { onSupervisorGone, tellSupervisor } from './supervised.ts';
 

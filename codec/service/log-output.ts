@@ -2,7 +2,7 @@
 // reader stalls, lines are dropped after a short wait. The next line that is written says how many.
 import { constants, fstatSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { openAgain } from '../system/open-files.ts';
+import { openAgain } from '../system/files/open-files.ts';
 
 /** A slow reader drains a pipe within this time. A stalled one is not waited for again until it reads. */
 const WAIT_MS_MAX = 200;

@@ -4,7 +4,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Logger } from 'pino';
-import { systemProgram } from '../system/tools.ts';
+import { systemProgram } from '../system/base/tools.ts';
 
 const NOTIFY_MS_MAX = 5_000;
 const run = promisify(execFile);

@@ -4,7 +4,7 @@
 import { dirname } from 'node:path';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
-import { resolveTypedPath } from '../system/typed-path.ts';
+import { resolveTypedPath } from '../system/base/typed-path.ts';
 import { environmentName, readConfigFile, requireUnescapedPath } from './config-file.ts';
 
 /**

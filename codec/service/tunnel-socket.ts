@@ -6,9 +6,9 @@ import { connect, isIP, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { MtError } from '../errors.ts';
 import { getOrInsert } from '../maps.ts';
-import { AS_PLACE, CAN_HOLD, rootOf } from '../system/open-files.ts';
-import { generatePipe, HAS_PIPES, notePipe, readPipe } from '../system/pipes.ts';
-import { makePrivateDirectory } from '../system/private.ts';
+import { AS_PLACE, CAN_HOLD, rootOf } from '../system/files/open-files.ts';
+import { makePrivateDirectory } from '../system/files/private.ts';
+import { generatePipe, HAS_PIPES, notePipe, readPipe } from '../system/network/pipes.ts';
 import { readExactly } from '../wire/read-exactly.ts';
 
 /** Not `*.sock`: those are supervisors' sockets. */

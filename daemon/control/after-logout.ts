@@ -5,14 +5,14 @@ import type { Server } from 'node:net';
 import { sep } from 'node:path';
 import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
-import { HAS_PIPES } from '../../codec/system/pipes.ts';
 import {
   defaultPeerDir,
   lastingSocket,
   requireSocketPath,
   runtimeDir,
   runtimeSocket,
-} from '../../codec/system/places.ts';
+} from '../../codec/system/base/places.ts';
+import { HAS_PIPES } from '../../codec/system/network/pipes.ts';
 import { listenInPrivateDirectory } from './listen.ts';
 
 const CHECK_MS = 1_000;

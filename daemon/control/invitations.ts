@@ -16,7 +16,7 @@ import { isLoopback } from '../../codec/auth/tracker-info.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { probeTracker } from '../trackers/dial-tracker.ts';

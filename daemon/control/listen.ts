@@ -13,7 +13,7 @@ import {
   notePipe,
   type Pipe,
   readPipe,
-} from '../../codec/system/pipes.ts';
+} from '../../codec/system/network/pipes.ts';
 import { stateError } from '../system/disk-error.ts';
 import { prepareSocketDirectory } from './socket-dir.ts';
 

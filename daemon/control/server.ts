@@ -7,7 +7,7 @@ import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/con
 import { MtError } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { IS_SUPERVISED } from '../../codec/service/supervised.ts';
-import { type Pipe, proofOf } from '../../codec/system/pipes.ts';
+import { type Pipe, proofOf } from '../../codec/system/network/pipes.ts';
 import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 import { isDiskFull, stateError } from '../system/disk-error.ts';
 import { accountHandlers } from './accounts.ts';

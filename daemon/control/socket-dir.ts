@@ -5,8 +5,8 @@ import { chmod, mkdir } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, relative } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { makePrivateDirectory } from '../../codec/system/private.ts';
-import { HAS_MODES, ownUid } from '../../codec/system/users.ts';
+import { HAS_MODES, ownUid } from '../../codec/system/base/users.ts';
+import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
 import { stateError } from '../system/disk-error.ts';
 

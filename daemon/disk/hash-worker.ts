@@ -2,7 +2,7 @@
 import { createHash, type Hash, hash } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
 import { ROW_SIZE, SHA1_SIZE } from '../../codec/content/manifest.ts';
-import { yieldToMain } from '../../codec/system/processes.ts';
+import { yieldToMain } from '../../codec/system/process/processes.ts';
 import type { HashJob } from './hash-pool.ts';
 
 /** The running whole-file SHA-1 of each task. */

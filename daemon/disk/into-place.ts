@@ -1,7 +1,7 @@
 // Renames a finished part file to its destination, without overwriting a file that appeared meanwhile.
 import { link, open, rename, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CAN_UNLINK_OPEN } from '../../codec/system/open-files.ts';
+import { CAN_UNLINK_OPEN } from '../../codec/system/files/open-files.ts';
 import type { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
 

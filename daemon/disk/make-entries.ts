@@ -6,7 +6,7 @@ import { chmod } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { Tree } from '../../codec/content/tree.ts';
 import { MtError } from '../../codec/errors.ts';
-import { CAN_HOLD, rootOf } from '../../codec/system/open-files.ts';
+import { CAN_HOLD, rootOf } from '../../codec/system/files/open-files.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
 import type { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';

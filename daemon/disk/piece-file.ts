@@ -5,7 +5,7 @@ import { type BigIntStats, constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Manifest, pieceSha256 } from '../../codec/content/manifest.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
-import { isFailedFlush } from '../../codec/system/durable.ts';
+import { isFailedFlush } from '../../codec/system/files/durable.ts';
 import { attributesOf, type FileAttributes } from '../system/attributes.ts';
 import { DirectoryHandle, openInPlace } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';

@@ -1,6 +1,6 @@
 // The worker thread for received pieces. It runs the jobs of disk/piece-jobs.ts in order and answers each.
 import { parentPort, workerData } from 'node:worker_threads';
-import { yieldToMain } from '../../codec/system/processes.ts';
+import { yieldToMain } from '../../codec/system/process/processes.ts';
 import { BLOCKING } from './piece-io.ts';
 import { type PieceAnswer, type PieceJob, PieceJobs } from './piece-jobs.ts';
 

@@ -20,7 +20,7 @@ import { constants, readFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Manifest } from '../../codec/content/manifest.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { bootId } from '../../codec/system/boot.ts';
+import { bootId } from '../../codec/system/process/boot.ts';
 
 const MAGIC = Buffer.from('MTRM');
 const VERSION = 1;

@@ -7,7 +7,7 @@ import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeTree, type Tree } from '../../codec/content/tree.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { FOR_SYNC, HAS_DIRECTORY_SYNC, syncWholeDisk } from '../../codec/system/durable.ts';
+import { FOR_SYNC, HAS_DIRECTORY_SYNC, syncWholeDisk } from '../../codec/system/files/durable.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
 import type { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';

@@ -8,7 +8,7 @@ import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { decodeManifest } from '../../codec/content/manifest.ts';
 import { nullOn } from '../../codec/errors.ts';
-import { syncDirectory } from '../../codec/system/durable.ts';
+import { syncDirectory } from '../../codec/system/files/durable.ts';
 import type { BasisFiles } from '../disk/make-entries.ts';
 import type { ReferencedContent } from '../disk/referenced-content.ts';
 import { readTreeIndex } from '../disk/tree/tree-index.ts';

@@ -3,7 +3,7 @@
 import type { Logger } from 'pino';
 import { decodeManifest, type Manifest } from '../../codec/content/manifest.ts';
 import type { MtError } from '../../codec/errors.ts';
-import { bootId } from '../../codec/system/boot.ts';
+import { bootId } from '../../codec/system/process/boot.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadChange, DownloadRecord, DownloadStore, NewContent } from '../store/download-store.ts';

@@ -2,7 +2,7 @@
 import { statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { freeBytes } from '../../codec/system/disks.ts';
+import { freeBytes } from '../../codec/system/files/disks.ts';
 import { fileError } from '../system/disk-error.ts';
 
 /** Space left free on a nearly full disk, for databases and logs. */

@@ -14,8 +14,8 @@ import { GATEWAY_PEER_PORT_DEFAULT } from '../../codec/control/gateway-options.t
 import { toMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { IS_SUPERVISED } from '../../codec/service/supervised.ts';
-import type { PackageDirectory } from '../../codec/system/package-directory.ts';
-import { ownServerDir } from '../../codec/system/places.ts';
+import { ownServerDir } from '../../codec/system/base/places.ts';
+import type { PackageDirectory } from '../../codec/system/packages/package-directory.ts';
 import { Copies } from '../copies/copies.ts';
 import { loadIdentity } from '../process/data-dir.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';

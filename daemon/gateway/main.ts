@@ -4,8 +4,8 @@ import { exitOnUncaught, exitWith, stopOnSignal } from '../../codec/service/life
 import { createLog } from '../../codec/service/log.ts';
 import { notifySystemd } from '../../codec/service/notify.ts';
 import { tellSupervisor } from '../../codec/service/supervised.ts';
-import { PackageDirectory, requireIntact } from '../../codec/system/package-directory.ts';
-import { onReloadSignal } from '../../codec/system/signals.ts';
+import { PackageDirectory, requireIntact } from '../../codec/system/packages/package-directory.ts';
+import { onReloadSignal } from '../../codec/system/process/signals.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { keepHeapSmall } from '../system/garbage.ts';
 import { type RunningGateway, startGateway } from './gateway.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../../codec/system/private.ts';
+import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../../codec/system/files/private.ts';
 import { stateError } from '../system/disk-error.ts';
 
 const LOG_FILE = 'peerd.log';

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { THUMBNAIL_SOURCE_BYTES_MAX } from '../../codec/http/pictures.ts';
-import { findTool, systemProgram } from '../../codec/system/tools.ts';
+import { findTool, systemProgram } from '../../codec/system/base/tools.ts';
 import { HEIC_BYTES_MAX, HEIC_CPU_SECONDS_MAX, PIXELS_MAX } from './thumbnail-limits.ts';
 
 /**

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import type { Logger } from 'pino';
 import { MtError } from '../../codec/errors.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
-import { freeBytes } from '../../codec/system/disks.ts';
-import { makePrivateDirectory } from '../../codec/system/private.ts';
+import { freeBytes } from '../../codec/system/files/disks.ts';
+import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { isDiskFull, stateError } from '../system/disk-error.ts';
 import type { ContentRef } from './ports.ts';
 

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import threads from 'node:worker_threads';
 import type Vips from 'wasm-vips';
-import { IS_SINGLE, readOwnFile } from '../../codec/system/own-files.ts';
+import { IS_SINGLE, readOwnFile } from '../../codec/system/base/own-files.ts';
 
 const PAGE_SIZE = 64 * 1024;
 

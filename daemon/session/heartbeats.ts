@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, rowsThatFit } from '../../codec/ids.ts';
 import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.ts';
-import { hasOwnTracker } from '../../codec/system/own-server.ts';
+import { hasOwnTracker } from '../../codec/system/network/own-server.ts';
 import { boundedPace } from '../../codec/tracker/pace.ts';
 import type { Shares } from '../shares/registry.ts';
 import { nextTick } from '../system/ticks.ts';

@@ -3,7 +3,7 @@
 import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
-import { defaultGateway } from '../../codec/system/gateway.ts';
+import { defaultGateway } from '../../codec/system/network/gateway.ts';
 import type { ListenPort } from '../peer/listen-port.ts';
 import { LocalAddresses } from '../peer/nat/local-addresses.ts';
 import { PortMapping } from '../peer/nat/port-mapping.ts';

@@ -6,7 +6,7 @@ import type { ShareRow } from '../../codec/control/control-api.ts';
 import { userFileKey } from '../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { getOrInsert } from '../../codec/maps.ts';
-import { fileArgument, shellWord } from '../../codec/system/shell-word.ts';
+import { fileArgument, shellWord } from '../../codec/system/base/shell-word.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { ShareRecord } from '../store/share-store.ts';

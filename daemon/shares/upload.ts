@@ -8,7 +8,7 @@ import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../
 import { MtError, notLoggedIn, nullOn } from '../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../codec/ids.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
 import type { FileInfo } from '../../codec/tracker/tracker-rpc.ts';
 import type { FileHasher } from '../disk/hash.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';

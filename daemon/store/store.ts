@@ -4,9 +4,9 @@ import assert from 'node:assert';
 import { open } from 'node:fs/promises';
 import Database from 'better-sqlite3';
 import { MtError } from '../../codec/errors.ts';
-import { mayBeRemote } from '../../codec/system/disks.ts';
-import { FULL_SYNC } from '../../codec/system/durable.ts';
-import { readOwnFile } from '../../codec/system/own-files.ts';
+import { readOwnFile } from '../../codec/system/base/own-files.ts';
+import { mayBeRemote } from '../../codec/system/files/disks.ts';
+import { FULL_SYNC } from '../../codec/system/files/durable.ts';
 
 export type Sqlite = Database.Database;
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
-import { HAS_MODES } from '../../codec/system/users.ts';
+import { HAS_MODES } from '../../codec/system/base/users.ts';
 import type { SnapshotEntry } from '../../codec/tracker/rewind-rpc.ts';
 import type { Copies } from '../copies/copies.ts';
 import { hexOf } from '../system/hex.ts';

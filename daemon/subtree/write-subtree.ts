@@ -5,8 +5,8 @@ import { chmod, lstat, mkdir, readlink, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { isInsideSymlink, parentOf } from '../../codec/group-path.ts';
-import { isRefusedName } from '../../codec/system/names.ts';
-import { portableTarget } from '../../codec/system/symlinks.ts';
+import { isRefusedName } from '../../codec/system/files/names.ts';
+import { portableTarget } from '../../codec/system/files/symlinks.ts';
 import { fixedRuleOf } from '../folder/rules/ignore.ts';
 
 export interface SubtreeEntry {

@@ -1,7 +1,7 @@
 // The file attributes that are transferred along with a file's content.
 import type { BigIntStats } from 'node:fs';
 import { MTIME_MS_MAX } from '../../codec/limits.ts';
-import { HAS_MODES } from '../../codec/system/users.ts';
+import { HAS_MODES } from '../../codec/system/base/users.ts';
 
 const MAY_RUN = 0o100;
 

@@ -5,7 +5,7 @@ import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { AS_PLACE, CAN_HOLD, pathOf, rootOf } from '../../codec/system/open-files.ts';
+import { AS_PLACE, CAN_HOLD, pathOf, rootOf } from '../../codec/system/files/open-files.ts';
 import { findOpenDirectory, followOwnSymlinks, mayOthersWrite, othersMayWrite } from './other-users.ts';
 
 /** Identifies a directory across restarts. */

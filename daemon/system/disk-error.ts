@@ -1,8 +1,8 @@
 // Converts file system errors into messages, for users' files and for the daemon's own data.
 
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { errnoOf, isOutOfSpace } from '../../codec/system/errno.ts';
-import { CAN_UNLINK_OPEN } from '../../codec/system/open-files.ts';
+import { errnoOf, isOutOfSpace } from '../../codec/system/base/errno.ts';
+import { CAN_UNLINK_OPEN } from '../../codec/system/files/open-files.ts';
 
 /** Windows reports the same error for a file that another program has open. */
 const HOW_TO_FREE = CAN_UNLINK_OPEN ? undefined : 'If another program has it open, close it there.';

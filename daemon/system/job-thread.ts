@@ -1,6 +1,6 @@
 // A worker thread that answers jobs in order. It keeps the process alive only while a job is pending.
 import type { Worker } from 'node:worker_threads';
-import { startThread } from '../../codec/system/thread.ts';
+import { startThread } from '../../codec/system/process/thread.ts';
 
 /** Only small messages are on a thread's heap, so it needs less than Node's default. */
 const HEAP_DEFAULT = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 };

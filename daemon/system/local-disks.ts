@@ -1,6 +1,6 @@
 // Tells local file systems from network ones. Only on a local one does the kernel report every change.
 import { statfs } from 'node:fs/promises';
-import { isOnSystemVolume } from '../../codec/system/disks.ts';
+import { isOnSystemVolume } from '../../codec/system/files/disks.ts';
 
 /**
  * The statfs(2) types of ext4, XFS, Btrfs, F2FS, ZFS, bcachefs, tmpfs and overlayfs on Linux. Other systems report none

@@ -5,8 +5,8 @@ import { constants } from 'node:fs';
 import { lstat, readlink, realpath } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { CAN_HOLD } from '../../codec/system/open-files.ts';
-import { HAS_MODES, ownUid } from '../../codec/system/users.ts';
+import { HAS_MODES, ownUid } from '../../codec/system/base/users.ts';
+import { CAN_HOLD } from '../../codec/system/files/open-files.ts';
 
 type Access = Pick<BigIntStats, 'mode' | 'uid' | 'gid'>;
 

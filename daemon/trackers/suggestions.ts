@@ -2,8 +2,8 @@
 // do not know the client's system. Their replies are replicated state, whose text must be the same in every release, so
 // advice is added here.
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { SYSTEM } from '../../codec/system/kind.ts';
-import { fileArgument } from '../../codec/system/shell-word.ts';
+import { SYSTEM } from '../../codec/system/base/kind.ts';
+import { fileArgument } from '../../codec/system/base/shell-word.ts';
 
 /** `mt <command> <group_id> <file_name> [<placeholder>] [--version N]`; a bare name only where PowerShell or zsh would misread it. */
 const COMMAND =

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { orNull } from '../../codec/or-null.ts';
-import { findTool } from '../../codec/system/tools.ts';
+import { findTool } from '../../codec/system/base/tools.ts';
 import { type Site, withSite, writeFiles } from '../harness/offsite.ts';
 import type { Computer } from '../harness/server.ts';
 

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { VERSION } from '../../cli/client/version.ts';
-import { COMMAND_NAMES } from '../../cli/command-table.ts';
+import { COMMAND_NAMES } from '../../cli/help/command-table.ts';
 import { ControlServer } from './control-server.ts';
 import { mt, mtHere } from './run-mt.ts';
 

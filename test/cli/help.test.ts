@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { candidatesFor } from '../../cli/candidates.ts';
-import { ALIASES, COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../../cli/command-table.ts';
+import { candidatesFor } from '../../cli/help/candidates.ts';
+import { ALIASES, COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../../cli/help/command-table.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { mt } from './run-mt.ts';
 

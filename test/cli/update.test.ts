@@ -10,7 +10,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Ask } from '../../cli/client/folders.ts';
 import { VERSION } from '../../cli/client/version.ts';
-import { findUpdate } from '../../cli/web/update.ts';
+import { findUpdate } from '../../cli/desktop/update.ts';
 import { makeServerCertificate } from '../../codec/auth/identity.ts';
 import { STATUS } from '../web/daemon.ts';
 

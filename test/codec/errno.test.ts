@@ -1,7 +1,7 @@
 import { writeSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { errnoOf } from '../../codec/system/errno.ts';
+import { errnoOf } from '../../codec/system/base/errno.ts';
 
 const test = suite('codec/system errno');
 

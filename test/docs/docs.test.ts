@@ -3,8 +3,8 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { commandNamed, loadCommand } from '../../cli/command-table.ts';
 import { BaseCommand } from '../../cli/common/base-command.ts';
+import { commandNamed, loadCommand } from '../../cli/help/command-table.ts';
 import { PROJECT } from '../harness/program.ts';
 import { generatedPages } from './generated.ts';
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { findTool } from '../../codec/system/tools.ts';
+import { findTool } from '../../codec/system/base/tools.ts';
 import { until } from './until.ts';
 
 const TOOLS = ['Xvfb', 'dbus-daemon', 'dbus-monitor', 'gdbus', 'xfce4-panel', 'xdotool'];

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { findTool } from '../../codec/system/tools.ts';
+import { findTool } from '../../codec/system/base/tools.ts';
 import type { Daemon, World } from './world.ts';
 
 /** Never synchronous: a mount's server may be in this process, and other cases run meanwhile. */

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32, deflateSync } from 'node:zlib';
 import Vips from 'wasm-vips';
-import { findTool } from '../../codec/system/tools.ts';
+import { findTool } from '../../codec/system/base/tools.ts';
 import { childrenOf } from './mounts.ts';
 
 export type { Vips };

@@ -1,7 +1,7 @@
 // npm run pictures: types the tour at real programs, and draws what the terminals showed, for docs/tour.md. It runs in a network
 // namespace of its own, and so needs root.
 //
-//   npm run pictures                into cli/pictures/
+//   npm run pictures                into docs/pictures/
 //   npm run pictures -- /some/dir   elsewhere
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ type Answer = readonly [question: RegExp, answer: string];
 
 const NOT_AT_LOGIN: Answer = [/\[Y\/n\]/, 'n'];
 const FILES = { 'Report.pdf': 1_240_000, 'Budget.xlsx': 49_500, 'Data/July.csv': 3_800_000 };
-const folder = process.argv[2] ?? join(PROJECT, 'cli', 'pictures');
+const folder = process.argv[2] ?? join(PROJECT, 'docs', 'pictures');
 
 /** One picture: prompts, what was typed, what came. */
 class Picture {

@@ -1,6 +1,6 @@
 // npm run pictures:page: the pages of real programs in a real browser, for README.md. They are drawn in the system's sans-serif font.
 //
-//   npm run pictures:page                into cli/pictures/
+//   npm run pictures:page                into docs/pictures/
 //   npm run pictures:page -- /some/dir   elsewhere
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ const HEIGHT = 800;
 const SCREEN = { deviceScaleFactor: 1.5, locale: 'en-GB', timezoneId: zoneAtHour(14), ignoreHTTPSErrors: true };
 const HAS_THUMBNAILS = `[...document.querySelectorAll('.tile')].every((tile) =>
   tile.getBoundingClientRect().top > innerHeight || tile.querySelector('img')?.naturalWidth > 0)`;
-const folder = process.argv[2] ?? join(PROJECT, 'cli', 'pictures');
+const folder = process.argv[2] ?? join(PROJECT, 'docs', 'pictures');
 
 /** The time zone in which it is that hour now. The sign in these names is inverted. */
 function zoneAtHour(hour: number): string {

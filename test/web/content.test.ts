@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { servableOnDisk } from '../../cli/web/content.ts';
+import { servableOnDisk } from '../../cli/desktop/web/content.ts';
 
-const test = suite('cli/web content');
+const test = suite('cli/desktop/web content');
 
 test('a file that is overwritten while it is served gives none of its new bytes', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'mt-preview-'));

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hostsOf, type RequestFacts, refusal } from '../../cli/web/request-guard.ts';
+import { hostsOf, type RequestFacts, refusal } from '../../cli/desktop/web/request-guard.ts';
 
 const test = suite('web request guard');
 const KEY = 'a-key';

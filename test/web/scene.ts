@@ -1,8 +1,8 @@
 // The page's server in this process, beside a daemon that a test plays.
 import { join } from 'node:path';
 import { DaemonClient } from '../../cli/client/daemon-client.ts';
-import { newKey } from '../../cli/web/always.ts';
-import { type RunningPage, startPage } from '../../cli/web/server.ts';
+import { newKey } from '../../cli/desktop/address/always.ts';
+import { type RunningPage, startPage } from '../../cli/desktop/web/server.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { ControlServer } from '../cli/control-server.ts';

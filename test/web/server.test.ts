@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { endPage, isOpen, launchUrlOf, newKey } from '../../cli/web/always.ts';
+import { endPage, isOpen, launchUrlOf, newKey } from '../../cli/desktop/address/always.ts';
 import { refuses } from '../cli/control-server.ts';
 import { RunningMt } from '../cli/run-mt.ts';
 import { safety } from '../harness/safety.ts';

@@ -5,10 +5,10 @@ import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import type { Worker } from 'node:worker_threads';
 import { backoffMs } from '../../../codec/backoff.ts';
-import { notify } from '../../../codec/system/desktop.ts';
-import { SYSTEM } from '../../../codec/system/kind.ts';
-import { sessionBusAddress } from '../../../codec/system/session.ts';
-import { startThread } from '../../../codec/system/thread.ts';
+import { SYSTEM } from '../../../codec/system/base/kind.ts';
+import { notify } from '../../../codec/system/desktop/desktop.ts';
+import { sessionBusAddress } from '../../../codec/system/desktop/session.ts';
+import { startThread } from '../../../codec/system/process/thread.ts';
 import type { Action, FromIcon, IconView, ToIcon } from './messages.ts';
 
 const RESTART_BACKOFF = { minMs: 10_000, maxMs: 600_000 };

@@ -1,5 +1,5 @@
 // The functions, structures and constants of Windows that the icon needs (winuser.h, shellapi.h). Handles are integers.
-import { loadFfi } from '../../../codec/system/addons.ts';
+import { loadFfi } from '../../../codec/system/process/addons.ts';
 
 export type Handle = number | bigint;
 type WindowProcedure = (window: Handle, message: number, wParam: Handle, lParam: Handle) => Handle;

@@ -5,17 +5,17 @@ import { dirname, join } from 'node:path';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { isNewerVersion } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { SYSTEM } from '../../../codec/system/base/kind.ts';
+import { configDir, programDir, stateDir } from '../../../codec/system/base/places.ts';
 import {
   autostartPlace,
   hasAutostart,
   removeAutostart,
   repointAutostart,
   thisProgram,
-} from '../../../codec/system/autostart.ts';
-import { fileError } from '../../../codec/system/file-error.ts';
-import { SYSTEM } from '../../../codec/system/kind.ts';
-import { DEBIAN_EXECUTABLE } from '../../../codec/system/menu-formats.ts';
-import { configDir, programDir, stateDir } from '../../../codec/system/places.ts';
+} from '../../../codec/system/desktop/autostart.ts';
+import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts';
+import { fileError } from '../../../codec/system/files/file-error.ts';
 import { VERSION } from '../../client/version.ts';
 import { loginEntryName, PACKAGED_UNIT, stopAtLogin } from '../../common/at-login.ts';
 import { ENTRY_NAME as SERVER_ENTRY } from '../../server/at-login.ts';

@@ -2,11 +2,11 @@
 import { execFile } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { thisProgram } from '../../../codec/system/autostart.ts';
-import { SYSTEM } from '../../../codec/system/kind.ts';
-import { DEBIAN_EXECUTABLE } from '../../../codec/system/menu-formats.ts';
-import { IS_SINGLE } from '../../../codec/system/own-files.ts';
-import { programDir } from '../../../codec/system/places.ts';
+import { SYSTEM } from '../../../codec/system/base/kind.ts';
+import { IS_SINGLE } from '../../../codec/system/base/own-files.ts';
+import { programDir } from '../../../codec/system/base/places.ts';
+import { thisProgram } from '../../../codec/system/desktop/autostart.ts';
+import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts';
 
 /** A virus scanner reads all of a new program before its first start. */
 const START_MS_MAX = 120_000;

@@ -3,10 +3,10 @@ import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../../codec/errors.ts';
-import { fileError } from '../../../codec/system/file-error.ts';
-import { stateDir } from '../../../codec/system/places.ts';
-import { makePrivateDirectory } from '../../../codec/system/private.ts';
-import { isRunning } from '../../../codec/system/processes.ts';
+import { stateDir } from '../../../codec/system/base/places.ts';
+import { fileError } from '../../../codec/system/files/file-error.ts';
+import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
+import { isRunning } from '../../../codec/system/process/processes.ts';
 
 const CLAIM = /^installing-(\d+)$/;
 const RETRY_MS_MAX = 500;

@@ -15,8 +15,10 @@ import { dirname, join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { isNewerVersion } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { replaceFileSync } from '../../../codec/system/durable.ts';
-import { SYSTEM } from '../../../codec/system/kind.ts';
+import { SYSTEM } from '../../../codec/system/base/kind.ts';
+import { IS_SINGLE, readOwnFile } from '../../../codec/system/base/own-files.ts';
+import { dataHome, homeDir, programDir } from '../../../codec/system/base/places.ts';
+import { runTool } from '../../../codec/system/base/tools.ts';
 import {
   applicationEntry,
   dolphinMenu,
@@ -25,10 +27,8 @@ import {
   macApplication,
   nautilusScript,
   SHOW_LABEL,
-} from '../../../codec/system/menu-formats.ts';
-import { IS_SINGLE, readOwnFile } from '../../../codec/system/own-files.ts';
-import { dataHome, homeDir, programDir } from '../../../codec/system/places.ts';
-import { runTool } from '../../../codec/system/tools.ts';
+} from '../../../codec/system/desktop/menu-formats.ts';
+import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { VERSION } from '../../client/version.ts';
 import { copiedMt, type Layout, packageRoot, versionOf } from './layout.ts';
 import { removeProgram, swapIn, temporaryBeside } from './program-files.ts';

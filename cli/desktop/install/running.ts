@@ -6,13 +6,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { homeDir } from '../../../codec/system/places.ts';
-import { userUnitOf } from '../../../codec/system/processes.ts';
-import { runTool } from '../../../codec/system/tools.ts';
+import { homeDir } from '../../../codec/system/base/places.ts';
+import { runTool } from '../../../codec/system/base/tools.ts';
+import { userUnitOf } from '../../../codec/system/process/processes.ts';
 import { ControlClient } from '../../client/control-client.ts';
 import { endOldDaemon } from '../../client/daemon-process.ts';
 import { askSupervisor } from '../../server/socket.ts';
-import { endPage, isOpen, type KeptPage, readKept } from '../../web/always.ts';
+import { endPage, isOpen, type KeptPage, readKept } from '../address/always.ts';
 
 /** A daemon flushes its downloads before it exits. */
 const STOP_MS_MAX = 60_000;

@@ -5,11 +5,11 @@ import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getRawAsset } from 'node:sea';
-import { openAddon, storeAddon } from '../../../codec/system/addons.ts';
-import { SYSTEM } from '../../../codec/system/kind.ts';
-import { explainOldSystem } from '../../../codec/system/libraries.ts';
-import { CAN_HOLD, rootOf } from '../../../codec/system/open-files.ts';
-import { stateDir } from '../../../codec/system/places.ts';
+import { SYSTEM } from '../../../codec/system/base/kind.ts';
+import { stateDir } from '../../../codec/system/base/places.ts';
+import { CAN_HOLD, rootOf } from '../../../codec/system/files/open-files.ts';
+import { explainOldSystem } from '../../../codec/system/packages/libraries.ts';
+import { openAddon, storeAddon } from '../../../codec/system/process/addons.ts';
 
 /** @throws the system's last error, if code cannot be loaded from any of the directories. */
 export function loadAddon(): unknown {

@@ -6,8 +6,8 @@ import { getAssetKeys, getRawAsset } from 'node:sea';
 import { isatty } from 'node:tty';
 import { Script } from 'node:vm';
 import prepareProcess from '../../../codec/bin/prepare-process.cjs';
-import { isLaunchedFromDesktop } from '../../../codec/system/launch.ts';
-import { INSTALL_AND_OPEN } from '../../../codec/system/menu-formats.ts';
+import { INSTALL_AND_OPEN } from '../../../codec/system/desktop/menu-formats.ts';
+import { isLaunchedFromDesktop } from '../../../codec/system/process/launch.ts';
 import hidePassword from '../../bin/hide-password.cjs';
 import startsGateway from '../../bin/starts-gateway.cjs';
 

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import type { Logger } from 'pino';
 import type { CheckpointHeader, RaftSnapshotHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { syncDirectorySync } from '../../../codec/system/durable.ts';
+import { syncDirectorySync } from '../../../codec/system/files/durable.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { manifestsIn } from '../../state/old-rules/snapshot-import.ts';
 import { Scrub } from '../../state/scrub.ts';

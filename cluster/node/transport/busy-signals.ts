@@ -8,7 +8,7 @@ import type { Worker } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../../../codec/auth/identity.ts';
 import type { Address } from '../../../codec/ids.ts';
-import { startThread } from '../../../codec/system/thread.ts';
+import { startThread } from '../../../codec/system/process/thread.ts';
 import { BUSY_SIGNAL } from '../base/settings.ts';
 
 /** The TLS server name that marks a connection for signals. */

@@ -6,7 +6,7 @@
 import { lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { decodeTree } from '../../../codec/content/tree.ts';
-import { syncDirectory } from '../../../codec/system/durable.ts';
+import { syncDirectory } from '../../../codec/system/files/durable.ts';
 import type { PieceDisk } from '../../disk/piece-disk.ts';
 import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { syncTree, unpackTree } from '../../disk/unpack.ts';

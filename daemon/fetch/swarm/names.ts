@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { MtError } from '../../../codec/errors.ts';
-import { isRefusedName } from '../../../codec/system/names.ts';
+import { isRefusedName } from '../../../codec/system/files/names.ts';
 import { removeStaging } from '../../disk/unpack.ts';
 import type { DirectoryHandle } from '../../system/directory-handle.ts';
 import { fileError } from '../../system/disk-error.ts';

@@ -12,8 +12,9 @@ import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
-import { modeOfNewFileIn } from '../../../codec/system/default-acl.ts';
-import { blockBytesOf, freeBytes } from '../../../codec/system/disks.ts';
+import { HAS_MODES } from '../../../codec/system/base/users.ts';
+import { modeOfNewFileIn } from '../../../codec/system/files/default-acl.ts';
+import { blockBytesOf, freeBytes } from '../../../codec/system/files/disks.ts';
 import {
   FOR_SYNC,
   HAS_DIRECTORY_SYNC,
@@ -21,7 +22,7 @@ import {
   syncDirectorySync,
   syncFileSync,
   syncWholeDisk,
-} from '../../../codec/system/durable.ts';
+} from '../../../codec/system/files/durable.ts';
 import {
   HAS_RECURSIVE_WATCH,
   hideDirectory,
@@ -29,11 +30,10 @@ import {
   mountPoints,
   type OpenFile,
   openFiles,
-} from '../../../codec/system/folders.ts';
-import { AS_PLACE, rootOf } from '../../../codec/system/open-files.ts';
-import { serverRoomAt } from '../../../codec/system/own-server.ts';
-import { portableTarget } from '../../../codec/system/symlinks.ts';
-import { HAS_MODES } from '../../../codec/system/users.ts';
+} from '../../../codec/system/files/folders.ts';
+import { AS_PLACE, rootOf } from '../../../codec/system/files/open-files.ts';
+import { portableTarget } from '../../../codec/system/files/symlinks.ts';
+import { serverRoomAt } from '../../../codec/system/network/own-server.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { TreeSource } from '../../disk/tree/tree-source.ts';

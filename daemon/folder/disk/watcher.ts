@@ -4,7 +4,7 @@
 import { type FSWatcher, watch } from 'node:fs';
 import { basename, sep } from 'node:path';
 import { isBelow, join, parentOf } from '../../../codec/group-path.ts';
-import { HAS_RECURSIVE_WATCH } from '../../../codec/system/folders.ts';
+import { HAS_RECURSIVE_WATCH } from '../../../codec/system/files/folders.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 

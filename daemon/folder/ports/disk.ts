@@ -173,4 +173,4 @@ export function hasStamp(a: Stamp | null | undefined, b: Stamp): boolean {
   );
 }
 
-export { errnoOf } from '../../../codec/system/errno.ts';
+export { errnoOf } from '../../../codec/system/base/errno.ts';

@@ -1,7 +1,7 @@
 // Combines a folder's settings with its group's into the policy by which the reconciler decides.
 
 import { lastName, parentOf } from '../../../codec/group-path.ts';
-import { isRefusedName } from '../../../codec/system/names.ts';
+import { isRefusedName } from '../../../codec/system/files/names.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { isLitter, isSame, type Remote, type Row } from '../core/entries.ts';
 import { isSelected } from '../core/selection.ts';

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/control/folder-api.ts';
 import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { shellWord } from '../../../codec/system/shell-word.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { DirectoryIdentity } from '../../system/directory-handle.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';

@@ -6,7 +6,7 @@ import { HTTPS_PORT } from '../../../codec/control/acme.ts';
 import { GATEWAY_PORT_DEFAULT } from '../../../codec/control/gateway-options.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
-import { SYSTEM } from '../../../codec/system/kind.ts';
+import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { ownHosts } from '../../system/network.ts';
 import type { GatewayArguments } from '../process/arguments.ts';
 

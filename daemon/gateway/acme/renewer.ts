@@ -15,9 +15,9 @@ import {
 } from '../../../codec/control/acme.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { replaceFileSync } from '../../../codec/system/durable.ts';
-import { errnoOf } from '../../../codec/system/errno.ts';
-import { fileError } from '../../../codec/system/file-error.ts';
+import { errnoOf } from '../../../codec/system/base/errno.ts';
+import { replaceFileSync } from '../../../codec/system/files/durable.ts';
+import { fileError } from '../../../codec/system/files/file-error.ts';
 import type { AcmeArguments } from '../process/acme-arguments.ts';
 import { type Certificate, parseCertificate } from '../process/certificate.ts';
 import { explain } from './advice.ts';

@@ -5,7 +5,7 @@ import { createReadStream } from 'node:fs';
 import type { ByteRange, ByteSink, FileNode } from '../../../codec/content/file-tree.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { lastName } from '../../../codec/group-path.ts';
-import { errnoOf } from '../../../codec/system/errno.ts';
+import { errnoOf } from '../../../codec/system/base/errno.ts';
 import type { Expected } from '../../../codec/tracker/app-rpc.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 import type { Staged, Staging } from '../spool/staging.ts';

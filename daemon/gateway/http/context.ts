@@ -1,6 +1,6 @@
 // What the routes work with.
 import type { Logger } from 'pino';
-import type { PackageDirectory } from '../../../codec/system/package-directory.ts';
+import type { PackageDirectory } from '../../../codec/system/packages/package-directory.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { Browsers } from '../access/browsers.ts';
 import type { Links } from '../access/links.ts';

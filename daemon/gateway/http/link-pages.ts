@@ -114,7 +114,7 @@ function rowOf(place: Place, node: TreeNode): Markup {
     : html`<li>${anchorTo(place, node, html`${name}/`)}</li>`;
 }
 
-/** As the members' page has it (cli/web/page/files/grid.tsx). */
+/** As the members' page has it (cli/page/files/grid.tsx). */
 function tileOf(place: Place, node: TreeNode): Markup {
   const icon = node.kind === 'file' && isPicture(node.path) ? 'picture' : node.kind;
   const hasImage = node.kind === 'file' && mayHaveThumbnail(node) && node.availability !== 'gone';

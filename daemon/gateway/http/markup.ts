@@ -22,7 +22,7 @@ export function html(parts: TemplateStringsArray, ...values: readonly Value[]): 
 }
 
 export function page(title: string, body: Markup): Markup {
-  // cli/web/page/gateway/link-page.ts opens the viewer for these anchors.
+  // cli/page/gateway/link-page.ts opens the viewer for these anchors.
   const script = body.text.includes(' data-view="') && html`<script type="module" src="/visit.js"></script>`;
   return html`<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">

@@ -11,7 +11,7 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-files.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
-import { readOwnFiles } from '../../../codec/system/own-files.ts';
+import { readOwnFiles } from '../../../codec/system/base/own-files.ts';
 import type { RouteContext } from './context.ts';
 import { forMember, logFailure, refuse } from './errors.ts';
 import { type Exchange, isToBeServed, pathOf } from './exchange.ts';

@@ -11,7 +11,7 @@ import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
 import { parsePort } from '../../../codec/service/monitor.ts';
 import { loadSettings } from '../../../codec/service/settings.ts';
 import { IS_SUPERVISED } from '../../../codec/service/supervised.ts';
-import { knownTrackers, stateDir } from '../../../codec/system/places.ts';
+import { knownTrackers, stateDir } from '../../../codec/system/base/places.ts';
 import { joinUnits, parseCacheSize, parseRoom } from '../../../codec/text/typed-size.ts';
 import { readLastStart } from '../../process/last-start.ts';
 import { CACHE_BYTES_DEFAULT } from '../../reader/slice-cache.ts';

@@ -4,7 +4,7 @@ import {
   BEFORE_LOGIN_COMMAND,
   installAutostart,
   removeAutostart,
-} from '../../../codec/system/autostart.ts';
+} from '../../../codec/system/desktop/autostart.ts';
 import { defaultDataDir, type GatewayArguments } from './arguments.ts';
 
 /** @returns what was done. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT */

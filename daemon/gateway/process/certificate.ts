@@ -6,8 +6,8 @@ import { isForHost } from '../../../codec/auth/certificate-problems.ts';
 import { makeServerCertificate } from '../../../codec/auth/identity.ts';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { replaceFileSync } from '../../../codec/system/durable.ts';
-import { fileError } from '../../../codec/system/file-error.ts';
+import { replaceFileSync } from '../../../codec/system/files/durable.ts';
+import { fileError } from '../../../codec/system/files/file-error.ts';
 import { decodeText } from '../../../codec/text/typed-text.ts';
 import type { GatewayArguments } from './arguments.ts';
 

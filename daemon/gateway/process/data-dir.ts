@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { CERTIFICATE_FILES } from '../../../codec/control/acme.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { holdPrivateDir } from '../../../codec/service/private-dir.ts';
-import { shellWord } from '../../../codec/system/shell-word.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { openDurably, type Sqlite } from '../../store/store.ts';
 import { stateError } from '../../system/disk-error.ts';
 

@@ -3,8 +3,8 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { EXIT_OF } from '../../../codec/errors.ts';
-import { ownProgram } from '../../../codec/system/own-files.ts';
-import { shellWord } from '../../../codec/system/shell-word.ts';
+import { ownProgram } from '../../../codec/system/base/own-files.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import type { Presence } from '../peers/presence.ts';
 import type { GatewayArguments } from './arguments.ts';
 

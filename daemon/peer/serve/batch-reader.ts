@@ -4,7 +4,7 @@
 import { closeSync, constants, fstatSync, openSync, readSync, realpathSync } from 'node:fs';
 import { isMtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
-import { AS_PLACE, CAN_HOLD, rootOf } from '../../../codec/system/open-files.ts';
+import { AS_PLACE, CAN_HOLD, rootOf } from '../../../codec/system/files/open-files.ts';
 import { RECORD_HEADER_SIZE, type RecordHeader, writeRecordHeader } from '../../../codec/tracker/batch.ts';
 import type { Copies } from '../../copies/copies.ts';
 import type { LocalCopy } from '../../copies/holder.ts';

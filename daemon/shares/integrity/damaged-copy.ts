@@ -2,7 +2,7 @@
 // every timestamp as it was.
 import { constants, type FileHandle, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { FOR_SYNC, syncDirectory } from '../../../codec/system/durable.ts';
+import { FOR_SYNC, syncDirectory } from '../../../codec/system/files/durable.ts';
 import { conflictName } from '../../system/conflict-name.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
 import { fileError } from '../../system/disk-error.ts';

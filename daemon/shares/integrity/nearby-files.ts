@@ -2,7 +2,7 @@
 // reads only metadata, and skips symbolic links and hidden directories.
 import { lstat, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { HAS_MODES, ownUid } from '../../../codec/system/users.ts';
+import { HAS_MODES, ownUid } from '../../../codec/system/base/users.ts';
 import { identityOf } from '../../system/file-identity.ts';
 import type { Candidate } from './search-plan.ts';
 

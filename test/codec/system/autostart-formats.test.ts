@@ -9,7 +9,7 @@ import {
   repointedUnit,
   systemdUnit,
   windowsCommandLine,
-} from '../../../codec/system/autostart-formats.ts';
+} from '../../../codec/system/desktop/autostart-formats.ts';
 
 const test = suite('autostart formats');
 const entry: AutostartEntry = {

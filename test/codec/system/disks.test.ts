@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { freeBytes, isOnSystemVolume } from '../../../codec/system/disks.ts';
+import { freeBytes, isOnSystemVolume } from '../../../codec/system/files/disks.ts';
 
 const test = suite('disks');
 

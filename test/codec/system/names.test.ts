@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isRefusedName } from '../../../codec/system/names.ts';
+import { isRefusedName } from '../../../codec/system/files/names.ts';
 
 const test = suite('names of a system');
 

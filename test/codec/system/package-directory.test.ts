@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { PackageDirectory } from '../../../codec/system/package-directory.ts';
+import { PackageDirectory } from '../../../codec/system/packages/package-directory.ts';
 import { writePackages } from '../../harness/stand-in-packages.ts';
 
 const test = suite('package directory');

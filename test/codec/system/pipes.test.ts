@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { forgetPipe, generatePipe, notePipe, proofOf, readPipe } from '../../../codec/system/pipes.ts';
+import { forgetPipe, generatePipe, notePipe, proofOf, readPipe } from '../../../codec/system/network/pipes.ts';
 
 const test = suite('pipes');
 

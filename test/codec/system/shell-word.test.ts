@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { shellWord } from '../../../codec/system/shell-word.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 
 const test = suite('shell word');

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isInsideSymlink } from '../../../codec/group-path.ts';
-import { portableTarget } from '../../../codec/system/symlinks.ts';
-import { systemProgram } from '../../../codec/system/tools.ts';
+import { systemProgram } from '../../../codec/system/base/tools.ts';
+import { portableTarget } from '../../../codec/system/files/symlinks.ts';
 
 const test = suite('system programs and links');
 

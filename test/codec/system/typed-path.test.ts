@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { resolveTypedPath } from '../../../codec/system/typed-path.ts';
+import { resolveTypedPath } from '../../../codec/system/base/typed-path.ts';
 
 const test = suite('typed path');
 const env = { HOME: '/home/ann', USER: 'ann' };

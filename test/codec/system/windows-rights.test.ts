@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isForAll } from '../../../codec/system/windows-rights.ts';
+import { isForAll } from '../../../codec/system/files/windows-rights.ts';
 
 const test = suite('rights on Windows');
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bootId } from '../../../codec/system/boot.ts';
+import { bootId } from '../../../codec/system/process/boot.ts';
 import { doubtful, encodeMap, MAP_HEADER_SIZE, ResumeMap, readMap } from '../../../daemon/disk/resume.ts';
 import { fc } from '../../harness/fast-check.ts';
 

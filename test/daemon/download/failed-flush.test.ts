@@ -16,7 +16,7 @@ import { mock } from 'node:test';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { syncWholeDisk } from '../../../codec/system/durable.ts';
+import { syncWholeDisk } from '../../../codec/system/files/durable.ts';
 import { PieceFile, SYNC_INTERVAL_MS } from '../../../daemon/disk/piece-file.ts';
 import { openUpload } from '../../../daemon/shares/upload-source.ts';
 import { openStore, syncStore, withoutFsync } from '../../../daemon/store/store.ts';

@@ -9,7 +9,7 @@ import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, MtError } from '../../../codec/errors.ts';
-import { HAS_DIRECTORY_SYNC } from '../../../codec/system/durable.ts';
+import { HAS_DIRECTORY_SYNC } from '../../../codec/system/files/durable.ts';
 import { gatewayFiles, openDataDir } from '../../../daemon/gateway/process/data-dir.ts';
 import { Drain } from '../../../daemon/gateway/spool/drain.ts';
 import { type Incoming, type Publishing, Spool } from '../../../daemon/gateway/spool/spool.ts';

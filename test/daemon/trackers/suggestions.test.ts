@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { quotedName as trackersWord } from '../../../cluster/state/base/quoting.ts';
 import { MtError } from '../../../codec/errors.ts';
-import type { System } from '../../../codec/system/kind.ts';
+import type { System } from '../../../codec/system/base/kind.ts';
 import { withLocalSuggestion } from '../../../daemon/trackers/suggestions.ts';
 
 const test = suite("trackers' suggestions");

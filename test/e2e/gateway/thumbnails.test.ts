@@ -9,7 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DaemonClient } from '../../../cli/client/daemon-client.ts';
 import { THUMBNAIL_SIDE } from '../../../codec/http/pictures.ts';
-import { isRunning } from '../../../codec/system/processes.ts';
+import { isRunning } from '../../../codec/system/process/processes.ts';
 import { AT_ONCE } from '../../../daemon/gateway/http/limits.ts';
 import { convertHeic } from '../../../daemon/reader/heic.ts';
 import { Decoder } from '../../../daemon/reader/thumbnail-decoder.ts';

@@ -14,8 +14,8 @@ import {
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../../cli/doctor/checks.ts';
-import type { Restored } from '../../../cli/offsite/restore.ts';
-import { findTool } from '../../../codec/system/tools.ts';
+import type { Restored } from '../../../cli/server/offsite/restore.ts';
+import { findTool } from '../../../codec/system/base/tools.ts';
 import { contentOf } from '../../harness/folders.ts';
 import { whyNo } from '../../harness/gateway.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';

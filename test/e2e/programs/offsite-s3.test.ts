@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { findTool } from '../../../codec/system/tools.ts';
+import { findTool } from '../../../codec/system/base/tools.ts';
 import { contentOf } from '../../harness/folders.ts';
 import { whyNo } from '../../harness/gateway.ts';
 import { netnsRefusal } from '../../harness/netns.ts';

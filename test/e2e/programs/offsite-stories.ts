@@ -12,8 +12,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import * as assert from 'uvu/assert';
-import type { Restored } from '../../../cli/offsite/restore.ts';
-import { readRecoveryFile } from '../../../cli/offsite/variables.ts';
+import type { Restored } from '../../../cli/server/offsite/restore.ts';
+import { readRecoveryFile } from '../../../cli/server/offsite/variables.ts';
 import { asPowerShell } from '../../harness/encodings.ts';
 import { type Content, contentOf, manyFiles } from '../../harness/folders.ts';
 import { answerOf, type Site, writeFiles } from '../../harness/offsite.ts';

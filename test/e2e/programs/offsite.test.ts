@@ -1,6 +1,6 @@
 // A team loses every computer, with the system's restic and a directory. offsite-s3.test.ts has the same story with a bucket.
 import { suite } from 'uvu';
-import { findTool } from '../../../codec/system/tools.ts';
+import { findTool } from '../../../codec/system/base/tools.ts';
 import { whyNo } from '../../harness/gateway.ts';
 import { netnsRefusal } from '../../harness/netns.ts';
 import { withSite } from '../../harness/offsite.ts';

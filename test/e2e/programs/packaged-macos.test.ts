@@ -13,7 +13,7 @@ import { tar } from '../../../cli/packaging/archives.ts';
 import { macFiles } from '../../../cli/packaging/macos.ts';
 import { macInstallLine } from '../../../codec/http/packages.ts';
 import { formatAddress } from '../../../codec/ids.ts';
-import { findTool } from '../../../codec/system/tools.ts';
+import { findTool } from '../../../codec/system/base/tools.ts';
 import { sha1Of } from '../../harness/files.ts';
 import { describe, resultOf } from '../../harness/mt.ts';
 import { safety } from '../../harness/safety.ts';

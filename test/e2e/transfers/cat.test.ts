@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { shellWord } from '../../../codec/system/shell-word.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { makeFile, manifestOf } from '../../harness/files.ts';
 import { runSideBySide, type Scene, settle, startFrom } from '../../harness/folders.ts';
 import { HostilePeer } from '../../harness/hostile-peer.ts';

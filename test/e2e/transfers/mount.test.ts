@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { open, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import * as assert from 'uvu/assert';
-import { findTool } from '../../../codec/system/tools.ts';
+import { findTool } from '../../../codec/system/base/tools.ts';
 import { runSideBySide, settle } from '../../harness/folders.ts';
 import { childrenOf, isMounted, run, startMount, whyNoRclone, withDrive } from '../../harness/mounts.ts';
 import { safety } from '../../harness/safety.ts';

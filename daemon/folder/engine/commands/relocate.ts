@@ -8,7 +8,7 @@ import { join as joinPath } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
 import { join, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
-import { shellWord } from '../../../../codec/system/shell-word.ts';
+import { shellWord } from '../../../../codec/system/base/shell-word.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
 import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from '../../core/entries.ts';
 import { Mover } from '../../disk/mover.ts';

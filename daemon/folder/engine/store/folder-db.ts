@@ -2,7 +2,7 @@
 // no base is durable before the files that it describes.
 
 import Database, { type Statement } from 'better-sqlite3';
-import { FULL_SYNC } from '../../../../codec/system/durable.ts';
+import { FULL_SYNC } from '../../../../codec/system/files/durable.ts';
 import type { Cursor, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Sqlite } from '../../../store/store.ts';
 import type { Base, Local } from '../../core/entries.ts';

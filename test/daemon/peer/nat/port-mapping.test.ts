@@ -5,7 +5,7 @@ import type { Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inRoutes } from '../../../../codec/system/gateway.ts';
+import { inRoutes } from '../../../../codec/system/network/gateway.ts';
 import { PortMapping } from '../../../../daemon/peer/nat/port-mapping.ts';
 import { loopbackHost } from '../../../harness/loopback.ts';
 import { type RouterOptions, serveMapping } from '../../../harness/nat-pmp.ts';

@@ -1,0 +1,26 @@
+// Single-use, short-lived URLs that open the page without its key. `mt web` starts the browser with one, because every
+// local user can read a process's arguments for as long as it runs.
+import { randomBytes } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { isFromOwnUser } from '../../../codec/system/network/connections.ts';
+
+const LIFE_MS = 60_000;
+
+export class LaunchTokens {
+  /** The expiry of each, on the clock of performance.now(). */
+  readonly #ends = new Map<string, number>();
+
+  make(): string {
+    const word = randomBytes(24).toString('base64url');
+    this.#ends.set(word, performance.now() + LIFE_MS);
+    return word;
+  }
+
+  /** Consumes a launch URL. @returns whether it was valid. Another user who has read it can neither use nor consume it. */
+  take(word: string, from: Socket): boolean {
+    const end = this.#ends.get(word);
+    if (end === undefined || !isFromOwnUser(from)) return false;
+    this.#ends.delete(word);
+    return performance.now() < end;
+  }
+}

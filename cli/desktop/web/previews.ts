@@ -1,0 +1,65 @@
+// Previews of a group's files. Other members choose their content, so it is served with a fixed media type and a sandbox, under a random
+// address that opens one version of one file and nothing else: an <img> or a <video> cannot send the page's key.
+
+import { randomBytes } from 'node:crypto';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { LRUCache } from 'lru-cache';
+import { MtError, toMtError } from '../../../codec/errors.ts';
+import { mediaTypeOf, PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
+import { type Servable, sendError, sendFile, servableOf } from '../../../codec/http/send-file.ts';
+import type { DaemonClient } from '../../client/daemon-client.ts';
+import { RemoteTree } from '../../read/remote-tree.ts';
+import { findEntry, servableOnDisk } from './content.ts';
+
+const CONTENT_PREFIX = '/content/';
+/** Beyond this many addresses, the least recently used stops working. */
+const GRANTS_MAX = 16;
+
+interface Grant {
+  readonly path: string;
+  readonly file: Servable;
+}
+
+export class Previews {
+  readonly #grants = new LRUCache<string, Grant>({ max: GRANTS_MAX });
+
+  /** @returns the address. @throws MtError PATH_NOT_FOUND, NO_SEEDERS */
+  async grant(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<string> {
+    const grant = await chooseSource(request, daemon, signal);
+    const token = randomBytes(24).toString('base64url');
+    this.#grants.set(token, grant);
+    return CONTENT_PREFIX + token;
+  }
+
+  has(address: string): boolean {
+    return address.startsWith(CONTENT_PREFIX) && this.#grants.has(address.slice(CONTENT_PREFIX.length));
+  }
+
+  async serve(address: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { path, file } = this.#grants.get(address.slice(CONTENT_PREFIX.length))!;
+    response.setHeader('content-security-policy', PREVIEW_SANDBOX).setHeader('content-type', mediaTypeOf(path));
+    await sendFile(request, response, file).catch((error: unknown) => sendError(response, toMtError(error)));
+  }
+}
+
+/**
+ * The group's version comes through the daemon's verified reader. The disk is read directly only for what that cannot verify: a local file
+ * that differs from the group's, or one that the trackers cannot be asked about.
+ */
+async function chooseSource(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<Grant> {
+  const { groupId, entry, isOffline } = await findEntry(request, daemon, signal);
+  const { path, local_path, state } = entry;
+  const isGroups = !isOffline && (state === 'synced' || state === 'here');
+  if (local_path !== null && !isGroups) return { path, file: await servableOnDisk(local_path) };
+  try {
+    const tree = new RemoteTree(daemon, groupId, null);
+    const node = await tree.find(path, signal);
+    if (node.kind !== 'file') throw new MtError('INVALID_ARGUMENT', `${path} is a directory`);
+    // A browser does not say why an image or a video failed, so the first byte is read here.
+    await tree.read(node, { first: 0, length: Math.min(1, node.size) }, async () => {}, signal);
+    return { path, file: servableOf(tree, node) };
+  } catch (error) {
+    if (local_path === null) throw error;
+    return { path, file: await servableOnDisk(local_path) };
+  }
+}

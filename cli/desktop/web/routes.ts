@@ -1,0 +1,195 @@
+// The routes of the page's server: everything that `mt` can ask the daemon, and local operations (browsing folders,
+// receiving dropped files, starting the daemon). Answers are JSON lines: any number of {"event"}, then {"result"} or
+// {"error"}.
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import * as v from 'valibot';
+import { decodeInvitation, isServerCode } from '../../../codec/auth/invitation.ts';
+import { controlApi } from '../../../codec/control/control-api.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { revealFile } from '../../../codec/system/desktop/open-file.ts';
+import type { ControlMethod } from '../../client/control-client.ts';
+import type { DaemonClient } from '../../client/daemon-client.ts';
+import { startDaemon } from '../../client/daemon-process.ts';
+import { shouldMove, startElsewhere, startFor } from '../../client/joining.ts';
+import { socketPath } from '../../client/socket-path.ts';
+import { startAtLogin, startsAtLogin, stopAtLogin } from '../../common/at-login.ts';
+import { serverStartsAtLogin } from '../../server/at-login.ts';
+import { readDocument } from '../../server/files.ts';
+import type { LaunchTokens } from '../address/launch-tokens.ts';
+import { findUpdate } from '../update.ts';
+import type { AtLogin } from './answers.ts';
+import { locate, openDocument } from './content.ts';
+import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
+import { aboutComputer, listFolder, measureFolder } from './folders.ts';
+import type { Previews } from './previews.ts';
+
+export interface RouteContext {
+  readonly daemon: DaemonClient;
+  readonly launchTokens: LaunchTokens;
+  readonly previews: Previews;
+  /** Ends the page's server. */
+  readonly onClose: () => void;
+  readonly isIconShown?: () => boolean;
+  /** Aborted when the browser no longer waits. */
+  readonly signal: AbortSignal;
+}
+type Route = (request: IncomingMessage, response: ServerResponse, context: RouteContext) => Promise<void>;
+
+/** Requests of the page are small; files come by a route of their own. */
+const BODY_BYTES_MAX = 256 * 1024;
+
+const startSchema = v.strictObject({ code: v.optional(v.string()) });
+
+const ROUTES: Readonly<Record<string, Route>> = {
+  'GET /computer': async (_, response, { daemon }) =>
+    finish(response, await aboutComputer(process.env, daemon.socketPath)),
+  'GET /folder': async (request, response) => finish(response, await listFolder(queryOf(request, 'path'))),
+  'GET /size': async (request, response, { signal }) =>
+    finish(response, await measureFolder(queryOf(request, 'path'), signal)),
+  /** As the daemon of this socket ran last; on a new installation an invitation says where the trackers are. */
+  'POST /start': async (request, response, { daemon, signal }) => {
+    const { code } = v.parse(startSchema, await readJson(request));
+    if (code === undefined) await startDaemon(['--socket', daemon.socketPath]);
+    else await startForCode(code, daemon, signal);
+    finish(response, {});
+  },
+  /** Refuses a mistyped code, and asks nobody. */
+  'POST /read-code': async (request, response) => {
+    const { code = '' } = v.parse(startSchema, await readJson(request));
+    finish(response, { is_server_code: isServerCode(decodeInvitation(code)) });
+  },
+  'GET /at-login': async (_, response, { daemon }) => finish(response, atLoginOf(daemon.socketPath)),
+  'POST /at-login': async (_, response, { daemon, signal }) => {
+    const done = startAtLogin(await daemon.ask('status', {}, { signal }));
+    finish(response, { ...atLoginOf(daemon.socketPath), ...done });
+  },
+  'DELETE /at-login': async (_, response, { daemon }) => {
+    const text = stopAtLogin(daemon.socketPath);
+    const state = atLoginOf(daemon.socketPath);
+    finish(response, { ...state, warning: state.is_on ? text : null });
+  },
+  'GET /update': async (_, response, { daemon, signal }) =>
+    finish(response, {
+      update: await findUpdate((method, params) => daemon.ask(method, params, { signal }), daemon.socketPath),
+    }),
+  /** From `mt web`, for the browser that it starts. */
+  'POST /link': async (_, response, { launchTokens }) => finish(response, { once: launchTokens.make() }),
+  /** From `mt desktop status`. */
+  'POST /icon': async (_, response, { isIconShown }) => finish(response, { isShown: isIconShown?.() ?? false }),
+  /** From `mt daemon stop`. */
+  'POST /close': async (_, response, { onClose }) => {
+    response.once('finish', onClose);
+    finish(response, {});
+  },
+  'POST /preview': async (request, response, { daemon, previews, signal }) =>
+    finish(response, { url: await previews.grant(await readJson(request), daemon, signal) }),
+  'POST /open-file': async (request, response, { daemon, signal }) => {
+    await openDocument(await locate(await readJson(request), daemon, signal));
+    finish(response, {});
+  },
+  'POST /reveal': async (request, response, { daemon, signal }) => {
+    await revealFile(await locate(await readJson(request), daemon, signal));
+    finish(response, {});
+  },
+  'POST /dropped-in-folder': async (request, response, { daemon, signal }) =>
+    finish(response, await addReceived(await readJson(request), daemon, signal)),
+  'PUT /dropped': async (request, response, { daemon }) => {
+    const query = (name: string) => queryOf(request, name);
+    const content = query('kind') === 'directory' ? null : request;
+    const mtimeMs = /^\d{1,14}$/.test(query('mtime_ms')) ? Number(query('mtime_ms')) : null;
+    const part = { batch: query('batch'), path: query('path'), offset: Number(query('offset')), content, mtimeMs };
+    await receivePart(part, daemon);
+    finish(response, {});
+  },
+  'DELETE /dropped': async (request, response, { daemon }) => {
+    await discard(queryOf(request, 'batch'), daemon);
+    finish(response, {});
+  },
+  'POST /dropped': async (request, response, context) => {
+    const emit = emitter(response);
+    finish(response, await shareReceived(await readJson(request), { ...context, onEvent: emit }));
+  },
+};
+
+/** Never throws: an unparsable URL (`//`) yields a path that matches no route. */
+export function pathOf({ url = '/' }: IncomingMessage): string {
+  return url.split('?', 1)[0]!;
+}
+
+export function queryOf({ url = '/' }: IncomingMessage, name: string): string {
+  return new URLSearchParams(url.slice(url.indexOf('?') + 1)).get(name) ?? '';
+}
+
+/** @throws MtError USAGE if there is no such route. */
+export function routeFor(request: IncomingMessage): Route {
+  const pathname = pathOf(request);
+  const asked = /^\/ask\/(\w+)$/.exec(pathname)?.[1];
+  // `read_file` needs a connection of its own, and previews have their own route.
+  if (request.method === 'POST' && asked !== undefined && asked !== 'read_file' && Object.hasOwn(controlApi, asked)) {
+    return (...call) => askDaemon(asked as ControlMethod, ...call);
+  }
+  const route = `${request.method} ${pathname}`;
+  if (Object.hasOwn(ROUTES, route)) return ROUTES[route]!;
+  throw new MtError('USAGE', 'The page asked for something that its server does not know', 'Reload the page.');
+}
+
+function atLoginOf(socket: string): AtLogin {
+  const options = readDocument('options');
+  const isServers = options !== null && socketPath(options.socket as string | undefined, process.env) === socket;
+  return { is_on: startsAtLogin(socket), is_by_server: isServers && serverStartsAtLogin(), warning: null };
+}
+
+/** A running daemon switches to the code's cluster if it is unused. */
+async function startForCode(code: string, daemon: DaemonClient, signal: AbortSignal): Promise<void> {
+  const cluster = decodeInvitation(code);
+  const status = await daemon.ask('status', {}, { signal }).catch(() => null);
+  if (status === null) return startFor(cluster, ['--socket', daemon.socketPath]);
+  if (!shouldMove(status, cluster)) return;
+  await daemon.stopDaemon(signal);
+  await startElsewhere(cluster, status);
+}
+
+async function askDaemon(
+  method: ControlMethod,
+  request: IncomingMessage,
+  response: ServerResponse,
+  { daemon, signal }: RouteContext,
+): Promise<void> {
+  const params = await readJson(request);
+  // A listing that is not paged has the ordinary deadline.
+  const streams = 'event' in controlApi[method] && method !== 'list_files';
+  const unbounded = method === 'create_link' || method === 'preview_link';
+  const options = streams ? { signal, onEvent: emitter(response) } : { signal, ...(unbounded && { unbounded }) };
+  finish(response, (await daemon.ask(method, params as never, options)) as object);
+}
+
+function emitter(response: ServerResponse): (event: object) => void {
+  return (event) => {
+    open(response);
+    response.write(`${JSON.stringify({ event })}\n`);
+  };
+}
+
+function finish(response: ServerResponse, result: object): void {
+  open(response);
+  response.end(`${JSON.stringify({ result })}\n`);
+}
+
+function open(response: ServerResponse): void {
+  if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' });
+}
+
+async function readJson(request: IncomingMessage): Promise<object> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    size += chunk.length;
+    if (size > BODY_BYTES_MAX) throw new MtError('USAGE', 'The page sent more than its server takes');
+    chunks.push(chunk);
+  }
+  try {
+    return JSON.parse(Buffer.concat(chunks).toString() || '{}');
+  } catch (cause) {
+    throw new MtError('USAGE', 'The page sent something that is not JSON', undefined, { cause });
+  }
+}

@@ -1,0 +1,116 @@
+// The page's server: a process of its own beside the daemon, which speaks to the daemon's socket as `mt` does. It listens on loopback,
+// serves the page's files, and passes on what the page asks (routes.ts). Nothing leaves without the key (request-guard.ts).
+
+import { randomBytes } from 'node:crypto';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { MtError, toMtError } from '../../../codec/errors.ts';
+import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-files.ts';
+import { readOwnFiles } from '../../../codec/system/base/own-files.ts';
+import type { DaemonClient } from '../../client/daemon-client.ts';
+import { newKey, urlOf } from '../address/always.ts';
+import { LaunchTokens } from '../address/launch-tokens.ts';
+import { signAsClient, signAsServer } from '../address/sign.ts';
+import { Previews } from './previews.ts';
+import { type Allowed, hostsOf, refusal } from './request-guard.ts';
+import { pathOf, queryOf, type RouteContext, routeFor } from './routes.ts';
+
+export interface PageOptions {
+  readonly daemon: DaemonClient;
+  /** 0: any free one. */
+  readonly port: number;
+  readonly host: string | undefined;
+  /** Where the page's files are, built by esbuild.config.ts. */
+  readonly files: string;
+  /** The page's key. Default: a new random one. */
+  readonly key?: string | undefined;
+  /** Called when an authorised client asks the server to stop. */
+  readonly onClose: () => void;
+  readonly isIconShown?: () => boolean;
+}
+
+export interface RunningPage {
+  /** With the key in its fragment, which browsers never send. */
+  readonly url: string;
+  readonly port: number;
+  readonly key: string;
+  close(): Promise<void>;
+}
+
+const HEADERS = pageHeaders({ hasForms: false });
+
+/** The route that proves the server's identity to holders of the key (sign.ts). It needs no authorisation. */
+const WHO = '/who';
+/** The route that redeems a launch URL (launch-tokens.ts). Its `to` is the page's first route. */
+const OPEN = '/open';
+
+/** @throws MtError ADDRESS_IN_USE, PERMISSION */
+export async function startPage(options: PageOptions): Promise<RunningPage> {
+  const { port, host, files, key = newKey() } = options;
+  const pages = loadPage(readOwnFiles('web/', files));
+  const life = randomBytes(16).toString('hex');
+  const launchTokens = new LaunchTokens();
+  const previews = new Previews();
+  let allowed: Allowed = { hosts: new Set(), tokens: [] };
+  // Node would end every request after five minutes, and a large file that is dropped takes longer.
+  const server = createServer({ requestTimeout: 0 }, async (request, response) => {
+    for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
+    const path = pathOf(request);
+    const page = request.method === 'GET' || request.method === 'HEAD' ? pages.get(path) : undefined;
+    const { host, origin, authorization } = request.headers;
+    const isPreview = request.method === 'GET' && previews.has(path);
+    const isPublic = page !== undefined || isPreview || path === WHO || path === OPEN;
+    const refused = refusal(allowed, { host, origin, authorization, isPublic });
+    if (refused !== null) return void response.writeHead(refused).end();
+    if (page) return sendPageFile(request, response, page);
+    if (isPreview) return await previews.serve(path, request, response);
+    if (path === OPEN) {
+      const isOpen = launchTokens.take(queryOf(request, 'once'), request.socket);
+      const route = queryOf(request, 'to');
+      const to = route && `&to=${encodeURIComponent(route)}`;
+      return void response.writeHead(302, { location: isOpen ? `/#key=${key}${to}` : '/' }).end();
+    }
+    if (path === WHO) {
+      const proof = await signAsServer(key, chosen, queryOf(request, 'challenge'));
+      return void response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ life, proof }));
+    }
+    await answer(request, response, { ...options, launchTokens, previews });
+  });
+  await listen(server, port);
+  const { port: chosen } = server.address() as AddressInfo;
+  allowed = { hosts: hostsOf(chosen, host), tokens: [key, await signAsClient(key, life)] };
+  return { url: urlOf({ port: chosen, key }), port: chosen, key, close: () => close(server) };
+}
+
+async function answer(
+  request: IncomingMessage,
+  response: ServerResponse,
+  context: Omit<RouteContext, 'signal'>,
+): Promise<void> {
+  const ended = new AbortController();
+  response.once('close', () => ended.abort());
+  try {
+    await routeFor(request)(request, response, { ...context, signal: ended.signal });
+  } catch (thrown) {
+    const error = toMtError(thrown);
+    if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/x-ndjson' });
+    response.end(`${JSON.stringify({ error: error.toWire() })}\n`);
+  }
+}
+
+function listen(server: Server, port: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once('error', (cause: NodeJS.ErrnoException) => {
+      const code = cause.code === 'EACCES' ? 'PERMISSION' : 'ADDRESS_IN_USE';
+      reject(new MtError(code, `The page cannot listen on port ${port}`, 'Choose another one with --port', { cause }));
+    });
+    server.listen(port, '127.0.0.1', resolve);
+  });
+}
+
+function close(server: Server): Promise<void> {
+  return new Promise((resolve) => {
+    server.close(() => resolve());
+    server.closeAllConnections();
+  });
+}

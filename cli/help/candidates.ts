@@ -1,0 +1,99 @@
+// Finds the words that may come next on a line: commands, flags, and the groups, files and users that the daemon knows. `mt shell` and
+// the completions of bash, zsh and fish use it.
+
+import type { DownloadRow, ShareRow } from '../../codec/control/control-api.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
+import { escapeBidi } from '../../codec/text/bidi.ts';
+import type { MtCommandClass } from '../common/base-command.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { GROUP_PATH_ARGUMENTS, groupArg, positionalsOf } from '../input/arguments.ts';
+import { COMMAND_NAMES, commandNamed, loadCommand } from './command-table.ts';
+
+/** The daemon's lists. Each is empty if it is unavailable, or nobody is logged in. */
+export interface Lists {
+  groups(): Promise<readonly string[]>;
+  members(group: string): Promise<readonly string[]>;
+  requests(group: string): Promise<readonly string[]>;
+  files(group: string): Promise<readonly string[]>;
+  downloads(): Promise<readonly DownloadRow[]>;
+  shares(): Promise<readonly ShareRow[]>;
+  sessions(): Promise<readonly string[]>;
+}
+
+export interface Candidates {
+  words: readonly string[];
+  /** A path of the local disk belongs here: the caller completes it. */
+  paths: boolean;
+}
+
+/** Arguments that are paths. */
+const PATHS: ReadonlySet<string> = new Set(['path', 'destination_path', 'new_path', 'directory', 'tracker_info_file']);
+const NONE: Candidates = { words: [], paths: false };
+
+/**
+ * @param before whole words on the line, without `mt`
+ * @param current the word that is being typed, perhaps empty
+ */
+export async function candidatesFor(before: readonly string[], current: string, lists: Lists): Promise<Candidates> {
+  if (before.length === 0) return startingWith(current, [...COMMAND_NAMES, 'help']);
+  if (before[0] === 'help') return startingWith(current, [...COMMAND_NAMES, 'all']);
+  const name = commandNamed(before[0]!);
+  if (!name) return NONE;
+  const command = await loadCommand(name);
+  if (current.startsWith('-') && !before.includes('--')) return startingWith(current, flagsOf(command));
+  const given = positionals(before.slice(1), command);
+  const argument = Object.keys(command.args)[given.length];
+  if (argument === undefined) return NONE;
+  if (PATHS.has(argument)) return { words: [], paths: true };
+  const found = startingWith(current, await valuesOf(name, argument, given, lists));
+  // What begins like no group may be the path of a line that leaves the group out.
+  const [first, second = ''] = Object.keys(command.args);
+  const mayBePath = argument === first && command.args[first] === groupArg && GROUP_PATH_ARGUMENTS.has(second);
+  return mayBePath && current !== '' && found.words.length === 0 ? { words: [], paths: true } : found;
+}
+
+export function flagsOf(command: MtCommandClass): string[] {
+  return [...Object.keys({ ...command.flags, ...BaseCommand.baseFlags }), 'help'].map((flag) => `--${flag}`);
+}
+
+/** The words that are neither flags nor the values of flags. */
+export function positionals(words: readonly string[], command: MtCommandClass): string[] {
+  return positionalsOf(words, { ...command.flags, ...BaseCommand.baseFlags });
+}
+
+async function valuesOf(
+  name: string,
+  argument: string,
+  given: readonly string[],
+  lists: Lists,
+): Promise<readonly string[]> {
+  const group = given[0]!;
+  const ofGroup = (rows: readonly { group_id: string; file_name: string }[]) =>
+    rows.filter((row) => row.group_id === group).map((row) => row.file_name);
+  const filesOf = async () => {
+    if (name.endsWith('_download')) return ofGroup(await lists.downloads());
+    const isOfShares = name === 'stop_share' || name === 'relocate' || name === 'scrub';
+    return isOfShares ? ofGroup(await lists.shares()) : await lists.files(group);
+  };
+  switch (argument) {
+    case 'group_id':
+      return lists.groups();
+    case 'file_name':
+      // As people type them.
+      return (await filesOf()).map((file) => escapeBidi(pathOfFileName(file)));
+    case 'user_id':
+      if (name.endsWith('_request')) return lists.requests(group);
+      return given.length === 0 ? [] : lists.members(group);
+    case 'session':
+      return lists.sessions();
+    case 'shell':
+      return ['bash', 'zsh', 'fish'];
+    default:
+      return [];
+  }
+}
+
+function startingWith(current: string, words: readonly string[]): Candidates {
+  const start = current.normalize('NFC');
+  return { words: words.filter((word) => word.startsWith(start)), paths: false };
+}

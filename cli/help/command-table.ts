@@ -1,0 +1,167 @@
+// Every command is a file in commands/, named as one types it. Running, help, manual, completion and suggestions all read this list, so
+// a new file is a new command. Loading is lazy: a run pays for one command only.
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { MtCommandClass, Subject } from '../common/base-command.ts';
+
+/** The command files, which esbuild.config.ts writes into the bundle. When run from source, the directory is read. */
+declare const COMMAND_FILES: readonly string[] | undefined;
+
+export const COMMAND_NAMES: readonly string[] = (
+  typeof COMMAND_FILES === 'undefined' ? readdirSync(join(import.meta.dirname, '..', 'commands')) : COMMAND_FILES
+)
+  .map((file) => file.replace(/\.ts$/, ''))
+  .sort();
+
+export const ALIASES: Readonly<Record<string, string>> = {
+  list_file: 'list_files',
+  get: 'download_file',
+  put: 'upload_file',
+};
+
+/** What `mt help` lists, in this order. `mt help all` lists every command. */
+export const EVERYDAY_COMMANDS: readonly string[] = [
+  'join',
+  'sync',
+  'invite',
+  'web',
+  'link',
+  'create_group',
+  'history',
+  'restore_file',
+  'rewind',
+  'upload_file',
+  'download_file',
+  'status',
+  'doctor',
+  'daemon',
+  'server',
+];
+
+/** Commands that share a line of `mt help all`, with a summary of them all. A single command has its own summary. */
+type Family = string | readonly [names: string, summary: string];
+
+/** The tasks of `mt help all`, in order. A command that is not named here follows the others of its subject. */
+const TASKS: Readonly<Record<Subject, { readonly title: string; readonly families: readonly Family[] }>> = {
+  ACCOUNT: {
+    title: 'Join and log in',
+    families: [
+      'join',
+      ['create_user change_password', 'Your account'],
+      ['login logout whoami', 'Your login on this computer'],
+      'computers',
+      ['sessions revoke_session', 'Your logins on other computers'],
+    ],
+  },
+  FOLDERS: {
+    title: 'Work in a folder',
+    families: [
+      ['sync unsync', 'Syncs a folder with a group in both directions, or stops'],
+      'web',
+      'link',
+      'wait',
+      'ignore',
+      ['lock unlock list_locks', 'One member at a time edits a file'],
+      ['ls list_files', "Lists a group's files"],
+      ['pin free', 'Keeps files on this computer, or frees their space'],
+      ['mount cat', 'Reads files without syncing them'],
+      'remove_file',
+    ],
+  },
+  UNDO: {
+    title: 'Go back to earlier versions',
+    families: [
+      'history',
+      'list_versions',
+      'restore_file',
+      'rewind',
+      ['snapshot list_snapshots download_snapshot remove_snapshot', 'Named states of a group, which never expire'],
+      'purge',
+    ],
+  },
+  GROUPS: {
+    title: 'Manage groups and members',
+    families: [
+      ['create_group list_groups leave_group', 'Your groups'],
+      ['invite invitations revoke_invitation', 'Codes that bring people in'],
+      [
+        'join_group list_requests accept_request reject_request',
+        'Joining without a code: one asks, and the owner or an admin decides',
+      ],
+      ['list_members remove_member', "A group's members"],
+      ['change_role allow_edits transfer_ownership', 'Who may do what'],
+    ],
+  },
+  ONE_WAY: {
+    title: 'Sync in one direction',
+    families: [
+      ['keep show_kept unkeep', 'Only receives: a copy for everybody'],
+      ['watch unwatch', 'Only sends: publishes what appears in a directory'],
+    ],
+  },
+  FILES: {
+    title: 'Share single files, without a folder',
+    families: [
+      'upload_file',
+      'download_file',
+      ['show_downloads pause_download resume_download cancel_download', 'Your downloads'],
+      ['show_shares stop_share relocate', 'The files that you share'],
+      'list_seeders',
+      'change_publisher',
+    ],
+  },
+  STATE: {
+    title: 'Check and run this computer',
+    families: [
+      'status',
+      'doctor',
+      'daemon',
+      'desktop',
+      'server',
+      'offsite',
+      'gateway',
+      'limits',
+      'scrub',
+      'tracker_status',
+      ['shell completion', 'A prompt for mt, and completion for your shell'],
+    ],
+  },
+};
+
+export interface Task {
+  readonly title: string;
+  readonly commands: readonly (readonly [name: string, command: MtCommandClass])[];
+  readonly lines: readonly { readonly names: readonly string[]; readonly summary: string }[];
+}
+
+/** The command of this name or alias, or undefined. */
+export function commandNamed(word: string): string | undefined {
+  if (COMMAND_NAMES.includes(word)) return word;
+  return Object.hasOwn(ALIASES, word) ? ALIASES[word] : undefined;
+}
+
+export async function loadCommand(name: string): Promise<MtCommandClass> {
+  const module = (await import(`../commands/${name}.ts`)) as { default: MtCommandClass & { id: string } };
+  module.default.id = name;
+  return module.default;
+}
+
+/** All commands as the help lists them. */
+export async function commandsByTask(): Promise<Task[]> {
+  const all = new Map(await Promise.all(COMMAND_NAMES.map(async (name) => [name, await loadCommand(name)] as const)));
+  const lineOf = (family: Family): Task['lines'][number] =>
+    typeof family === 'string'
+      ? { names: [family], summary: summaryOf(all.get(family)!.description) }
+      : { names: family[0].split(' '), summary: family[1] };
+  return Object.entries(TASKS).map(([subject, { title, families }]) => {
+    const named = families.flatMap((family) => lineOf(family).names);
+    const others = COMMAND_NAMES.filter((name) => all.get(name)!.subject === subject && !named.includes(name));
+    const commands = [...named, ...others].map((name) => [name, all.get(name)!] as const);
+    return { title, commands, lines: [...families, ...others].map(lineOf) };
+  });
+}
+
+/** The first sentence of a command's description. */
+export function summaryOf(description: string | undefined): string {
+  return (description ?? '').split(/\.(?:\s|$)/)[0]!;
+}

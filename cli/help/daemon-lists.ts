@@ -1,0 +1,44 @@
+// Asks the daemon for the lists that completion needs, while the user waits at the Tab key. It must be quick, and it stays silent if the
+// daemon does not answer.
+
+import { closing } from '../../codec/closing.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { FolderRoot } from '../../codec/control/folder-api.ts';
+import type { Params, Result } from '../../codec/wire/rpc.ts';
+import { ControlClient, type ControlMethod } from '../client/control-client.ts';
+import type { Lists } from './candidates.ts';
+
+/** After this long, the user has typed the word anyway. */
+const ANSWER_MS = 1_500;
+
+export function daemonLists(socket: string): Lists {
+  return {
+    groups: async () => (await ask(socket, 'list_groups', {}))?.groups.map((row) => row.group_id) ?? [],
+    members: async (group_id) =>
+      (await ask(socket, 'list_members', { group_id }))?.members.map((row) => row.user_id) ?? [],
+    requests: async (group_id) =>
+      (await ask(socket, 'list_requests', { group_id }))?.requests.map((row) => row.user_id) ?? [],
+    files: async (group_id) => (await ask(socket, 'list_files', { group_id }))?.files.map((row) => row.file_name) ?? [],
+    downloads: async () => (await ask(socket, 'show_downloads', {}))?.downloads ?? [],
+    shares: async () => (await ask(socket, 'show_shares', {}))?.shares ?? [],
+    sessions: async () => (await ask(socket, 'list_sessions', {}))?.sessions.map((row) => row.session) ?? [],
+  };
+}
+
+export async function daemonFolders(socket: string): Promise<FolderRoot[]> {
+  return (await ask(socket, 'list_folder_roots', {}))?.folders ?? [];
+}
+
+async function ask<M extends ControlMethod>(
+  socket: string,
+  method: M,
+  params: Params<ControlApi, M>,
+): Promise<Result<ControlApi, M> | null> {
+  const options = { signal: AbortSignal.timeout(ANSWER_MS), timeoutMs: ANSWER_MS };
+  try {
+    using client = closing(await ControlClient.open(socket, options));
+    return await client.call(method, params, options);
+  } catch {
+    return null; // no daemon, nobody logged in, no such group: there is nothing to offer
+  }
+}

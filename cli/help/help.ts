@@ -1,0 +1,139 @@
+// `mt help` (the everyday commands), `mt help all` (every command, by task) and `mt help <command>` (oclif's command help with a
+// section of exit numbers). Loaded only when help is asked for.
+
+import type { Interfaces } from '@oclif/core';
+import type { Command } from '@oclif/core/command';
+import { CommandHelp } from '@oclif/core/help';
+import type { ErrorCode } from '../../codec/errors.ts';
+import { VERSION } from '../client/version.ts';
+import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
+import { byExit } from '../common/error-sets.ts';
+import { columnsOf, print } from '../render/screen.ts';
+import { wrap } from '../render/text.ts';
+import { commandNamed, commandsByTask, EVERYDAY_COMMANDS, loadCommand, summaryOf } from './command-table.ts';
+import { errorHelp, isErrorCode } from './error-guide.ts';
+import { oclifConfig } from './oclif-config.ts';
+import { unknownCommand } from './unknown-command.ts';
+
+const SECTIONS = ['USAGE', 'DESCRIPTION', 'ARGUMENTS', 'FLAGS', 'ALIASES', 'EXAMPLES'];
+const NAME_COLUMNS = 20;
+const OPTIONS: Interfaces.HelpOptions = {
+  docopts: false,
+  flagSortOrder: 'none',
+  maxWidth: Math.min(process.stdout.columns || 80, 100),
+};
+
+class MtCommandHelp extends CommandHelp {
+  readonly #errors: MtCommandClass['errors'];
+
+  constructor(command: Command.Loadable, config: Interfaces.Config, errors: MtCommandClass['errors']) {
+    super(command, config, OPTIONS);
+    this.#errors = errors;
+  }
+
+  protected override arg(arg: Command.Arg.Any): string {
+    const name = arg.multiple ? `${arg.name}...` : arg.name;
+    return arg.required ? `<${name}>` : `[${name}]`;
+  }
+
+  protected override args(args: Command.Arg.Any[]): [string, string | undefined][] | undefined {
+    return args.length === 0 ? undefined : args.map((arg) => [this.arg(arg), arg.description]);
+  }
+
+  protected override defaultUsage(): string {
+    return `${super.defaultUsage()} [flags]`;
+  }
+
+  protected override sections(): ReturnType<CommandHelp['sections']> {
+    const standard = super.sections();
+    const ordered = SECTIONS.map((header) => standard.find((section) => section.header === header)!);
+    return [...ordered, { header: 'EXIT STATUS', generate: (_, header) => [{ header, body: this.#exits() }] }];
+  }
+
+  #exits(): [string, string][] {
+    return [
+      ['0', 'done'],
+      ...byExit(this.#errors).map(([exit, codes]): [string, string] => [`${exit}`, codes.join(', ')]),
+    ];
+  }
+}
+
+/**
+ * Prints to stdout: a list of commands, everything about one, or what an error code means.
+ * @throws MtError USAGE when there is no such command
+ */
+export async function printHelp(word: string | undefined): Promise<void> {
+  if (word === undefined || word === 'all') {
+    print(process.stdout, await (word === 'all' ? allCommands() : frontPage()));
+    return;
+  }
+  const name = commandNamed(word);
+  if (!name && isErrorCode(word.toUpperCase())) {
+    print(process.stdout, errorHelp(word.toUpperCase() as ErrorCode));
+    return;
+  }
+  if (!name) throw unknownCommand(word, 'help ');
+  const command = await loadCommand(name);
+  const loadable = {
+    id: name,
+    description: command.description,
+    aliases: command.aliases,
+    args: named(command.args),
+    flags: named({ ...command.flags, ...BaseCommand.baseFlags }),
+    examples: command.examples,
+  } as unknown as Command.Loadable;
+  process.stdout.write(`${new MtCommandHelp(loadable, oclifConfig(), command.errors).generate()}\n`);
+}
+
+/** oclif's help reads the name from each definition, which only its manifest puts there. */
+function named<T extends object>(definitions: Record<string, T>): Record<string, T & { name: string }> {
+  return Object.fromEntries(Object.entries(definitions).map(([name, definition]) => [name, { ...definition, name }]));
+}
+
+async function frontPage(): Promise<string> {
+  const rows = EVERYDAY_COMMANDS.map(async (name) => row(name, summaryOf((await loadCommand(name)).description)));
+  return listing([
+    'COMMANDS',
+    ...(await Promise.all(rows)).flat(),
+    '',
+    'If somebody sent you a code: mt join <code>',
+    'To start a new team, on a computer that stays on: mt server start',
+    '',
+    'All commands: mt help all',
+  ]);
+}
+
+async function allCommands(): Promise<string> {
+  const lines = (await commandsByTask()).flatMap(({ title, lines }) => [
+    title.toUpperCase(),
+    ...lines.flatMap(({ names, summary }) => row(names.join(', '), summary)),
+    '',
+  ]);
+  return listing([...lines, 'The daemon and the tracker: mt peerd --help, mt trackerd --help']);
+}
+
+function listing(body: readonly string[]): string {
+  return [
+    `mini-torrent ${VERSION}: synced folders and file sharing for teams, on your own computers.`,
+    '',
+    'USAGE',
+    '  $ mt <command> [arguments] [flags]',
+    '',
+    ...body,
+    'Inside a folder, most commands need no <group_id>: mt history',
+    'One command, with examples: mt help <command>',
+    'What an error means: mt help <ERROR_CODE>',
+  ].join('\n');
+}
+
+/** Names and their description, wrapped in a second column. At a terminal, names that exceed the first get their own line. */
+function row(names: string, text: string): string[] {
+  const columns = columnsOf(process.stdout);
+  const first = `  ${names}  `.padEnd(NAME_COLUMNS + 2);
+  if (columns === Number.POSITIVE_INFINITY) return [first + text];
+  const indent = ' '.repeat(NAME_COLUMNS + 2);
+  const lines = wrap(text, columns - indent.length).map((line) => indent + line);
+  return first.length > indent.length
+    ? [...wrap(`  ${names}`, columns), ...lines]
+    : lines.with(0, first + lines[0]!.trim());
+}

@@ -1,0 +1,83 @@
+// Suggests the name that was probably meant when a group, file or user does not exist. The names come from the lists that completion
+// uses.
+import type { FolderRoot } from '../../codec/control/folder-api.ts';
+import { type ErrorCode, MtError } from '../../codec/errors.ts';
+import type { MtCommandClass } from '../common/base-command.ts';
+import { groupArg } from '../input/arguments.ts';
+import { didYouMean } from '../input/did-you-mean.ts';
+import { foldersAround, workingDirectory } from '../input/group-paths.ts';
+import { quoted } from '../render/quoted.ts';
+import { candidatesFor, type Lists, positionals } from './candidates.ts';
+
+/** Which argument each error is about. */
+const ARGUMENT_OF: Partial<Record<ErrorCode, string>> = {
+  NO_SUCH_GROUP: 'group_id',
+  NO_SUCH_FILE: 'file_name',
+  NO_SUCH_DOWNLOAD: 'file_name',
+  NO_SUCH_SHARE: 'file_name',
+  NO_SUCH_MEMBER: 'user_id',
+  NO_SUCH_REQUEST: 'user_id',
+};
+
+/** Flags that only change the output. */
+const FOR_READERS: ReadonlySet<string> = new Set(['--json', '--quiet', '--full', '--no-input']);
+
+/** What was typed: `argv` comes after the command. */
+export interface Line {
+  readonly name: string;
+  readonly command: MtCommandClass;
+  readonly argv: readonly string[];
+}
+
+/**
+ * @returns the same error, with a corrected command line if a similar name exists. Only errors about a name query the
+ * daemon.
+ */
+export async function withNearName(
+  error: MtError,
+  { name, command, argv }: Line,
+  lists: () => Lists,
+  folders: () => Promise<FolderRoot[]>,
+): Promise<MtError> {
+  const at = Object.keys(command.args).indexOf(ARGUMENT_OF[error.code] ?? '');
+  const given = positionals(argv, command);
+  // A command about a folder on this computer does not ask whether its group exists.
+  const mayLackGroup =
+    ['NO_SUCH_GROUP', 'NO_SUCH_SHARE'].includes(error.code) && fitsBehindGroup(command, given.length);
+  const group = mayLackGroup ? groupOfFolder(await folders()) : undefined;
+  if (group !== undefined && didYouMean(given[0]!, [group, ...(await lists().groups())]) === undefined) {
+    const meant = [group, ...argv.filter((one) => !FOR_READERS.has(one))].map(quoted);
+    return new MtError(error.code, error.message, `Did you mean: mt ${name} ${meant.join(' ')}`);
+  }
+  const typed = given[at];
+  // The command may have corrected the line itself.
+  if (typed === undefined || error.suggestion?.includes(`: mt ${name} `)) return error;
+  const { words } = await candidatesFor([name, ...given.slice(0, at)], '', lists());
+  const near = didYouMean(typed, words);
+  // A closing slash means all files of a directory.
+  const isPath = ARGUMENT_OF[error.code] === 'file_name' && typed.includes('/') && !typed.endsWith('/');
+  const code = isPath ? 'INVALID_NAME' : error.code;
+  if (near === undefined || near === typed) return new MtError(code, error.message, error.suggestion);
+  const word = argv.findIndex((_, i) => positionals(argv.slice(0, i + 1), command).length === at + 1);
+  // A name that begins with a dash needs `--`, and the flags must come before that.
+  const needsEnd = near.startsWith('-') && !argv.slice(0, word).includes('--');
+  const isFlagWord = (_: string, i: number) =>
+    positionals(argv.slice(0, i + 1), command).length === positionals(argv.slice(0, i), command).length;
+  const flags = argv.filter(isFlagWord).filter((one) => one !== '--');
+  const line = needsEnd ? [...given.slice(0, at), ...flags, '--', near, ...given.slice(at + 1)] : argv.with(word, near);
+  const meant = line.filter((one) => one === near || !FOR_READERS.has(one)).map(quoted);
+  return new MtError(code, error.message, `Did you mean: mt ${name} ${meant.join(' ')}`);
+}
+
+/** Whether the command's group may be left out, and it takes this many arguments after that. */
+function fitsBehindGroup(command: MtCommandClass, count: number): boolean {
+  const [first, ...others] = Object.values(command.args);
+  return first === groupArg && (count <= others.length || others.some(({ multiple }) => multiple));
+}
+
+/** The group whose folder the user is in, if there is just one. */
+function groupOfFolder(folders: readonly FolderRoot[]): string | undefined {
+  const here = workingDirectory();
+  const around = here === null ? [] : foldersAround(folders, here);
+  return around.length === 1 ? around[0]!.group_id : undefined;
+}

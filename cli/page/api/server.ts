@@ -1,0 +1,146 @@
+// The page's client for its server. The key arrives in the URL fragment, which browsers never send. The bearer token is
+// derived from it and is valid only for that run of the server, since another program may later listen there while this
+// tab still polls. A gateway has a cookie instead.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { EventOf, Params, Result } from '../../../codec/wire/rpc-types.ts';
+import { signAsClient } from '../../desktop/address/sign.ts';
+import { isGateway } from './mode.ts';
+import { inPlainWords } from './words.ts';
+
+const KEY_NAME = 'mini-torrent key';
+
+/** What the server or the daemon refused, in words for people. */
+export class AnswerError extends Error {
+  readonly code: string;
+  readonly suggestion: string | null;
+
+  constructor({ code, message, suggestion }: { code: string; message: string; suggestion?: string }) {
+    super(inPlainWords(message));
+    this.code = code;
+    this.suggestion = suggestion ?? null;
+  }
+}
+
+const NO_KEY = { code: 'NO_KEY', message: 'This address does not open the page' };
+export const STOPPED = { code: 'STOPPED', message: 'You stopped it' };
+export const UNREACHABLE = isGateway
+  ? { code: 'PAGE_CLOSED', message: 'The server does not answer', suggestion: 'Check your connection.' }
+  : {
+      code: 'PAGE_CLOSED',
+      message: 'This page has lost its connection to mini-torrent',
+      suggestion: 'Open mini-torrent again, and use the page that it opens.',
+    };
+
+/**
+ * Removes the key from the address bar, so that screenshots and shared links do not leak it. It is stored for bookmarks
+ * and new tabs only once the server has accepted it, since any other page may link here with any key.
+ */
+export function takeKey(): boolean {
+  untried = /^#key=([\w-]+)/.exec(location.hash)?.[1] ?? null;
+  if (untried !== null) history.replaceState(null, '', `#/${new URLSearchParams(location.hash).get('to') ?? ''}`);
+  return (untried ?? localStorage.getItem(KEY_NAME)) !== null;
+}
+
+let untried: string | null = null;
+
+let token: Promise<string> | null = null;
+
+async function makeToken(): Promise<string> {
+  const key = untried ?? localStorage.getItem(KEY_NAME) ?? '';
+  // Behind a proxy without TLS, browsers provide no Web Crypto.
+  if (!isSecureContext) return key;
+  const { life } = await (await fetch('/who')).json();
+  return signAsClient(key, life);
+}
+
+interface RequestOptions<E = never> {
+  readonly body?: BodyInit;
+  readonly onEvent?: (event: E) => void;
+  /** Cancels the request, on the server too. */
+  readonly signal?: AbortSignal;
+}
+
+/** @throws AnswerError */
+export async function ask<M extends keyof ControlApi & string>(
+  method: M,
+  params: Params<ControlApi, M>,
+  options: RequestOptions<EventOf<ControlApi, M>> = {},
+): Promise<Result<ControlApi, M>> {
+  return request('POST', `/ask/${method}`, { ...options, body: JSON.stringify(params) });
+}
+
+/**
+ * Prepares a request for polling.
+ * @returns a function that resolves to null if the answer is unchanged, which saves parsing a long listing again.
+ */
+export function repeatedly<M extends keyof ControlApi & string>(method: M) {
+  let before = '';
+  return async (params: Params<ControlApi, M>): Promise<Result<ControlApi, M> | null> => {
+    const text = await answerTo('POST', `/ask/${method}`, { body: JSON.stringify(params) });
+    if (text === before) return null;
+    before = text;
+    return JSON.parse(text).result;
+  };
+}
+
+/** @throws AnswerError */
+export async function request<R, E = never>(method: string, path: string, options: RequestOptions<E> = {}): Promise<R> {
+  return JSON.parse(await answerTo(method, path, options)).result;
+}
+
+/** @returns the line with the result. */
+async function answerTo<E>(method: string, path: string, options: RequestOptions<E>): Promise<string> {
+  const { body = null, onEvent, signal = null } = options;
+  try {
+    const response = await (isGateway
+      ? fetch(`/api${path}`, { method, body, signal })
+      : send(path, { method, body, signal }));
+    if (response.status === 401 && !isGateway) throw new AnswerError(NO_KEY);
+    if (response.headers.get('content-type')?.startsWith('text/plain')) {
+      throw new AnswerError({ code: 'REFUSED', message: (await response.text()).trim().replace(/\.$/, '') });
+    }
+    for await (const line of linesOf(response)) {
+      if (line.startsWith('{"result"')) return line;
+      const { event, error } = JSON.parse(line);
+      if (error) throw new AnswerError(error);
+      onEvent?.(event);
+    }
+  } catch (error) {
+    if (error instanceof AnswerError) throw error;
+    throw new AnswerError(signal?.aborted ? STOPPED : UNREACHABLE);
+  }
+  throw new AnswerError(UNREACHABLE);
+}
+
+/** A restarted server needs a new token. */
+async function send(path: string, request: RequestInit): Promise<Response> {
+  const isFirst = token === null;
+  token ??= makeToken();
+  token.catch(() => {
+    token = null;
+  });
+  const response = await fetch(path, { ...request, headers: { authorization: `Bearer ${await token}` } });
+  if (response.status !== 401) {
+    if (untried !== null) localStorage.setItem(KEY_NAME, untried);
+    untried = null;
+    return response;
+  }
+  token = null;
+  const hasOther = untried !== null && localStorage.getItem(KEY_NAME) !== null;
+  untried = null;
+  return isFirst && !hasOther ? response : send(path, request);
+}
+
+async function* linesOf(response: Response): AsyncGenerator<string> {
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = '';
+  for (;;) {
+    const { done, value } = await reader.read();
+    if (done) break;
+    rest += value;
+    if (!value.includes('\n')) continue;
+    const lines = rest.split('\n');
+    rest = lines.pop()!;
+    yield* lines;
+  }
+}

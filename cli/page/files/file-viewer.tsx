@@ -1,0 +1,143 @@
+// A group's file in the viewer, and what can be done with it.
+import { useState } from 'preact/hooks';
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { isOpenable } from '../../../codec/http/file-types.ts';
+import { fileNameOf, lastNameOf } from '../../render/paths.ts';
+import { isGateway } from '../api/mode.ts';
+import { ask, request } from '../api/server.ts';
+import { childrenOf, reloadListings, useListing } from '../state/listing.ts';
+import { useAnswer } from '../state/live.tsx';
+import { computer, downloads } from '../state/store.ts';
+import { download } from '../transfers/fetching.ts';
+import { save } from '../transfers/gateway-transfers.ts';
+import { closeViewer, viewedPath } from '../viewer/address.ts';
+import { noPreview } from '../viewer/source.tsx';
+import { Viewer } from '../viewer/viewer.tsx';
+import { Chooser } from '../widgets/chooser.tsx';
+import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { ProgressLine } from '../widgets/progress-line.tsx';
+import { useMayChange } from './edits.tsx';
+import { FileDetails } from './file-details.tsx';
+import { LinkButton } from './links.tsx';
+import { LockButton } from './locks.tsx';
+import { SpaceButtons } from './space.tsx';
+import { viewedFileOf } from './viewed-file.ts';
+
+const LOCKS_MS = 3_000;
+
+interface FileViewerProps {
+  readonly groupId: string;
+  readonly path: string;
+  readonly entries: readonly EntryRow[];
+  readonly hasFolder: boolean;
+  readonly onLast: (() => void) | null;
+}
+
+export function FileViewer({ groupId, path, entries, hasFolder, onLast }: FileViewerProps) {
+  // An address may name a file that the listing has not loaded.
+  const { listing, problem } = useListing(groupId, { ...childrenOf(path), scope: 'entry' });
+  const entry = entries.find((one) => one.path === path) ?? listing?.entries[0];
+  const mayChange = useMayChange(groupId)(entry?.file?.publisher);
+  const files = entries.flatMap((one) => (one.kind === 'file' ? viewedFileOf(groupId, one) : []));
+  const absence = listing ? noPreview(`${path} is not in ${groupId}. It may have been moved or deleted`) : problem;
+  const fetch = (version: number | null, folder?: string) =>
+    void (isGateway
+      ? save(groupId, path, version)
+      : download({ group_id: groupId, file_name: fileNameOf(path), version }, folder));
+  const shared = entry && { groupId, entry, mayChange, onDownload: fetch };
+  return (
+    <Viewer
+      path={path}
+      file={entry ? (entry.kind === 'file' ? viewedFileOf(groupId, entry) : noPreview()) : absence}
+      files={files}
+      onLast={onLast}
+      details={shared && <FileDetails key={path} {...shared} />}
+    >
+      {shared && <Buttons {...shared} hasFolder={hasFolder} />}
+    </Viewer>
+  );
+}
+
+interface ButtonsProps {
+  readonly groupId: string;
+  readonly entry: EntryRow;
+  readonly mayChange: boolean;
+  readonly hasFolder: boolean;
+  readonly onDownload: (version: null, folder?: string) => void;
+}
+
+/** From the most common to the most harmful. */
+function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }: ButtonsProps) {
+  const [isPlacing, setIsPlacing] = useState(false);
+  const { path, file, local_path, kind, state } = entry;
+  const locks = useAnswer('list_locks', isGateway ? null : { group_id }, LOCKS_MS);
+  const isAbsent = local_path === null && !!file && !isGateway;
+  const transfer = downloads.value.find(
+    (row) => row.group_id === group_id && row.file_name === fileNameOf(path) && row.state !== 'complete',
+  );
+  const launch = (route: string) => attempt(() => request('POST', route, { body: JSON.stringify({ group_id, path }) }));
+  const remove = async () => {
+    const isRemoved = await attempt(() => ask('delete_entry', { group_id, path }), `Removed ${path}.`);
+    if (isRemoved && viewedPath() === path) closeViewer();
+    reloadListings();
+  };
+  const saveTo = (folder: string) => {
+    setIsPlacing(false);
+    onDownload(null, folder);
+  };
+  return (
+    <>
+      {isAbsent && transfer && <ProgressLine transfer={transfer} />}
+      {(isGateway || (isAbsent && !transfer && state === 'remote' && !hasFolder)) && (
+        <button type="button" onClick={() => onDownload(null)}>
+          Download
+        </button>
+      )}
+      {local_path !== null && kind === 'file' && isOpenable(path) && (
+        <button type="button" onClick={() => launch('/open-file')}>
+          Open
+        </button>
+      )}
+      {local_path !== null && (
+        <button type="button" class="quiet-button" onClick={() => launch('/reveal')}>
+          Show in folder
+        </button>
+      )}
+      {isAbsent && (
+        <button type="button" class="quiet-button" onClick={() => setIsPlacing(true)}>
+          Save to …
+        </button>
+      )}
+      {file && <LinkButton groupId={group_id} entry={entry} />}
+      {file && hasFolder && <SpaceButtons groupId={group_id} entries={[entry]} onDone={reloadListings} />}
+      {file && mayChange && kind === 'file' && !isGateway && (
+        <LockButton
+          groupId={group_id}
+          path={path}
+          lock={locks.answer?.locks.find((lock) => lock.path === path)}
+          onChanged={locks.refresh}
+        />
+      )}
+      {file && mayChange && (
+        <ConfirmButton
+          action="Remove"
+          of={path}
+          question={`Remove ${path} from ${group_id} for everybody?`}
+          onYes={remove}
+        />
+      )}
+      {isPlacing && (
+        <Dialog title={`Save ${lastNameOf(path)} to`} onClose={() => setIsPlacing(false)}>
+          <Chooser start={computer.value?.downloads ?? ''} onFile={null}>
+            {(folder) => (
+              <button type="button" onClick={() => saveTo(folder.path)}>
+                Save here
+              </button>
+            )}
+          </Chooser>
+        </Dialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,70 @@
+// A listing as tiles with thumbnails. A link's page has the same markup and grid.css (daemon/gateway/http/link-pages.ts).
+import type { ComponentChildren } from 'preact';
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { lastNameOf } from '../../render/paths.ts';
+import type { Query } from '../state/listing.ts';
+import { Icon } from '../widgets/icons.tsx';
+import { Thumbnail } from './thumbnail.tsx';
+
+export type Sorting = Pick<Query, 'order' | 'descending'>;
+
+const SORTINGS: Readonly<Record<string, Sorting>> = {
+  'By name': { order: 'name', descending: false },
+  'Newest first': { order: 'changed', descending: true },
+  'Oldest first': { order: 'changed', descending: false },
+  'Largest first': { order: 'size', descending: true },
+};
+
+/** For the grid, and for a narrow list, which has no column headings. */
+export function SortMenu({ sorting, onSort }: { sorting: Sorting; onSort: (sorting: Sorting) => void }) {
+  const isChosen = ({ order, descending }: Sorting) => order === sorting.order && descending === sorting.descending;
+  const chosen = Object.keys(SORTINGS).find((name) => isChosen(SORTINGS[name]!));
+  return (
+    <span class="sort-menu">
+      <Icon name="sort" />
+      <select
+        aria-label="Order"
+        value={chosen ?? ''}
+        onChange={({ currentTarget }) => onSort(SORTINGS[currentTarget.value]!)}
+      >
+        {!chosen && <option value="">As in the list</option>}
+        {Object.keys(SORTINGS).map((name) => (
+          <option key={name}>{name}</option>
+        ))}
+      </select>
+    </span>
+  );
+}
+
+interface TileProps {
+  readonly groupId: string;
+  readonly entry: EntryRow;
+  /** Of a directory. */
+  readonly href: string | null;
+  readonly onOpen: () => void;
+  /** Shown in its corners. */
+  readonly children: ComponentChildren;
+}
+
+export function Tile({ groupId, entry, href, onOpen, children }: TileProps) {
+  const face = (
+    <>
+      <Thumbnail groupId={groupId} entry={entry} />
+      <span class="name">{lastNameOf(entry.path)}</span>
+    </>
+  );
+  return (
+    <li class="tile" title={lastNameOf(entry.path)}>
+      {href === null ? (
+        <button type="button" onClick={onOpen}>
+          {face}
+        </button>
+      ) : (
+        <a href={href} onClick={onOpen}>
+          {face}
+        </a>
+      )}
+      {children}
+    </li>
+  );
+}

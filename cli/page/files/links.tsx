@@ -1,0 +1,252 @@
+// Links for people without an account: making one, with its QR code, and the group's list.
+import { useState } from 'preact/hooks';
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { MadeLink } from '../../../codec/control/link-control.ts';
+import { LINK_DAYS_DEFAULT, LINK_UPLOAD_BYTES_DEFAULT, LINK_UPLOAD_FILES_DEFAULT } from '../../../codec/limits.ts';
+import type { LinkMakers, LinkMode, LinkRow } from '../../../codec/tracker/link-api.ts';
+import type { Result } from '../../../codec/wire/rpc-types.ts';
+import {
+  audienceOf,
+  describeLink,
+  describeLinkProblem,
+  describeReceived,
+  describeSize,
+  disclosureWarnings,
+  MAKERS,
+  reachNotes,
+} from '../../render/links.ts';
+import { lastNameOf } from '../../render/paths.ts';
+import { ask } from '../api/server.ts';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { manages, userId } from '../state/store.ts';
+import { ConfirmButton, Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { ShownSecret } from '../widgets/shown-secret.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+
+const REFRESH_MS = 5_000;
+/** The trackers read the files of each fixed link for this. */
+const CHECK_MS = 15_000;
+const DAY_MS = 24 * 60 * 60_000;
+const MODES: Readonly<Record<LinkMode, string>> = {
+  fixed: 'Download it as it is now',
+  newest: 'Download its newest version',
+  upload: 'Add files, and see none',
+};
+
+export function useLinks(groupId: string) {
+  return useAnswer('list_links', { group_id: groupId }, REFRESH_MS);
+}
+
+/** Shown only to those who may make a link, once a gateway runs. */
+export function LinkButton({ groupId, entry }: { groupId: string; entry: Pick<EntryRow, 'path' | 'kind'> }) {
+  const { answer } = useLinks(groupId);
+  if (!answer?.may_link || answer.gateway_url === null || entry.kind === 'link') return null;
+  return (
+    <DialogButton text="Make a link">
+      {(close) => <LinkDialog groupId={groupId} entry={entry} mayLive={answer.may_live === true} onClose={close} />}
+    </DialogButton>
+  );
+}
+
+function LinkDialog({
+  groupId,
+  entry,
+  mayLive,
+  onClose,
+}: {
+  groupId: string;
+  entry: Pick<EntryRow, 'path' | 'kind'>;
+  mayLive: boolean;
+  onClose: () => void;
+}) {
+  const isLive = mayLive && entry.kind === 'directory';
+  const [mode, setMode] = useState<LinkMode>(isLive ? 'newest' : 'fixed');
+  const [days, setDays] = useState(String(LINK_DAYS_DEFAULT));
+  const [password, setPassword] = useState('');
+  const [made, setMade] = useState<MadeLink | null>(null);
+  const { isBusy, submit } = useSubmit(async () => {
+    const terms = { mode, life_ms: Number(days) * DAY_MS, password: password || null };
+    const live = isLive && mode !== 'fixed' && { live: true as const };
+    const limits = { files_max: LINK_UPLOAD_FILES_DEFAULT, bytes_max: LINK_UPLOAD_BYTES_DEFAULT };
+    await attempt(async () =>
+      setMade(await ask('create_link', { group_id: groupId, path: entry.path, ...terms, ...live, ...limits })),
+    );
+  });
+  const modes = Object.entries(MODES).filter(([one]) => one !== 'upload' || entry.kind === 'directory');
+  return (
+    <Dialog title={`Link to ${lastNameOf(entry.path)}`} onClose={onClose}>
+      {made ? (
+        <>
+          <p>
+            {audienceOf(made, password !== '')} can use it until {dayOf(made.expires_at)}. Copy it now: it is not shown
+            again.
+          </p>
+          {mode !== 'upload' && made.files !== undefined && (
+            <p>It shows {describeSize({ files: made.files, size: made.size ?? 0 })}.</p>
+          )}
+          {[...disclosureWarnings(made), ...reachNotes(made)].map((line) => (
+            <p key={line} class="quiet">
+              {line}
+            </p>
+          ))}
+          <ShownSecret what="link" label="Address of the link" text={made.url} />
+        </>
+      ) : (
+        <form onSubmit={submit}>
+          <label>
+            Visitors can
+            <select value={mode} onChange={({ currentTarget }) => setMode(currentTarget.value as LinkMode)}>
+              {modes.map(([one, text]) => (
+                <option key={one} value={one}>
+                  {text}
+                </option>
+              ))}
+            </select>
+          </label>
+          <label>
+            Days until it ends
+            <input
+              type="number"
+              required
+              min={1}
+              max={366}
+              value={days}
+              onInput={({ currentTarget }) => setDays(currentTarget.value)}
+            />
+          </label>
+          <label>
+            Password (optional)
+            <input
+              maxLength={256}
+              autocomplete="off"
+              autocapitalize="none"
+              spellcheck={false}
+              value={password}
+              onInput={({ currentTarget }) => setPassword(currentTarget.value)}
+            />
+          </label>
+          {mode === 'fixed' && Number(days) > 30 && (
+            <p class="quiet">A file that is changed or deleted leaves this link 30 days later.</p>
+          )}
+          <footer>
+            <button type="submit" disabled={isBusy}>
+              Create link
+            </button>
+          </footer>
+        </form>
+      )}
+    </Dialog>
+  );
+}
+
+export function LinksView({ groupId: group_id }: { groupId: string }) {
+  const { answer, problem, refresh } = useAnswer('list_links', { group_id, check: 'quick' }, CHECK_MS);
+  if (answer === null) return <Loading problem={problem} />;
+  const revoke = (link_id: string) =>
+    attempt(() => ask('revoke_link', { group_id, link_id }), 'The link has ended.').then(refresh);
+  const allow = (makers: LinkMakers) =>
+    attempt(() => ask('allow_links', { group_id, allow: makers }), `${MAKERS[makers]} may make links now.`).then(
+      refresh,
+    );
+  return (
+    <div class="links">
+      {answer.links.length === 0 && (
+        <div class="empty">
+          <h2>No links</h2>
+          <p class="quiet">
+            {answer.may_link
+              ? 'Select a file or a folder, and choose “Make a link”.'
+              : `${MAKERS[answer.allow]} may make links.`}
+          </p>
+        </div>
+      )}
+      <ul class="cards">
+        {answer.links.map((link) => (
+          <li key={link.link_id}>
+            <Icon name={link.has_password ? 'lock' : 'cloud'} />
+            <span class="name">
+              {link.path || 'All files'}
+              <span class="quiet">
+                {link.user_id}, until {dayOf(link.expires_at)} · {describeLink(link)}
+                {link.received && ` · ${describeReceived(link)}`}
+              </span>
+              {describeLinkProblem(link) && <strong>{describeLinkProblem(link)}</strong>}
+            </span>
+            {link.state === 'suspended' && (manages(group_id) || link.user_id === userId.value) && (
+              <ResumeButton groupId={group_id} link={link} onResumed={refresh} />
+            )}
+            {(manages(group_id) || link.user_id === userId.value) && (
+              <ConfirmButton
+                action="Revoke"
+                of={`the link to ${link.path || 'all files'}`}
+                question="The link stops working for good, and its running downloads end."
+                onYes={() => revoke(link.link_id)}
+              />
+            )}
+          </li>
+        ))}
+      </ul>
+      {manages(group_id) && (
+        <label>
+          Who may make links (the links of all others end)
+          <select value={answer.allow} onChange={({ currentTarget }) => allow(currentTarget.value as LinkMakers)}>
+            {Object.entries(MAKERS).map(([makers, text]) => (
+              <option key={makers} value={makers}>
+                {text}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+    </div>
+  );
+}
+
+/** Shows what is at the link's last path before it binds the link to that. */
+function ResumeButton({ groupId, link, onResumed }: { groupId: string; link: LinkRow; onResumed: () => void }) {
+  const [found, setFound] = useState<Result<ControlApi, 'preview_link'> | null>(null);
+  const named = { group_id: groupId, link_id: link.link_id };
+  const what = link.path || 'all files';
+  const preview = () => attempt(async () => setFound(await ask('preview_link', named)));
+  const { isBusy, submit } = useSubmit(async () => {
+    await attempt(() => ask('resume_link', { ...named, entry: found!.entry! }), 'The link works again.');
+    setFound(null);
+    onResumed();
+  });
+  return (
+    <>
+      <button type="button" class="quiet-button" aria-label={`Resume the link to ${what}`} onClick={preview}>
+        Resume
+      </button>
+      {found && (
+        <Dialog title={`Resume the link to ${what}`} onClose={() => setFound(null)}>
+          {found.entry === null ? (
+            <p>Nothing is at {what} now. Restore it from the Trash first.</p>
+          ) : (
+            <form onSubmit={submit}>
+              <p>
+                Its visitors will be able to{' '}
+                {link.upload ? `add files to ${what}` : `download ${what}, which is ${describeSize(found)} now`}.
+              </p>
+              {disclosureWarnings(found).map((line) => (
+                <p key={line}>{line}</p>
+              ))}
+              <footer>
+                <button type="submit" disabled={isBusy}>
+                  Resume link
+                </button>
+              </footer>
+            </form>
+          )}
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+function dayOf(unixMs: number): string {
+  return new Date(unixMs).toLocaleDateString(undefined, { dateStyle: 'medium' });
+}

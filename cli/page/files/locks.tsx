@@ -1,0 +1,50 @@
+// File locks: who holds one, and taking or ending it.
+import type { LockRow } from '../../../codec/tracker/lock-api.ts';
+import { ask } from '../api/server.ts';
+import { manages, userId } from '../state/store.ts';
+import { ConfirmButton } from '../widgets/dialog.tsx';
+import { attempt } from '../widgets/notices.tsx';
+
+/** The default of `mt lock`. */
+const LIFE_MS = 8 * 3_600_000;
+
+export function lockedBy({ user_id }: LockRow): string {
+  return `Locked by ${user_id === userId.value ? 'you' : user_id}`;
+}
+
+interface LockProps {
+  readonly groupId: string;
+  readonly path: string;
+  readonly lock: LockRow | undefined;
+  readonly onChanged: () => Promise<void>;
+}
+
+export function LockButton({ groupId: group_id, path, lock, onChanged }: LockProps) {
+  const take = () =>
+    attempt(() => ask('lock', { group_id, path, life_ms: LIFE_MS }), `Only you can change ${path} for 8 hours.`).then(
+      onChanged,
+    );
+  const end = (force: boolean) =>
+    attempt(() => ask('unlock', { group_id, path, force }), `Unlocked ${path}.`).then(onChanged);
+  if (!lock)
+    return (
+      <button type="button" class="quiet-button" onClick={take}>
+        Lock
+      </button>
+    );
+  if (lock.user_id === userId.value)
+    return (
+      <button type="button" class="quiet-button" onClick={() => end(false)}>
+        Unlock
+      </button>
+    );
+  if (!manages(group_id)) return null;
+  return (
+    <ConfirmButton
+      action="Unlock"
+      of={path}
+      question={`${lock.user_id} may still be editing ${path}. End the lock?`}
+      onYes={() => end(true)}
+    />
+  );
+}

@@ -1,0 +1,106 @@
+// What this computer keeps of a group, and how many copies its files have.
+import { useEffect } from 'preact/hooks';
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { copyWarnings } from '../../render/copies.ts';
+import { freedText } from '../../render/freed.ts';
+import { formatSize, plural } from '../../render/numbers.ts';
+import { ask } from '../api/server.ts';
+import { inPlainWords } from '../api/words.ts';
+import { reloadListings } from '../state/listing.ts';
+import { useAnswer } from '../state/live.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt, tell } from '../widgets/notices.tsx';
+import { choose } from '../widgets/question.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+
+const COPIES_MS = 5_000;
+
+interface SpaceProps {
+  readonly groupId: string;
+  readonly entries: readonly EntryRow[];
+  readonly onDone: () => void;
+}
+
+/** For entries of a group that has a folder here. */
+export function SpaceButtons({ groupId, entries, onDone }: SpaceProps) {
+  const synced = entries.filter(({ state }) => state !== 'ignored');
+  const absent = synced.filter(({ state, note }) => state !== 'synced' || note !== null);
+  const present = synced.filter(({ local_path }) => local_path !== null);
+  const useAction = (action: typeof pin, chosen: readonly EntryRow[]) =>
+    useSubmit(async () => {
+      const paths = chosen.map(({ path }) => path);
+      if (await action(groupId, paths)) onDone();
+    });
+  const [pinning, freeing] = [useAction(pin, absent), useAction(free, present)];
+  return (
+    <>
+      {absent.length > 0 && (
+        <button type="button" class="quiet-button" disabled={pinning.isBusy} onClick={pinning.submit}>
+          Keep on this computer
+        </button>
+      )}
+      {present.length > 0 && (
+        <button type="button" class="quiet-button" disabled={freeing.isBusy} onClick={freeing.submit}>
+          Free up space
+        </button>
+      )}
+    </>
+  );
+}
+
+/** The rows show the download. @returns whether it succeeded. */
+export function pin(group_id: string, paths: string[]): Promise<boolean> {
+  return attempt(async () => {
+    const { files, size } = await ask('pin', { group_id, paths, detach: true });
+    tell(`Keeping ${plural(files, 'file')} (${formatSize(size)}) on this computer.`);
+    reloadListings();
+  });
+}
+
+/** The reasons of files that stay are shown until the user closes them. @returns whether it succeeded. */
+export function free(group_id: string, paths: string[]): Promise<boolean> {
+  return attempt(async () => {
+    const result = await ask('free', { group_id, paths });
+    const text = freedText({
+      ...result,
+      kept: result.kept.map((one) => ({ ...one, reason: inPlainWords(one.reason) })),
+    }).join('\n');
+    if (result.kept.length === 0) tell(text);
+    else void choose('Some files stay', text, ['OK']);
+    reloadListings();
+  });
+}
+
+/** Of a file, or the least of any file in a directory. Shown only when one broken disk would lose a file. */
+export function Copies({ entry: { file, totals } }: { entry: EntryRow }) {
+  const copies = file?.copies ?? totals?.copies ?? null;
+  if (copies === null || copies >= 2) return null;
+  const text = copies === 0 ? 'no copy left' : 'only 1 copy';
+  return <span class="badge">{file ? text : `has files with ${text}`}</span>;
+}
+
+/** @param progress changes when a computer has caught up. A warning is then checked at once, without waiting for the next poll. */
+export function CopyWarning({ groupId, progress }: { groupId: string; progress: string }) {
+  const { answer, problem, refresh } = useAnswer('count_copies', { group_id: groupId }, COPIES_MS);
+  const warnings = problem ? [] : copyWarnings(answer);
+  useEffect(() => {
+    if (warnings.length > 0) void refresh();
+  }, [progress]);
+  if (warnings.length === 0) return null;
+  return (
+    <div class="status-line team-folder copy-warning">
+      <Icon name="warning" />
+      <span class="name">
+        {warnings.join(' ')}
+        <span class="quiet">To be safe from a broken disk, keep every file on a second computer.</span>
+      </span>
+    </div>
+  );
+}
+
+/** The trackers sort directories as if they had no size, and put them first. */
+export function withDirectoriesBySize(entries: readonly EntryRow[], isDescending: boolean): EntryRow[] {
+  const sizeOf = ({ totals }: EntryRow): number => (totals?.size ?? 0) * (isDescending ? -1 : 1);
+  const directories = entries.filter(({ kind }) => kind === 'directory').sort((a, b) => sizeOf(a) - sizeOf(b));
+  return [...directories, ...entries.filter(({ kind }) => kind !== 'directory')];
+}

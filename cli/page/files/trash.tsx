@@ -1,0 +1,65 @@
+// The group's deleted files. A deleted directory is one row, and one click restores it.
+import { useState } from 'preact/hooks';
+import type { TrashRow } from '../../../codec/control/browse-api.ts';
+import { formatSize, plural } from '../../render/numbers.ts';
+import { ask } from '../api/server.ts';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { FileIcon } from '../widgets/file-icon.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { formatWhen } from '../widgets/when.ts';
+
+const REFRESH_MS = 3_000;
+const ROWS_PER_STEP = 100;
+
+export function TrashView({ groupId }: { groupId: string }) {
+  const [limit, setLimit] = useState(ROWS_PER_STEP);
+  const [isBusy, setIsBusy] = useState(false);
+  const { answer, problem, refresh } = useAnswer('list_trash', { group_id: groupId, limit }, REFRESH_MS);
+  const restore = async ({ path, since, at }: TrashRow) => {
+    setIsBusy(true);
+    await attempt(() => ask('restore_deleted', { group_id: groupId, path, since, at }), `Restored ${path}.`);
+    await refresh();
+    setIsBusy(false);
+  };
+  if (answer === null) return <Loading problem={problem} />;
+  if (answer.total === 0) {
+    return (
+      <div class="empty">
+        <h2>Trash is empty</h2>
+        <p class="quiet">Deleted files are listed here while some computer still has them.</p>
+      </div>
+    );
+  }
+  return (
+    <>
+      <ul class="cards">
+        {answer.rows.map((row) => (
+          <li key={`${row.since} ${row.user_id} ${row.path}`}>
+            <FileIcon path={row.path} isFolder={row.is_directory} />
+            <span class="name">
+              {row.path}
+              <span class="quiet">
+                {row.is_directory && `${plural(row.files, 'file')}, `}
+                {formatSize(row.size)} · deleted{row.user_id && ` by ${row.user_id}`}, {formatWhen(row.at)}
+              </span>
+            </span>
+            <button
+              type="button"
+              class="quiet-button"
+              disabled={isBusy}
+              aria-label={`Restore ${row.path}`}
+              onClick={() => restore(row)}
+            >
+              Restore
+            </button>
+          </li>
+        ))}
+      </ul>
+      {answer.total > limit && (
+        <button type="button" class="quiet-button" onClick={() => setLimit(limit + ROWS_PER_STEP)}>
+          Show more
+        </button>
+      )}
+    </>
+  );
+}

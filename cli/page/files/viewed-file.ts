@@ -1,0 +1,39 @@
+// A group's file for the viewer, whether it is on this computer or only in the group.
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { ask, request } from '../api/server.ts';
+import { childrenOf } from '../state/listing.ts';
+import { hrefTo } from '../state/store.ts';
+import { addressOf } from '../viewer/address.ts';
+import { resolveRelative } from '../viewer/formats/relative-path.ts';
+import type { Neighbour, ViewedFile } from '../viewer/source.tsx';
+
+export function viewedFileOf(group_id: string, entry: EntryRow): ViewedFile {
+  const { path, size, changed_at, file } = entry;
+  const body = JSON.stringify({ group_id, path });
+  const isGroups = entry.local_path === null || entry.state === 'synced' || entry.state === 'here';
+  return {
+    path,
+    size,
+    key: JSON.stringify([path, size, changed_at, file?.sha1, entry.local_path, entry.state]),
+    locate: async () => (await request<{ url: string }>('POST', '/preview', { body })).url,
+    convert: isGroups ? (signal) => ask('read_thumbnail', { group_id, path, large: true }, { signal }) : null,
+    resolve: (url) => {
+      const other = resolveRelative(path, url);
+      return other === null ? null : neighbourAt(group_id, other, other === '' || /(^|\/)\.{0,2}$/.test(url));
+    },
+  };
+}
+
+function neighbourAt(group_id: string, path: string, isDirectory: boolean): Neighbour {
+  return {
+    href: isDirectory ? hrefTo('group', group_id, 'files', ...path.split('/')) : addressOf(path),
+    find: async (signal) => {
+      const { entries } = await ask(
+        'list_entries',
+        { group_id, ...childrenOf(path), scope: 'entry', after: null },
+        { signal },
+      );
+      return entries[0]?.kind === 'file' ? viewedFileOf(group_id, entries[0]) : null;
+    },
+  };
+}

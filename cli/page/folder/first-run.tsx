@@ -1,0 +1,185 @@
+// The set-up after a login on a computer that has no folder yet: choose a folder, and start at login.
+import { effect, signal } from '@preact/signals';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { AtLogin } from '../../desktop/web/answers.ts';
+import { AnswerError, ask, request } from '../api/server.ts';
+import { Loading } from '../state/live.tsx';
+import { computer, go, groups, groupsProblem, refreshDaemon, refreshGroups } from '../state/store.ts';
+import { attempt, forgetErrors } from '../widgets/notices.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+import { type FirstSyncPlan, planFirstSync } from './team-folder.tsx';
+
+export const NOT_AT_LOGIN = 'After a restart, nothing syncs until you open mini-torrent.';
+/** Holds the unfinished step, so that closing the tab does not skip starting at login. */
+const STORAGE_KEY = 'mini-torrent set-up';
+
+interface FirstRun {
+  /** `entering` keeps the welcome on the screen while a login is under way. */
+  readonly step: 'entering' | 'folder' | 'at-login' | 'done';
+  /** The invitation's group. */
+  readonly groupId?: string | null;
+  readonly folder?: string;
+  readonly warning?: string | null;
+}
+
+/** null: no set-up is under way. */
+export const firstRun = signal<FirstRun | null>(null);
+
+/** Resumes an unfinished set-up. */
+export function followFirstRun(): void {
+  const stored = localStorage.getItem(STORAGE_KEY);
+  if (stored === 'folder' || stored === 'at-login') firstRun.value = { step: stored };
+  effect(() => localStorage.setItem(STORAGE_KEY, firstRun.value?.step ?? ''));
+}
+
+/** Runs a login, and begins the set-up unless the user has a folder here. @param logIn returns the group that it has joined. */
+export async function logInAndSetUp(logIn: () => Promise<string | null>): Promise<void> {
+  let next: FirstRun | null = null;
+  firstRun.value = { step: 'entering' };
+  try {
+    const groupId = await logIn();
+    const roots = await ask('list_folder_roots', {}).catch(() => null);
+    if (!roots?.folders.length) next = { step: 'folder', groupId };
+    await refreshDaemon();
+    await refreshGroups();
+    forgetErrors(null);
+    if (groupId !== null) go('group', groupId);
+  } finally {
+    firstRun.value = next;
+  }
+}
+
+function advance(change: FirstRun): void {
+  firstRun.value = { ...firstRun.value, ...change };
+}
+
+export function FirstRunStep() {
+  const { step, folder, warning } = firstRun.value!;
+  if (step === 'done') {
+    return (
+      <Step key="done" title="You are set up" action="Done" onSubmit={async () => (firstRun.value = null)}>
+        {folder && <p>Your team’s files appear in {folder}.</p>}
+        <p>mini-torrent keeps running when you close this page.</p>
+        {warning && <p>{warning}</p>}
+      </Step>
+    );
+  }
+  if (step === 'at-login') return <AtLoginStep />;
+  if (groups.value === null) return <Loading problem={groupsProblem.value} />;
+  const own = groups.value.filter(({ standing }) => standing === 'owner' || standing === 'member');
+  return own.length === 0 ? <AtLoginStep /> : <FolderStep groupIds={own.map(({ group_id }) => group_id)} />;
+}
+
+function FolderStep({ groupIds }: { groupIds: readonly string[] }) {
+  const home = computer.value?.home ?? '';
+  const [groupId, setGroupId] = useState(firstRun.value?.groupId ?? groupIds[0]!);
+  const [typed, setPath] = useState<string | null>(null);
+  const path = typed ?? `${home}${home.includes('\\') ? '\\' : '/'}${groupId}`;
+  /** Set once the user has been shown its warning. */
+  const [shown, setShown] = useState<FirstSyncPlan | null>(null);
+  const sync = async () => {
+    if (path.replace(/[\\/]+$/, '').length <= home.length && home.startsWith(path.replace(/[\\/]+$/, ''))) {
+      const suggestion = 'Choose a folder inside it.';
+      throw new AnswerError({
+        code: 'INVALID_ARGUMENT',
+        message: 'That would share your whole home folder',
+        suggestion,
+      });
+    }
+    const plan = shown ?? (await planFirstSync(groupId, path));
+    if (shown === null && plan.warning !== null) return setShown(plan);
+    await ask('sync', { group_id: groupId, path, selection: plan.selection, paused: null });
+    go('group', groupId);
+    advance({ step: 'at-login', folder: path });
+  };
+  return (
+    <Step title="Choose the folder" action={shown === null ? 'Continue' : 'Sync it'} onSubmit={sync}>
+      {groupIds.length > 1 && (
+        <label>
+          Group (you can add the others later)
+          <select
+            value={groupId}
+            onChange={({ currentTarget }) => {
+              setGroupId(currentTarget.value);
+              setShown(null);
+            }}
+          >
+            {groupIds.map((id) => (
+              <option key={id}>{id}</option>
+            ))}
+          </select>
+        </label>
+      )}
+      <label>
+        Folder for {groupId}
+        <input
+          required
+          spellcheck={false}
+          value={path}
+          onInput={({ currentTarget }) => {
+            setPath(currentTarget.value);
+            setShown(null);
+          }}
+        />
+      </label>
+      <p role="status">
+        {shown?.warning ?? `The files of ${groupId} appear here, and what you put here goes to everybody.`}
+      </p>
+      <button type="button" class="link" onClick={() => advance({ step: 'at-login' })}>
+        Continue without a folder
+      </button>
+    </Step>
+  );
+}
+
+/** It is skipped if the program starts at login already. */
+function AtLoginStep() {
+  const [isNeeded, setIsNeeded] = useState(false);
+  const [isWanted, setIsWanted] = useState(true);
+  useEffect(() => {
+    void request<AtLogin>('GET', '/at-login')
+      .catch(() => null)
+      .then((now) => (now?.is_on || now?.is_by_server ? advance({ step: 'done' }) : setIsNeeded(true)));
+  }, []);
+  const finish = async () =>
+    advance({ step: 'done', warning: isWanted ? (await request<AtLogin>('POST', '/at-login')).warning : NOT_AT_LOGIN });
+  if (!isNeeded) return <Loading problem={null} />;
+  return (
+    <Step title="Start at login" action="Continue" onSubmit={finish}>
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={isWanted}
+          onChange={({ currentTarget }) => setIsWanted(currentTarget.checked)}
+        />
+        Start mini-torrent whenever I log in
+      </label>
+      <p>Files sync only while it runs.</p>
+    </Step>
+  );
+}
+
+interface StepProps {
+  readonly title: string;
+  readonly action: string;
+  readonly onSubmit: () => Promise<unknown>;
+  readonly children: preact.ComponentChildren;
+}
+
+/** The first control has the focus, so that Enter submits. */
+function Step({ title, action, onSubmit, children }: StepProps) {
+  const form = useRef<HTMLFormElement>(null);
+  const { isBusy, submit } = useSubmit(async () => (await attempt(onSubmit)) && forgetErrors(null));
+  useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, button')?.focus(), []);
+  return (
+    <>
+      <h1>{title}</h1>
+      <form ref={form} onSubmit={submit}>
+        {children}
+        <button type="submit" disabled={isBusy}>
+          {action}
+        </button>
+      </form>
+    </>
+  );
+}

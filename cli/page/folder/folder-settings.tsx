@@ -1,0 +1,246 @@
+// A synced folder's settings: which directories this computer holds, and the ignore rules.
+import { useState } from 'preact/hooks';
+import type { Selection } from '../../../codec/control/folder-api.ts';
+import { liftingText, matchesText, noMatchText, withSeparators } from '../../render/ignore-rules.ts';
+import { plural } from '../../render/numbers.ts';
+import { lastNameOf, parentOf } from '../../render/paths.ts';
+import { ask } from '../api/server.ts';
+import { free, pin } from '../files/space.tsx';
+import { LastCopies } from '../state/last-copies.tsx';
+import { childrenOf, useListing } from '../state/listing.ts';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { shortPath } from '../transfers/fetching.ts';
+import { ConfirmButton } from '../widgets/dialog.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { choose } from '../widgets/question.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+import type { SyncedFolder } from './team-folder.tsx';
+
+const REFRESH_MS = 10_000;
+
+interface SettingsProps {
+  readonly groupId: string;
+  readonly folder: SyncedFolder | null;
+  readonly isManager: boolean;
+  readonly onChanged: () => Promise<void>;
+}
+
+export function FolderSettings({ groupId, folder, isManager, onChanged }: SettingsProps) {
+  const select = async (path: string, isOn: boolean) => {
+    await (isOn ? pin : free)(groupId, [path]);
+    await onChanged();
+  };
+  const stop = () =>
+    attempt(() => ask('unsync', { group_id: groupId }), 'Its files stay on this computer.').then(onChanged);
+  return (
+    <div class="settings">
+      {folder && (
+        <section>
+          <h2>Folders on this computer</h2>
+          <p class="quiet">A folder that you clear leaves this disk and stays in the group.</p>
+          <Directories groupId={groupId} directory="" selection={folder} onSelect={select} />
+        </section>
+      )}
+      <IgnoreRules groupId={groupId} isManager={isManager} root={folder?.path ?? null} />
+      {folder && (
+        <section>
+          <h2>Stop syncing</h2>
+          <p class="quiet">The files stay in {shortPath(folder.path)}, and changes no longer travel.</p>
+          <ConfirmButton
+            action="Stop"
+            of={`syncing ${shortPath(folder.path)}`}
+            onYes={stop}
+            question={`Stop syncing ${shortPath(folder.path)} with ${groupId}? Its files stay on this computer, but changes no longer travel.`}
+          >
+            <LastCopies groupId={groupId} userId={null} />
+          </ConfirmButton>
+        </section>
+      )}
+    </div>
+  );
+}
+
+/** The most specific entry at or above the path decides, as in the daemon. */
+function isChosen(path: string, selection: Selection): boolean {
+  if (path === '') return selection.only.length === 0;
+  const isNamed = selection.only.includes(path) || selection.pinned?.includes(path) === true;
+  return !selection.skip.includes(path) && (isNamed || isChosen(parentOf(path), selection));
+}
+
+interface DirectoriesProps {
+  readonly groupId: string;
+  readonly directory: string;
+  readonly selection: Selection;
+  readonly onSelect: (path: string, isOn: boolean) => void;
+}
+
+function Directories(props: DirectoriesProps) {
+  const { groupId, directory, selection, onSelect } = props;
+  const [expanded, setExpanded] = useState<string | null>(null);
+  const { listing, problem, showMore } = useListing(groupId, childrenOf(directory));
+  if (listing === null) return <Loading problem={problem} />;
+  const paths = listing.entries
+    .filter(({ kind, state }) => kind === 'directory' && state !== 'ignored')
+    .map(({ path }) => path);
+  return (
+    <ul class="directories">
+      {paths.length === 0 && <li class="quiet">No folders here.</li>}
+      {paths.map((path) => {
+        const isOn = isChosen(path, selection);
+        const exceptions = isOn ? selection.skip : [...selection.only, ...(selection.pinned ?? [])];
+        const isMixed = exceptions.some((other) => other.startsWith(`${path}/`));
+        return (
+          <li key={path}>
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={isOn}
+                indeterminate={isMixed}
+                onChange={() => onSelect(path, !isOn || isMixed)}
+              />
+              {lastNameOf(path)}
+            </label>
+            {(isOn || isMixed) && (
+              <button
+                type="button"
+                class="link"
+                aria-label={`Subfolders of ${path}`}
+                aria-expanded={expanded === path}
+                onClick={() => setExpanded(expanded === path ? null : path)}
+              >
+                Subfolders
+              </button>
+            )}
+            {(isOn || isMixed) && expanded === path && <Directories {...props} directory={path} />}
+          </li>
+        );
+      })}
+      {listing.next?.is_directory && (
+        <li>
+          <button type="button" class="link" onClick={showMore}>
+            Show more
+          </button>
+        </li>
+      )}
+    </ul>
+  );
+}
+
+/** A pasted path inside the folder becomes the rule for that path. */
+function ruleOf(typed: string, root: string | null): string {
+  const text = withSeparators(
+    typed
+      .normalize()
+      .trim()
+      .replace(/^"(.*)"$/, '$1'),
+  );
+  const prefixes = root === null ? [] : [root, shortPath(root)].map((path) => `${path.replaceAll('\\', '/')}/`);
+  const prefix = prefixes.find((one) => text.startsWith(one) && text !== one);
+  return prefix === undefined ? text.replace(/^\.\//, '/') : text.slice(prefix.length - 1);
+}
+
+/** Removing or negating a rule of the group publishes other members' files, which cannot be undone. */
+async function confirmLifting(groupId: string, pattern: string): Promise<boolean> {
+  const choices = ['Go back', 'Share them'];
+  return (
+    (await choose(`Share the files that match ${pattern}?`, liftingText(groupId, [pattern]), choices)) === choices[1]
+  );
+}
+
+/** @param root the synced folder, if there is one. */
+function IgnoreRules({ groupId, isManager, root }: { groupId: string; isManager: boolean; root: string | null }) {
+  const isSynced = root !== null;
+  const unchanged = { group_id: groupId, add: [], remove: [], local: false };
+  const { answer, problem, refresh } = useAnswer('ignore', unchanged, REFRESH_MS);
+  const [pattern, setPattern] = useState('');
+  const [outcome, setOutcome] = useState('');
+  const [isForAll, setIsForAll] = useState(false);
+  const { isBusy, submit } = useSubmit(async () => {
+    const rule = ruleOf(pattern, root);
+    const local = isSynced && !isForAll;
+    if (rule.startsWith('!') && !local && !(await confirmLifting(groupId, rule.slice(1)))) return;
+    await attempt(async () => {
+      await ask('ignore', { ...unchanged, add: [rule], local });
+      setPattern('');
+      const [count = null] = (await ask('count_matches', { group_id: groupId, patterns: [rule] })).counts;
+      setOutcome(count === 0 ? noMatchText(rule) : `Added ${rule}${matchesText(count)}.`);
+    });
+    await refresh();
+  });
+  const remove = async (rule: string, local: boolean) => {
+    if (!rule.startsWith('!') && !local && !(await confirmLifting(groupId, rule))) return;
+    await attempt(async () => {
+      await ask('ignore', { ...unchanged, remove: [rule], local });
+      setOutcome(`Removed ${rule}.`);
+      await refresh();
+      const found = isSynced ? await ask('preview_confirm', { group_id: groupId }).catch(() => null) : null;
+      const count = found ? found.waiting.length + found.more : 0;
+      if (count > 0)
+        setOutcome(
+          `Removed ${rule}. ${plural(count, 'file waits', 'files wait')} for your decision at the top of this page.`,
+        );
+    });
+  };
+  if (answer === null) return <Loading problem={problem} />;
+  const own = answer.rules.filter(({ source }) => source === 'group' || source === 'local');
+  return (
+    <section>
+      <h2>Ignore rules</h2>
+      <p class="quiet">
+        Files that match a rule do not sync. Ignoring deletes nothing. Rules are written as in .gitignore.
+      </p>
+      <ul class="cards">
+        {own.map(({ pattern: rule, source }) => (
+          <li key={`${source} ${rule}`}>
+            <span class="name">
+              {rule}
+              <span class="quiet">{source === 'local' ? 'On this computer' : 'For everybody'}</span>
+            </span>
+            {(isManager || source === 'local') && (
+              <button
+                type="button"
+                class="quiet-button"
+                aria-label={`Remove the rule ${rule}`}
+                onClick={() => remove(rule, source === 'local')}
+              >
+                Remove
+              </button>
+            )}
+          </li>
+        ))}
+      </ul>
+      {(isManager || isSynced) && (
+        <form onSubmit={submit}>
+          <input
+            required
+            maxLength={256}
+            aria-label="New rule"
+            placeholder="*.log or build/"
+            value={pattern}
+            onInput={({ currentTarget }) => setPattern(currentTarget.value)}
+          />
+          {isManager && isSynced && (
+            <label class="check">
+              <input type="checkbox" checked={isForAll} onChange={() => setIsForAll(!isForAll)} />
+              For everybody
+            </label>
+          )}
+          <button type="submit" class="quiet-button" disabled={isBusy}>
+            Add rule
+          </button>
+        </form>
+      )}
+      <p role="status">{outcome}</p>
+      <details>
+        <summary>Built-in rules</summary>
+        {answer.rules
+          .filter((rule) => !own.includes(rule))
+          .map((rule) => (
+            <span key={rule.pattern} class="chip">
+              {rule.pattern}
+            </span>
+          ))}
+      </details>
+    </section>
+  );
+}

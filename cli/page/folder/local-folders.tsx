@@ -1,0 +1,88 @@
+// The folders of this computer: synced ones with a link to their group, and those that only receive or only send.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { FolderRow } from '../../../codec/control/folder-api.ts';
+import type { Result } from '../../../codec/wire/rpc-types.ts';
+import { formatSize, plural } from '../../render/numbers.ts';
+import { ask } from '../api/server.ts';
+import { withoutCommands } from '../api/words.ts';
+import { LastCopies } from '../state/last-copies.tsx';
+import { useAnswer } from '../state/live.tsx';
+import { hrefTo } from '../state/store.ts';
+import { shortPath } from '../transfers/fetching.ts';
+import { ConfirmButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { summaryOf } from './troubles.ts';
+
+const REFRESH_MS = 3_000;
+type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
+
+export function LocalFolders() {
+  const { answer, refresh } = useAnswer('list_folders', {}, REFRESH_MS);
+  const folders = answer?.folders ?? [];
+  const hasKept = folders.some(({ mode }) => mode === 'receive');
+  const kept = useAnswer('show_kept', hasKept ? {} : null, REFRESH_MS).answer?.kept ?? [];
+  if (folders.length === 0) return null;
+  return (
+    <>
+      <h2>Folders</h2>
+      <ul class="cards">
+        {folders.map((folder) => {
+          const { group_id, path, mode, status } = folder;
+          const quota = mode === 'receive' ? kept.find((row) => row.group_id === group_id) : undefined;
+          return (
+            <li key={`${group_id} ${path}`}>
+              <Icon name={status === 'attention' || status === 'held' ? 'warning' : 'folder'} />
+              <span class="name">
+                <a href={hrefTo('group', group_id)}>{group_id}</a>
+                <span class="quiet">
+                  {shortPath(path)} · {DIRECTIONS[mode]} · {quota ? sentenceOf(quota) : summaryOf(folder)}
+                </span>
+              </span>
+              {mode !== 'two-way' && <StopButton folder={folder} onStopped={refresh} />}
+            </li>
+          );
+        })}
+      </ul>
+    </>
+  );
+}
+
+const DIRECTIONS: Readonly<Record<FolderRow['mode'], string>> = {
+  'two-way': 'synced',
+  receive: 'kept for everybody',
+  send: 'only sends',
+};
+
+/** A synced folder is stopped in its group's settings, which say what that means. */
+function StopButton({
+  folder: { group_id, path, mode },
+  onStopped,
+}: {
+  folder: FolderRow;
+  onStopped: () => Promise<void>;
+}) {
+  const isKept = mode === 'receive';
+  const stop = () => (isKept ? ask('unkeep', { group_id }) : ask('unwatch', { group_id, path }));
+  return (
+    <ConfirmButton
+      action="Stop"
+      of={isKept ? `keeping ${group_id}` : `sending to ${group_id}`}
+      question={
+        isKept
+          ? `Stop keeping the files of ${group_id}? Those that are here stay, and stay shared.`
+          : `Stop sending new files from ${shortPath(path)} to ${group_id}? Those that were sent stay shared.`
+      }
+      onYes={() => attempt(stop, `The files stay in ${path}.`).then(onStopped)}
+    >
+      {isKept && <LastCopies groupId={group_id} userId={null} />}
+    </ConfirmButton>
+  );
+}
+
+function sentenceOf({ files, missing, used, room, state, reason }: Kept): string {
+  const size = room === null ? formatSize(used) : `${formatSize(used)} of ${formatSize(room)}`;
+  const why = reason === null ? null : withoutCommands(reason);
+  const rest = state === 'fetching' ? `, ${missing} to come` : why === null ? '' : ` · ${why}`;
+  return `${plural(files, 'file')}, ${size}${rest}`;
+}

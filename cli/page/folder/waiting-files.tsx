@@ -1,0 +1,62 @@
+// The files that wait for their user's decision, each with "Publish" and "Keep private".
+import { useState } from 'preact/hooks';
+import type { Waiting } from '../../../codec/control/folder-api.ts';
+import { anchoredRule } from '../../render/ignore-rules.ts';
+import { ask } from '../api/server.ts';
+import { ConfirmButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+
+const SHOWN_AT_FIRST = 5;
+const CAUSES: Readonly<Record<Waiting['cause'], string>> = {
+  uncovered: 'A .gitignore kept it private, and no longer covers it.',
+  unapplied: 'A .gitignore above it could not be applied, and may be meant to keep it private.',
+  purged: 'It may be a copy of a file that was purged from the group.',
+};
+
+interface Props {
+  readonly groupId: string;
+  readonly waiting: readonly Waiting[];
+  readonly onChanged: () => Promise<void>;
+}
+
+export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
+  const [showsAll, setShowsAll] = useState(false);
+  const shown = showsAll ? waiting : waiting.slice(0, SHOWN_AT_FIRST);
+  const publish = (one: Waiting) =>
+    attempt(() => ask('guard', { group_id, action: 'confirm', only_waiting: [one] })).then(onChanged);
+  const keep = ({ path }: Waiting) =>
+    attempt(
+      () => ask('ignore', { group_id, add: [anchoredRule(path)], remove: [], local: true }),
+      `${path} stays on this computer. Settings lists its rule.`,
+    ).then(onChanged);
+  return (
+    <>
+      {shown.map((one) => (
+        <div key={one.path} class="team-folder decision" role="alert">
+          <Icon name="lock" />
+          <span class="name">
+            <b>{one.path}</b>
+            <span class="quiet">{CAUSES[one.cause]}</span>
+          </span>
+          <ConfirmButton
+            action="Publish"
+            of={one.path}
+            question={`Send ${one.path} to everybody in ${group_id}?`}
+            onYes={() => publish(one)}
+          />
+          <button type="button" aria-label={`Keep private: ${one.path}`} onClick={() => keep(one)}>
+            Keep private
+          </button>
+        </div>
+      ))}
+      {shown.length < waiting.length && (
+        <div class="team-folder decision">
+          <button type="button" class="link" onClick={() => setShowsAll(true)}>
+            Show {waiting.length - shown.length} more
+          </button>
+        </div>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,110 @@
+// "Sync to this computer": the download for the visitor's system, and the code that the program will ask for. It uses no invitation up.
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { PackageOffer, PackageOffers } from '../../../codec/control/page-api.ts';
+import { formatSize } from '../../render/numbers.ts';
+import { request } from '../api/server.ts';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { attempt } from '../widgets/notices.tsx';
+
+const TITLE = 'Sync to this computer';
+
+/** There is no program for phones and tablets. */
+export const canRunProgram: boolean = !/Android|iPhone|iPad|CrOS/.test(navigator.userAgent);
+
+/** @param code an invitation's; null for a member who is logged in. */
+export function GetProgram({ code, class: className = 'quiet-button' }: { code: string | null; class?: string }) {
+  if (!canRunProgram) return null;
+  return (
+    <DialogButton text={TITLE} class={className}>
+      {(close) => (
+        <Dialog title={TITLE} onClose={close}>
+          <Steps invitation={code} />
+        </Dialog>
+      )}
+    </DialogButton>
+  );
+}
+
+function Steps({ invitation }: { invitation: string | null }) {
+  const [loaded, setLoaded] = useState<{ offers: PackageOffers; code: string } | null>(null);
+  useEffect(() => {
+    void attempt(async () => {
+      const code = invitation ?? (await request<{ code: string }>('GET', '/server-code')).code;
+      setLoaded({ code, offers: await request<PackageOffers>('GET', '/packages') });
+    });
+  }, []);
+  if (loaded === null) return null;
+  const { own, others, problem } = loaded.offers;
+  // With the address that this browser has reached, the program can use the tunnel where the tracker's port is closed.
+  const address = `${location.origin}/#join=${loaded.code}`;
+  return (
+    <ol class="steps">
+      <li>
+        <h3>Install mini-torrent</h3>
+        {own && <Offer offer={own} />}
+        {problem && <p>{problem.text}</p>}
+        {problem?.for_operator && <p class="quiet">For that person: {problem.for_operator}</p>}
+        {others.length > 0 && (
+          <a href="/get/" target="_blank" rel="noopener">
+            All downloads
+          </a>
+        )}
+      </li>
+      <li>
+        <h3>Paste this code when it asks</h3>
+        <CopyField what="code" text={address} copiesAtOnce={!(own && 'command' in own)} />
+        <p class="quiet">
+          mini-torrent opens in a new tab of your browser. There you{' '}
+          {invitation === null ? 'log in, and choose a folder' : 'enter a name and a password, and choose a folder'}.
+        </p>
+      </li>
+    </ol>
+  );
+}
+
+function Offer({ offer }: { offer: PackageOffer }) {
+  return (
+    <>
+      {'command' in offer ? (
+        <CopyField what="line" text={offer.command} copiesAtOnce={false} />
+      ) : (
+        <a class="button" href={offer.url} download>
+          Download for {offer.title} ({formatSize(offer.size)})
+        </a>
+      )}
+      <p class="quiet">{offer.instructions}</p>
+    </>
+  );
+}
+
+function CopyField({ what, text, copiesAtOnce }: { what: string; text: string; copiesAtOnce: boolean }) {
+  const field = useRef<HTMLInputElement>(null);
+  const [note, setNote] = useState('');
+  /** Fails without TLS, and in Safari unless a click has just happened. */
+  const copy = async () => {
+    await navigator.clipboard.writeText(text);
+    setNote(`The ${what} is copied.`);
+  };
+  const select = () => {
+    field.current!.select();
+    setNote(`The ${what} is selected. Press Ctrl-C to copy it.`);
+  };
+  useEffect(() => {
+    if (copiesAtOnce) copy().catch(() => {});
+  }, []);
+  return (
+    <div class="copy-field">
+      <input
+        readOnly
+        ref={field}
+        aria-label={`The ${what} to paste`}
+        value={text}
+        onFocus={() => field.current!.select()}
+      />
+      <button type="button" class="quiet-button" onClick={() => copy().catch(select)}>
+        Copy {what}
+      </button>
+      <p role="status">{note}</p>
+    </div>
+  );
+}

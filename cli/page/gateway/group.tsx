@@ -1,0 +1,73 @@
+// One group at a gateway: the views that need no folder.
+import { useRef } from 'preact/hooks';
+import { pathOf } from '../../render/paths.ts';
+import { useRole } from '../files/edits.tsx';
+import { FileManager } from '../files/files.tsx';
+import { HistoryView } from '../files/history.tsx';
+import { LinksView } from '../files/links.tsx';
+import { TrashView } from '../files/trash.tsx';
+import { PeopleView } from '../people/people.tsx';
+import { downloads, isOutside, manages, place, requestCounts } from '../state/store.ts';
+import { sendPicked, useDrop } from '../transfers/share.tsx';
+import { GroupHead, NotMember, Tab } from '../views/group.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { ProgressLine } from '../widgets/progress-line.tsx';
+
+export function GatewayGroup({ groupId }: { groupId: string }) {
+  const picker = useRef<HTMLInputElement>(null);
+  const [, , tab = 'files', ...names] = place.value;
+  const target = { groupId, directory: names.join('/') };
+  const drop = useDrop(target);
+  const canEdit = useRole(groupId) !== 'reader';
+  const pick = () => picker.current!.click();
+  if (isOutside(groupId)) return <NotMember groupId={groupId} />;
+  return (
+    <section class="group" {...drop.listeners}>
+      <GroupHead groupId={groupId}>
+        {canEdit && (
+          <button type="button" onClick={pick}>
+            <Icon name="plus" />
+            Upload
+          </button>
+        )}
+        <input
+          ref={picker}
+          type="file"
+          multiple
+          hidden
+          onChange={({ currentTarget }) => sendPicked(target, currentTarget)}
+        />
+      </GroupHead>
+      <nav class="tabs" aria-label={`Views of ${groupId}`}>
+        <Tab groupId={groupId} name="files" text="Files" here={tab} />
+        <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
+        <Tab groupId={groupId} name="history" text="History" here={tab} />
+        <Tab groupId={groupId} name="trash" text="Trash" here={tab} />
+        <Tab groupId={groupId} name="links" text="Links" here={tab} />
+      </nav>
+      {tab === 'files' && <FileManager {...target} canEdit={canEdit} onShare={pick} />}
+      {tab === 'people' && <PeopleView groupId={groupId} isManager={manages(groupId)} />}
+      {tab === 'history' && <HistoryView groupId={groupId} />}
+      {tab === 'trash' && <TrashView groupId={groupId} />}
+      {tab === 'links' && <LinksView groupId={groupId} />}
+      {drop.isOver && <div class="drop-here">Drop files or a folder to add them to {target.directory || groupId}</div>}
+    </section>
+  );
+}
+
+/** As far as the gateway has sent them. The browser's own list shows when they are on the disk. */
+export function RunningDownloads() {
+  const running = downloads.value.filter(({ state }) => state === 'downloading');
+  if (running.length === 0) return null;
+  return (
+    <ul class="cards" aria-label="Being downloaded">
+      {running.map((row, index) => (
+        <li key={index}>
+          <Icon name="download" />
+          <span class="name">{pathOf(row.file_name) || row.group_id}</span>
+          <ProgressLine transfer={row} />
+        </li>
+      ))}
+    </ul>
+  );
+}

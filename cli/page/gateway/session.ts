@@ -1,0 +1,42 @@
+// The browser's login at a gateway. The cookie is out of the page's reach, so the gateway is asked who is logged in.
+import type { PageSession } from '../../../codec/control/page-api.ts';
+import { AnswerError, request } from '../api/server.ts';
+import { downloads, gatewaySession, keepFresh, refreshGroups, setIfNew, trouble, userId } from '../state/store.ts';
+import { tellFailed } from '../widgets/notices.tsx';
+import { takeInvitation } from './invitation.ts';
+
+const SESSION_MS = 1_000;
+const GROUPS_MS = 5_000;
+
+/** Counts the starts and ends of `renewSession`, so it is odd during one. */
+let renewals = 0;
+
+export async function refreshSession(): Promise<void> {
+  const before = renewals;
+  try {
+    const session = await request<PageSession>('GET', '/session');
+    if (renewals !== before || renewals % 2 === 1) return;
+    for (const { state, reason } of session.downloads) if (state === 'failed') tellFailed(reason!);
+    setIfNew(downloads, session.downloads);
+    setIfNew(gatewaySession, { ...session, downloads: [] });
+    trouble.value = null;
+  } catch (error) {
+    if (error instanceof AnswerError) trouble.value = error;
+  }
+}
+
+/** Runs a request that ends the session and begins the next. An answer for the old cookie would show the login form meanwhile. */
+export async function renewSession(work: () => Promise<unknown>): Promise<void> {
+  renewals++;
+  await work().finally(() => renewals++);
+  await refreshSession();
+}
+
+export function startSession(): void {
+  takeInvitation();
+  addEventListener('hashchange', takeInvitation);
+  // Nothing changes for somebody who is not logged in.
+  keepFresh(async () => (gatewaySession.value?.user_id === null ? undefined : refreshSession()), SESSION_MS);
+  keepFresh(refreshGroups, GROUPS_MS);
+  userId.subscribe(() => void refreshGroups());
+}

@@ -1,0 +1,176 @@
+// App passwords: making one, with its QR code, and revoking one.
+import { useState } from 'preact/hooks';
+import type { ComputerRow } from '../../../codec/control/computer-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { APP_NAME_LENGTH_MAX } from '../../../codec/limits.ts';
+import type { Result } from '../../../codec/wire/rpc-types.ts';
+import { describeAppPassword, describeAppRights, nameOf } from '../../render/computers.ts';
+import { isGateway } from '../api/mode.ts';
+import { ask } from '../api/server.ts';
+import { DirectoryChooser } from '../files/directory-chooser.tsx';
+import { useAnswer } from '../state/live.tsx';
+import { groups, userId } from '../state/store.ts';
+import { ConfirmButton, Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { ShownSecret } from '../widgets/shown-secret.tsx';
+import { Some } from '../widgets/some.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+import { formatWhen } from '../widgets/when.ts';
+
+const GATEWAY_MS = 30_000;
+const RIGHTS = {
+  read: 'The app only reads',
+  add: 'For photos: the app adds files, and never changes or deletes one',
+  write: 'The app may add, change and delete files',
+} as const;
+
+type Made = Result<ControlApi, 'create_app_password'>;
+
+interface AppPasswordsProps {
+  /** Null: the user's own, and a new one can be made. */
+  readonly groupId: string | null;
+  readonly rows: readonly ComputerRow[];
+  readonly mayRevoke: (userId: string) => boolean;
+  readonly onChanged: () => Promise<void>;
+}
+
+export function AppPasswords({ groupId, rows, mayRevoke, onChanged }: AppPasswordsProps) {
+  const address = useAnswer('gateway_address', groupId === null && !isGateway ? {} : null, GATEWAY_MS).answer?.url;
+  const groupIds = groups.value?.filter(isJoined).map(({ group_id }) => group_id) ?? [];
+  const mayMake = groupId === null && (isGateway || !!address) && groupIds.length > 0;
+  if (rows.length === 0 && !mayMake) return null;
+  const revoke = ({ computer_id }: ComputerRow) =>
+    attempt(() => ask('forget_computer', { group_id: groupId, computer_id }), 'The app password has ended.').then(
+      onChanged,
+    );
+  return (
+    <>
+      <h2>App passwords</h2>
+      <Some rows={rows}>
+        {(row) => (
+          <li key={row.computer_id}>
+            <Icon name="lock" />
+            <span class="name">
+              {titleOf(row)}
+              <span class="quiet">{describe(row)}</span>
+            </span>
+            {mayRevoke(row.user_id) && (
+              <ConfirmButton
+                action="Revoke"
+                of={titleOf(row)}
+                question="The app password stops working for good. The files that the app has sent or fetched stay."
+                onYes={() => revoke(row)}
+              />
+            )}
+          </li>
+        )}
+      </Some>
+      {mayMake && (
+        <div class="offer">
+          <p class="quiet">For an app that speaks WebDAV, such as one that sends a phone’s photos.</p>
+          <DialogButton text="New app password">
+            {(close) => <NewDialog groupIds={groupIds} onMade={onChanged} onClose={close} />}
+          </DialogButton>
+        </div>
+      )}
+    </>
+  );
+}
+
+function isJoined({ standing }: { standing: string }): boolean {
+  return standing === 'owner' || standing === 'member';
+}
+
+function titleOf(row: ComputerRow): string {
+  return row.user_id === userId.value ? nameOf(row) : `${nameOf(row)} of ${row.user_id}`;
+}
+
+function describe(row: ComputerRow): string {
+  const end = row.app_password!.expires_at;
+  const use = row.last_seen > 0 ? `last used ${formatWhen(row.last_seen)}` : 'never used';
+  const until = end !== null && `until ${new Date(end).toLocaleDateString(undefined, { dateStyle: 'medium' })}`;
+  return [describeAppPassword(row), use, until].filter(Boolean).join(' · ');
+}
+
+interface NewProps {
+  readonly groupIds: readonly string[];
+  readonly onMade: () => Promise<void>;
+  readonly onClose: () => void;
+}
+
+function NewDialog({ groupIds, onMade, onClose }: NewProps) {
+  const [name, setName] = useState('');
+  const [{ group_id, path }, setPlace] = useState({ group_id: groupIds[0]!, path: '' });
+  const [right, setRight] = useState('read');
+  const [add, write] = [right === 'add', right === 'write'];
+  const [made, setMade] = useState<Made | null>(null);
+  const { isBusy, submit } = useSubmit(async () => {
+    const terms = { group_id, path, write, name: name.normalize(), life_ms: null, ...(add && { add }) };
+    if (await attempt(async () => setMade(await ask('create_app_password', terms)))) await onMade();
+  });
+  const what = path === '' ? `all of ${group_id}` : `${group_id}/${path}`;
+  return (
+    <Dialog title="New app password" onClose={onClose}>
+      {made ? (
+        <>
+          <p>
+            Add a WebDAV account in the app. It can {describeAppRights({ add, write })} {what}. This is not shown again.
+          </p>
+          <label>
+            Address
+            <textarea readOnly rows={2} value={made.url} onFocus={({ currentTarget }) => currentTarget.select()} />
+          </label>
+          <p>
+            Log in as <b>{made.user_id}</b>, with this password:
+          </p>
+          <ShownSecret what="password" label="App password" text={made.password} />
+        </>
+      ) : (
+        <form onSubmit={submit}>
+          <label>
+            Name
+            <input
+              required
+              maxLength={APP_NAME_LENGTH_MAX}
+              placeholder="Photos from my phone"
+              value={name}
+              onInput={({ currentTarget }) => setName(currentTarget.value)}
+            />
+          </label>
+          {groupIds.length > 1 && (
+            <label>
+              Group
+              <select
+                value={group_id}
+                onChange={(event) => setPlace({ group_id: event.currentTarget.value, path: '' })}
+              >
+                {groupIds.map((id) => (
+                  <option key={id}>{id}</option>
+                ))}
+              </select>
+            </label>
+          )}
+          <p>
+            It opens <b>{what}</b>
+          </p>
+          <DirectoryChooser groupId={group_id} directory={path} onChoose={(to) => setPlace({ group_id, path: to })} />
+          <div role="radiogroup" aria-label="What the app may do">
+            {Object.entries(RIGHTS).map(([one, text]) => (
+              <label key={one} class="check">
+                <input type="radio" name="right" checked={right === one} onChange={() => setRight(one)} />
+                {text}
+              </label>
+            ))}
+          </div>
+          {add && <p class="quiet">Choose a separate folder for each phone.</p>}
+          <footer>
+            <button type="submit" disabled={isBusy}>
+              Create password
+            </button>
+          </footer>
+        </form>
+      )}
+    </Dialog>
+  );
+}

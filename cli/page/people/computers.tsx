@@ -1,0 +1,140 @@
+// The user's computers, or a group's, and retiring one. The same listing has the app passwords.
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import type { ComputerRow, SuspendedLink } from '../../../codec/control/computer-api.ts';
+import { nameOf, onlyCopiesSentence, presenceOf, untilReturn } from '../../render/computers.ts';
+import { isGateway } from '../api/mode.ts';
+import { ask } from '../api/server.ts';
+import { CopyList } from '../state/last-copies.tsx';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { userId } from '../state/store.ts';
+import { Dialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt, tell } from '../widgets/notices.tsx';
+import { Some } from '../widgets/some.tsx';
+import { formatWhen } from '../widgets/when.ts';
+import { AppPasswords } from './app-passwords.tsx';
+
+const COMPUTERS_MS = 5_000;
+
+interface ComputersProps {
+  /** Null: the user's own. */
+  readonly groupId: string | null;
+  /** Whether the user may retire the computers of this other member. */
+  readonly mayRetire?: (userId: string) => boolean;
+  /** Shown below the computers. */
+  readonly children?: ComponentChildren;
+}
+
+export function Computers({ groupId, mayRetire = () => false, children }: ComputersProps) {
+  const { answer, refresh } = useAnswer('list_computers', { group_id: groupId }, COMPUTERS_MS);
+  const [chosen, setChosen] = useState<ComputerRow | null>(null);
+  if (answer === null || (answer.computers.length === 0 && chosen === null)) return null;
+  const computers = answer.computers.filter(({ app_password }) => !app_password);
+  const apps = answer.computers.filter(({ app_password }) => app_password);
+  const mayEnd = (user: string) => user === userId.value || mayRetire(user);
+  return (
+    <>
+      {computers.length > 0 && <h2>{groupId === null ? 'Your computers' : 'Computers'}</h2>}
+      <Some rows={computers}>
+        {(computer) => (
+          <li key={computer.computer_id}>
+            <Icon name="computer" />
+            <span class="name">
+              {titleOf(computer)}
+              <span class="quiet">{describe(computer)}</span>
+            </span>
+            {!computer.this_computer && mayEnd(computer.user_id) && (
+              <button
+                type="button"
+                class="quiet-button"
+                aria-label={`Forget ${titleOf(computer)}`}
+                onClick={() => setChosen(computer)}
+              >
+                Forget
+              </button>
+            )}
+          </li>
+        )}
+      </Some>
+      {children}
+      <AppPasswords groupId={groupId} rows={apps} mayRevoke={mayEnd} onChanged={refresh} />
+      {chosen && <ForgetDialog groupId={groupId} computer={chosen} onClose={() => setChosen(null)} onDone={refresh} />}
+    </>
+  );
+}
+
+function titleOf(computer: ComputerRow): string {
+  return computer.user_id === userId.value ? nameOf(computer) : `${nameOf(computer)} of ${computer.user_id}`;
+}
+
+function describe(computer: ComputerRow): string {
+  const { this_computer, online, last_seen, status } = computer;
+  const seen = !online && last_seen > 0 && `last seen ${formatWhen(last_seen)}`;
+  const folder = status === 'missing' ? 'folder missing' : status?.replaceAll('_', ' ');
+  return [this_computer ? `this ${isGateway ? 'browser' : 'computer'}` : presenceOf(computer), seen, folder]
+    .filter(Boolean)
+    .join(' · ');
+}
+
+interface ForgetProps {
+  readonly groupId: string | null;
+  readonly computer: ComputerRow;
+  readonly onClose: () => void;
+  readonly onDone: () => Promise<void>;
+}
+
+function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
+  const params = { group_id: groupId, computer_id: computer.computer_id };
+  const [suspended, setSuspended] = useState<readonly SuspendedLink[] | null>(null);
+  const { answer, problem } = useAnswer('list_only_copies', suspended ? null : params, COMPUTERS_MS);
+  const forget = async () => {
+    const retire = async () => {
+      const { suspended_links: links } = await ask('forget_computer', params);
+      tell(`Retired ${titleOf(computer)}.`);
+      if (links) setSuspended(links);
+      else onClose();
+    };
+    if (await attempt(retire)) await onDone();
+  };
+  if (suspended) {
+    return (
+      <Dialog title="Suspended links" onClose={onClose}>
+        <p>
+          These links may have been made on {titleOf(computer)}. Resume those that you know, under their group’s Links.
+        </p>
+        <ul>
+          {suspended.map(({ group_id, link_id, path = link_id }) => (
+            <li key={link_id}>
+              {group_id}: {path || '/'}
+            </li>
+          ))}
+        </ul>
+      </Dialog>
+    );
+  }
+  return (
+    <Dialog title={`Forget ${titleOf(computer)}`} onClose={onClose}>
+      <p>
+        {computer.user_id === userId.value ? 'It is logged out.' : `It can no longer read ${groupId}.`} Nobody waits for
+        it or counts its copies, until {untilReturn(computer, 'somebody logs in on it again')}. The files on its disk
+        stay there. App passwords that it made end. Links that it made are suspended, if they show later changes or take
+        uploads.
+      </p>
+      {answer === null && <Loading problem={problem} />}
+      <CopyList
+        copies={answer?.only_copies ?? []}
+        unnamed={answer?.unnamed}
+        sentence={(count) => onlyCopiesSentence(count, computer)}
+      />
+      <footer>
+        <button type="button" class="quiet-button" onClick={onClose}>
+          Go back
+        </button>
+        <button type="button" class="danger-button" onClick={forget}>
+          Forget
+        </button>
+      </footer>
+    </Dialog>
+  );
+}

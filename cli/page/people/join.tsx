@@ -1,0 +1,125 @@
+// Joining with an invitation code: on a new installation, or into one more group.
+
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { isShortPassword } from '../../../codec/text/new-password.ts';
+import { isGateway } from '../api/mode.ts';
+import { AnswerError, ask, request } from '../api/server.ts';
+import { logInAndSetUp } from '../folder/first-run.tsx';
+import { go, refreshDaemon, refreshGroups, userId } from '../state/store.ts';
+import { NameField } from '../widgets/name-field.tsx';
+import { attempt, forgetErrors } from '../widgets/notices.tsx';
+import { PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+
+const OVER =
+  'This invitation has expired or was used up. If you have an account, log in. If not, ask for a new invitation.';
+const SERVER_CODE = 'Use the same name and password as in the browser.';
+
+interface JoinFormProps {
+  readonly onJoined?: () => void;
+  /** The code admits nobody, but the daemon now knows its server. */
+  readonly onLoginNeeded?: (why: string) => void;
+}
+
+export function JoinForm({ onJoined, onLoginNeeded }: JoinFormProps) {
+  const [code, setCode] = useState('');
+  const [name, setName] = useState('');
+  const [password, setPassword] = useState('');
+  const [host, setHost] = useState<{ user_id: string; group_id: string | null } | null>(null);
+  const isNew = userId.value === null;
+  const form = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => form.current?.querySelector<HTMLElement>(host ? 'input' : 'textarea')?.focus(), [host]);
+
+  const open = async () => {
+    try {
+      return await ask('open_invitation', { code });
+    } catch (error) {
+      // No daemon runs, or it belongs to another cluster, and can switch if it is unused.
+      const isElsewhere = error instanceof AnswerError && /^(DAEMON_UNREACHABLE|UNTRUSTED_CLUSTER)$/.test(error.code);
+      if (!isElsewhere) throw error;
+      await request('POST', '/start', { body: JSON.stringify({ code }) });
+      return ask('open_invitation', { code });
+    }
+  };
+  const examine = async () => {
+    const opened = await open().catch((error: unknown) => {
+      if (error instanceof AnswerError && error.code === 'INVALID_INVITATION') return null;
+      throw error;
+    });
+    // This throws for a mistyped code, which has the same error code as one that the trackers do not know.
+    const read = opened
+      ? null
+      : await request<{ is_server_code: boolean }>('POST', '/read-code', { body: JSON.stringify({ code }) });
+    forgetErrors(null);
+    if (opened && !opened.is_over) setHost(opened);
+    else onLoginNeeded?.(read?.is_server_code ? SERVER_CODE : OVER);
+  };
+  const enter = async () => {
+    if (isShortPassword(password) && (await ask('find_user', { user_id: name })).user_id === null)
+      requireNewPassword(password);
+    await logInAndSetUp(async () => (await ask('join', { code, user: { user_id: name, password } })).group_id);
+  };
+  const { isBusy, submit } = useSubmit(() =>
+    attempt(async () => {
+      if (isNew) return await (host === null ? examine() : enter());
+      const joined = await ask('join', { code, user: null });
+      if (!isGateway) await refreshDaemon();
+      await refreshGroups();
+      forgetErrors(null);
+      if (joined.group_id !== null) go('group', joined.group_id);
+      onJoined?.();
+    }),
+  );
+  return (
+    <form ref={form} onSubmit={submit}>
+      <label>
+        Invitation code
+        <textarea
+          required
+          rows={3}
+          placeholder="Paste the code or the address of your invitation"
+          spellcheck={false}
+          value={code}
+          onInput={({ currentTarget }) => {
+            setCode(currentTarget.value);
+            setHost(null);
+          }}
+          onKeyDown={(event) => {
+            if (event.key !== 'Enter' || event.shiftKey) return;
+            event.preventDefault();
+            event.currentTarget.form?.requestSubmit();
+          }}
+        />
+      </label>
+      {host && (
+        <>
+          <p>
+            {host.user_id} invites you{host.group_id !== null && ` to the group ${host.group_id}`}. Choose a name and a
+            password, or give those that you have.
+          </p>
+          <UserFields {...{ name, setName, password, setPassword }} />
+        </>
+      )}
+      <button type="submit" disabled={isBusy}>
+        {isNew && host === null ? 'Continue' : 'Join'}
+      </button>
+    </form>
+  );
+}
+
+interface UserFieldsProps {
+  readonly name: string;
+  readonly setName: (name: string) => void;
+  readonly password: string;
+  readonly setPassword: (password: string) => void;
+  readonly isNew?: boolean;
+}
+
+export function UserFields({ name, setName, password, setPassword, isNew = false }: UserFieldsProps) {
+  return (
+    <>
+      <NameField autocomplete="username" value={name} onInput={setName} />
+      <PasswordField text="Password" value={password} onInput={setPassword} isNew={isNew} />
+    </>
+  );
+}

@@ -1,0 +1,92 @@
+// What the owner or an admin can do to a member: change the role, hand the group over, remove.
+import { lastGroupSentence } from '../../render/accounts.ts';
+import { plural } from '../../render/numbers.ts';
+import { ask } from '../api/server.ts';
+import { LastCopies } from '../state/last-copies.tsx';
+import { useAnswer } from '../state/live.tsx';
+import { refreshGroups } from '../state/store.ts';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { attempt, tellFailed } from '../widgets/notices.tsx';
+
+const INVITATIONS_MS = 5_000;
+
+interface ManageProps {
+  readonly groupId: string;
+  readonly member: Awaited<ReturnType<typeof ask<'list_members'>>>['members'][number];
+  /** Whether the user is the owner, and not only an admin. */
+  readonly isOwner: boolean;
+  readonly onDone: () => Promise<void>;
+}
+
+/** These actions are hard to undo, so they take a second click. */
+export function ManageButton(props: ManageProps) {
+  return (
+    <DialogButton text="Manage" label={`Manage ${props.member.user_id}`}>
+      {(close) => <ManageDialog {...props} onClose={close} />}
+    </DialogButton>
+  );
+}
+
+function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps & { readonly onClose: () => void }) {
+  const { user_id } = member;
+  const ofMember = { group_id: groupId, user_id };
+  const { answer } = useAnswer('list_invitations', { group_id: groupId }, INVITATIONS_MS);
+  const codes = answer?.invitations.length ?? 0;
+  const changeRole = (role: 'member' | 'reader') =>
+    attempt(() => ask('change_role', { ...ofMember, role }), `${user_id} is a ${role} now.`).then(onDone);
+  const makeAdmin = () => attempt(() => ask('make_admin', ofMember), `${user_id} is an admin now.`).then(onDone);
+  const act = async (method: 'remove_member' | 'transfer_ownership', done: string) => {
+    const send = async () => {
+      // This kind of notice stays until it is closed.
+      if ('was_last_group' in (await ask(method, ofMember))) tellFailed(lastGroupSentence(user_id));
+    };
+    if (!(await attempt(send, done))) return;
+    onClose();
+    await Promise.all([onDone(), refreshGroups()]);
+  };
+  return (
+    <Dialog title={user_id} onClose={onClose}>
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={member.role !== 'reader'}
+          onChange={({ currentTarget }) => changeRole(currentTarget.checked ? 'member' : 'reader')}
+        />
+        {user_id} may add and change files
+      </label>
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={member.role === 'admin'}
+          onChange={({ currentTarget }) => (currentTarget.checked ? makeAdmin() : changeRole('member'))}
+        />
+        {user_id} is an admin, who invites and removes people and changes the settings
+      </label>
+      {isOwner && (
+        <>
+          <p>The owner of {groupId} decides who is in it. There is one: you would be a member as the others.</p>
+          <footer>
+            <button
+              type="button"
+              class="quiet-button"
+              onClick={() => act('transfer_ownership', `${user_id} owns ${groupId} now.`)}
+            >
+              Make {user_id} the owner
+            </button>
+          </footer>
+        </>
+      )}
+      <p>
+        Files that only {user_id} shares leave the group with {user_id}.
+        {codes > 0 &&
+          ` ${plural(codes, 'invitation')} can still be used afterwards, ${answer?.removals_hold ? 'under another name' : `also by ${user_id}`}. Revoke any whose code ${user_id} has.`}
+      </p>
+      <LastCopies groupId={groupId} userId={user_id} />
+      <footer>
+        <button type="button" class="danger-button" onClick={() => act('remove_member', `Removed ${user_id}.`)}>
+          Remove {user_id}
+        </button>
+      </footer>
+    </Dialog>
+  );
+}

@@ -1,0 +1,150 @@
+// The members of a group, people who ask to join it, and invitations that still work.
+import { plural } from '../../render/numbers.ts';
+import { ask } from '../api/server.ts';
+import { Edits } from '../files/edits.tsx';
+import { LastCopies } from '../state/last-copies.tsx';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { go, refreshGroups, userId } from '../state/store.ts';
+import { ConfirmButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { Some } from '../widgets/some.tsx';
+import { formatWhen } from '../widgets/when.ts';
+import { Computers } from './computers.tsx';
+import { InviteButton } from './invite.tsx';
+import { ManageButton } from './manage-member.tsx';
+
+const PEOPLE_MS = 3_000;
+
+export function PeopleView({ groupId, isManager }: { groupId: string; isManager: boolean }) {
+  const ref = { group_id: groupId };
+  const { answer, problem, refresh } = useAnswer('list_members', ref, PEOPLE_MS);
+  const leave = async () => {
+    if (!(await attempt(() => ask('leave_group', ref), `You left ${groupId}.`))) return;
+    await refreshGroups();
+    go();
+  };
+  if (answer === null) return <Loading problem={problem} />;
+  const isOwner = answer.members.some(({ user_id, owner }) => owner && user_id === userId.value);
+  const managers = answer.members.flatMap(({ user_id, owner, role }) => (owner || role === 'admin' ? user_id : []));
+  const mayManage = (user: string): boolean =>
+    isManager && user !== userId.value && (isOwner || !managers.includes(user));
+  return (
+    <div class="people">
+      {isManager && <Requests groupId={groupId} onDecided={refresh} />}
+      <div class="head">
+        <h2>Members</h2>
+        {isManager && <InviteButton groupId={groupId} />}
+      </div>
+      <Some rows={answer.members}>
+        {(member) => (
+          <li key={member.user_id}>
+            <Face name={member.user_id} isOnline={member.online} />
+            <span class="name">
+              {member.user_id}
+              {member.user_id === userId.value && <span class="quiet"> (you)</span>}
+            </span>
+            <span class="quiet">
+              {[member.owner ? 'owner' : member.role !== 'member' && member.role, member.online ? 'online' : 'offline']
+                .filter(Boolean)
+                .join(', ')}
+            </span>
+            {mayManage(member.user_id) && (
+              <ManageButton groupId={groupId} member={member} isOwner={isOwner} onDone={refresh} />
+            )}
+          </li>
+        )}
+      </Some>
+      <Edits groupId={groupId} isManager={isManager} everyone={answer.everyone_edits === true} onChanged={refresh} />
+      {isManager && <Invitations groupId={groupId} />}
+      <Computers groupId={groupId} mayRetire={mayManage} />
+      <ConfirmButton
+        action="Leave group"
+        question={`Leave ${groupId}? What you share there is no longer available to the others.`}
+        onYes={leave}
+      >
+        <LastCopies groupId={groupId} userId={userId.value} />
+      </ConfirmButton>
+    </div>
+  );
+}
+
+function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Promise<void> }) {
+  const { answer, refresh } = useAnswer('list_requests', { group_id: groupId }, PEOPLE_MS);
+  if (answer === null || answer.requests.length === 0) return null;
+  const decide = (method: 'accept_request' | 'reject_request', user_id: string, done: string) =>
+    attempt(() => ask(method, { group_id: groupId, user_id }), done).then(() =>
+      Promise.all([refresh(), onDecided(), refreshGroups()]),
+    );
+  return (
+    <>
+      <h2>Asking to join</h2>
+      <Some rows={answer.requests}>
+        {({ user_id }) => (
+          <li key={user_id} class="request">
+            <Face name={user_id} />
+            <span class="name">{user_id}</span>
+            <button
+              type="button"
+              class="quiet-button"
+              aria-label={`Reject ${user_id}`}
+              onClick={() => decide('reject_request', user_id, `Rejected ${user_id}.`)}
+            >
+              Reject
+            </button>
+            <button
+              type="button"
+              aria-label={`Accept ${user_id}`}
+              onClick={() => decide('accept_request', user_id, `${user_id} is a member now.`)}
+            >
+              Accept
+            </button>
+          </li>
+        )}
+      </Some>
+    </>
+  );
+}
+
+/** @param groupId null: those that the user has made. */
+export function Invitations({ groupId }: { groupId: string | null }) {
+  const { answer, refresh } = useAnswer('list_invitations', { group_id: groupId }, PEOPLE_MS);
+  if (answer === null || answer.invitations.length === 0) return null;
+  const revoke = (invitation_id: string) =>
+    attempt(() => ask('revoke_invitation', { invitation_id }), 'This invitation no longer works.').then(refresh);
+  return (
+    <>
+      <h2>Invitations that still work</h2>
+      <Some rows={answer.invitations}>
+        {({ invitation_id, group_id, user_id, uses_left, expires_at }) => (
+          <li key={invitation_id}>
+            <Icon name="people" />
+            <span class="name">
+              {plural(uses_left, 'person', 'people')} can use it
+              <span class="quiet">
+                {groupId !== null ? `By ${user_id}` : group_id ? `Into ${group_id}` : 'For an account'}, until{' '}
+                {formatWhen(expires_at)}
+              </span>
+            </span>
+            <button
+              type="button"
+              class="quiet-button"
+              aria-label={`Revoke the invitation ${invitation_id}`}
+              onClick={() => revoke(invitation_id)}
+            >
+              Revoke
+            </button>
+          </li>
+        )}
+      </Some>
+    </>
+  );
+}
+
+function Face({ name, isOnline = false }: { name: string; isOnline?: boolean }) {
+  return (
+    <span class={isOnline ? 'face is-online' : 'face'} aria-hidden="true">
+      {name.slice(0, 1).toUpperCase()}
+    </span>
+  );
+}

@@ -1,0 +1,40 @@
+// For a dialog that takes computers away from a group: the files that only those computers have.
+import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
+import { describeOnlyCopy, lastCopiesSentence } from '../../render/computers.ts';
+import { Loading, useAnswer } from './live.tsx';
+
+const REFRESH_MS = 5_000;
+const NAMED_MAX = 10;
+
+/** @param userId the member whose computers leave; null: this computer, which stays in the group. */
+export function LastCopies({ groupId, userId }: { groupId: string; userId: string | null }) {
+  const { answer, problem } = useAnswer('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
+  if (answer === null) return <Loading problem={problem} />;
+  const copies = answer.only_copies;
+  if (!copies) return <p>The server cannot tell which files no other computer has.</p>;
+  const sentence = (count: number) => lastCopiesSentence(count, userId !== null);
+  return <CopyList copies={copies} unnamed={answer.unnamed} sentence={sentence} />;
+}
+
+interface CopyListProps {
+  readonly copies: readonly OnlyCopy[];
+  /** How many more there are. */
+  readonly unnamed: number | undefined;
+  readonly sentence: (count: number) => string;
+}
+
+export function CopyList({ copies, unnamed = 0, sentence }: CopyListProps) {
+  const count = copies.length + unnamed;
+  if (count === 0) return null;
+  return (
+    <>
+      <p>{sentence(count)}</p>
+      <ul>
+        {copies.slice(0, NAMED_MAX).map((copy) => (
+          <li key={`${copy.group_id}/${copy.path}`}>{describeOnlyCopy(copy)}</li>
+        ))}
+        {count > NAMED_MAX && <li>and {count - NAMED_MAX} more</li>}
+      </ul>
+    </>
+  );
+}

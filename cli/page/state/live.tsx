@@ -1,0 +1,66 @@
+// A daemon query whose answer is refreshed while its view is visible.
+import { useSignal } from '@preact/signals';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { Params, Result } from '../../../codec/wire/rpc-types.ts';
+import { AnswerError, repeatedly } from '../api/server.ts';
+import { adviceOf } from '../api/words.ts';
+import { isInBanner, keepFresh } from './store.ts';
+
+/** Slow queries are repeated less often, so that they take at most a tenth of the time. */
+const REST_FACTOR = 10;
+const REST_MS_MAX = 20_000;
+
+export interface Live<R> {
+  /** Null: none came yet. */
+  readonly answer: R | null;
+  /** The error of the last request. */
+  readonly problem: AnswerError | null;
+  /** Refreshes at once, after a change. */
+  readonly refresh: () => Promise<void>;
+}
+
+/** @param params null: there is nothing to ask. */
+export function useAnswer<M extends keyof ControlApi & string>(
+  method: M,
+  params: Params<ControlApi, M> | null,
+  everyMs: number,
+): Live<Result<ControlApi, M>> {
+  const answer = useSignal<Result<ControlApi, M> | null>(null);
+  const problem = useSignal<AnswerError | null>(null);
+  const asked = JSON.stringify(params);
+  const askAgain = useMemo(() => repeatedly(method), [asked]);
+  const restsUntil = useRef(0);
+  const refresh = async () => {
+    if (params === null) return;
+    const beganMs = performance.now();
+    try {
+      answer.value = (await askAgain(params)) ?? answer.value;
+      const nowMs = performance.now();
+      restsUntil.current = nowMs + Math.min((nowMs - beganMs) * REST_FACTOR, REST_MS_MAX);
+      problem.value = null;
+    } catch (error) {
+      if (error instanceof AnswerError) problem.value = error;
+    }
+  };
+  const refreshIfDue = async () => {
+    if (performance.now() >= restsUntil.current) await refresh();
+  };
+  useEffect(() => {
+    restsUntil.current = 0;
+    return keepFresh(refreshIfDue, everyMs);
+  }, [asked]);
+  return { answer: answer.value, problem: problem.value, refresh };
+}
+
+/** The placeholder for a pending answer. */
+export function Loading({ problem }: { problem: AnswerError | null }) {
+  if (problem === null) return <p class="quiet loading">Loading …</p>;
+  if (isInBanner(problem)) return <p class="quiet loading">This cannot be shown right now.</p>;
+  const advice = adviceOf(problem);
+  return (
+    <p class="problem">
+      {problem.message}.{advice && ` ${advice}`}
+    </p>
+  );
+}

@@ -1,0 +1,72 @@
+// Starts downloads for the page, and updates local copies to the newest version.
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { fileNameOf, lastNameOf, pathOf } from '../../render/paths.ts';
+import { AnswerError, ask } from '../api/server.ts';
+import { computer, refreshDaemon } from '../state/store.ts';
+import { attempt, tell } from '../widgets/notices.tsx';
+import { choose } from '../widgets/question.tsx';
+
+/** The most numbered copies of one name. */
+const COPIES_MAX = 99;
+
+interface Wanted {
+  readonly group_id: string;
+  readonly file_name: string;
+  /** Null: the newest. */
+  readonly version: number | null;
+}
+
+/** @param folder undefined: where downloads go. */
+export async function download(file: Wanted, folder = computer.value?.downloads ?? ''): Promise<void> {
+  await fetchTo(file, folder, `Downloading ${pathOf(file.file_name)} to ${shortPath(folder)}.`);
+}
+
+/** The copy that is here becomes the newest version, at its place; only what differs is fetched. */
+export async function update(group_id: string, { path, local_path }: EntryRow): Promise<void> {
+  await fetchTo({ group_id, file_name: fileNameOf(path), version: null }, local_path!, `Updating ${path}.`);
+}
+
+/** The home directory is the `~` of every file manager. */
+export function shortPath(path: string): string {
+  const home = computer.value?.home ?? '';
+  const isBelow = home !== '' && path.startsWith(home) && /^([/\\]|$)/.test(path.slice(home.length));
+  return isBelow ? `~${path.slice(home.length)}` : path;
+}
+
+async function fetchTo(file: Wanted, destination: string, done: string): Promise<void> {
+  const begin = (to: string, force: boolean) =>
+    ask('download_file', { ...file, destination: to, force, detach: true, peer: null });
+  await attempt(async () => {
+    try {
+      await begin(destination, false);
+    } catch (error) {
+      if (!isTaken(error)) throw error;
+      const choice = await choose(pathOf(file.file_name), `${error.message}.`, ['Go back', 'Replace it', 'Keep both']);
+      if (choice === 'Replace it') await begin(destination, true);
+      else if (choice === 'Keep both')
+        await beginBeside(lastNameOf(file.file_name), destination, (to) => begin(to, false));
+      else return;
+    }
+    tell(done);
+  });
+  await refreshDaemon();
+}
+
+/** `report.pdf` becomes `report (2).pdf`. */
+async function beginBeside(name: string, destination: string, begin: (to: string) => Promise<unknown>): Promise<void> {
+  const separator = destination.includes('\\') ? '\\' : '/';
+  const isItself = destination.endsWith(`${separator}${name}`);
+  const folder = isItself ? destination.slice(0, -name.length - 1) : destination;
+  const [, stem, ending] = /^(.+?)((?:\.[^.]+)?)$/.exec(name)!;
+  for (let number = 2; ; number++) {
+    try {
+      return void (await begin(`${folder}${separator}${stem} (${number})${ending}`));
+    } catch (error) {
+      if (!isTaken(error) || number === COPIES_MAX) throw error;
+    }
+  }
+}
+
+function isTaken(error: unknown): error is AnswerError {
+  return error instanceof AnswerError && error.code === 'DESTINATION_EXISTS';
+}

@@ -1,0 +1,120 @@
+// Shows the upload queue: a summary, and a row for each file.
+
+import { useState } from 'preact/hooks';
+import { formatSize } from '../../render/numbers.ts';
+import { Icon } from '../widgets/icons.tsx';
+import { groupBy } from './group-by.ts';
+import { canRetry, clear, isActive, type Row, retry, shownRows, stop } from './queue.ts';
+
+/** Rows that wait or are done come in pages, so that a large directory does not slow the page down. */
+const ROWS_PER_PAGE = 100;
+const NAMED_MAX = 5;
+
+/** `mt web` adds a file on this computer. A folder publishes it later, unless a rule ignores it, so that page does not say "sent". */
+type Verb = 'sent' | 'added';
+
+const SHARED_WORDS = {
+  checking: 'Checking',
+  waiting: 'Waiting',
+  paused: 'Paused',
+  skipped: 'Skipped',
+  stopped: 'Stopped',
+};
+const WORDS: Readonly<Record<Verb, Record<Row['state'], string>>> = {
+  sent: { ...SHARED_WORDS, sending: 'Sending', sent: 'Sent', failed: 'Not sent' },
+  added: { ...SHARED_WORDS, sending: 'Adding', sent: 'Added', failed: 'Not added' },
+};
+
+/** @param staysOpen also lists the files after all have been sent. */
+export function UploadQueue({ verb, staysOpen = false }: { verb: Verb; staysOpen?: boolean }) {
+  const [shownCount, setShownCount] = useState(ROWS_PER_PAGE);
+  const [openedAt, setOpenedAt] = useState<number | null>(null);
+  const rows = shownRows.value;
+  if (rows.length === 0) return null;
+  const byState = Object.fromEntries(groupBy(rows, ({ state }) => state));
+  const { sent = [], skipped = [], failed = [], stopped = [], sending = [], paused = [] } = byState;
+  const isBusy = rows.some(isActive);
+  const isOpen = staysOpen || isBusy || rows.some(canRetry) || openedAt === rows[0]!.id;
+  const others = Object.entries({ skipped, failed, stopped }).filter(([, some]) => some.length > 0);
+  const counts = [
+    `${sent.length} of ${rows.length} ${verb}`,
+    ...others.map(([word, some]) => `${some.length} ${word}`),
+  ];
+  const pressing = new Set([...sending, ...paused, ...failed].slice(0, shownCount));
+  const listed = rows.filter((row, at) => at < shownCount || pressing.has(row));
+  const weightOf = (row: Row) => (row.item.size + 1) * (isActive(row) ? row.doneShare : 1);
+  const [done, all] = rows.reduce(([some, sum], row) => [some + weightOf(row), sum + row.item.size + 1], [0, 0]);
+  return (
+    <section class="queue" aria-label="Uploads">
+      <header>
+        <h2 aria-live={isBusy ? 'off' : 'polite'}>{counts.join(', ')}</h2>
+        {failed.length + stopped.length > 1 && <Action text="Retry all" onClick={() => retry(rows)} />}
+        {!isOpen && <Action text="Show" name="Show the uploads" onClick={() => setOpenedAt(rows[0]!.id)} />}
+        {isBusy ? (
+          <Action text="Stop all" onClick={() => stop(rows)} />
+        ) : (
+          <button type="button" class="plain" aria-label="Dismiss the uploads" onClick={clear}>
+            <Icon name="close" />
+          </button>
+        )}
+      </header>
+      {isBusy && <progress value={done} max={all} aria-label="All uploads" />}
+      {paused.length > 0 && (
+        <p class="queue-paused" role="status">
+          {paused[0]!.note}. The uploads go on by themselves while this page is open.
+        </p>
+      )}
+      {!isBusy && failed.length > 0 && (
+        <p class="queue-failed" role="alert">
+          Not {verb}: {namesOf(failed)}
+        </p>
+      )}
+      {isOpen && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+        <ul tabIndex={0} aria-label="Each upload">
+          {listed.map((row) => (
+            <QueueRow key={row.id} {...{ row, verb, state: row.state, note: row.note }} />
+          ))}
+          {listed.length < rows.length && (
+            <li>
+              <Action text={`Show more of ${rows.length}`} onClick={() => setShownCount(shownCount * 2)} />
+            </li>
+          )}
+        </ul>
+      )}
+    </section>
+  );
+}
+
+function QueueRow({ row, verb, state, note }: Pick<Row, 'state' | 'note'> & { row: Row; verb: Verb }) {
+  const { path, size } = row.item;
+  const percent = `${Math.floor(row.doneShare * 100)}%`;
+  const detail = state === 'sending' || state === 'paused' ? percent : note;
+  return (
+    <li class={`is-${state}`}>
+      <div>
+        <span>{path}</span>
+        <span class="quiet">
+          {size > 0 && `${formatSize(size)} · `}
+          <b>{(state === 'sending' && note) || WORDS[verb][state]}</b>
+          {detail && ` · ${detail}`}
+        </span>
+      </div>
+      {isActive(row) && <Action text="Stop" name={`Stop ${path}`} onClick={() => stop([row])} />}
+      {canRetry(row) && <Action text="Retry" name={`Retry ${path}`} onClick={() => retry([row])} />}
+    </li>
+  );
+}
+
+function Action({ text, name, onClick }: { text: string; name?: string; onClick: () => void }) {
+  return (
+    <button type="button" class="link" aria-label={name} onClick={onClick}>
+      {text}
+    </button>
+  );
+}
+
+function namesOf(rows: readonly Row[]): string {
+  const named = rows.slice(0, NAMED_MAX).map(({ item }) => item.path);
+  return named.join(', ') + (rows.length > named.length ? ` and ${rows.length - named.length} more` : '');
+}

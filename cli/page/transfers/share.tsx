@@ -1,0 +1,115 @@
+// Sharing: choose a file or folder on this computer (nothing is copied), or drop it on the page (a browser hides its
+// path, so it is copied).
+import { useState } from 'preact/hooks';
+import type { FolderSize } from '../../desktop/web/answers.ts';
+import { formatSize, plural } from '../../render/numbers.ts';
+import { isGateway } from '../api/mode.ts';
+import { request } from '../api/server.ts';
+import { reloadListings } from '../state/listing.ts';
+import { Chooser } from '../widgets/chooser.tsx';
+import { Dialog } from '../widgets/dialog.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { choose } from '../widgets/question.tsx';
+import { type DroppedItem, hasFiles, readDropped, readPicked } from './dropped.ts';
+import { enqueue } from './queue.ts';
+import { planInFolder, shareCopy, shareInPlace, sharesOf } from './to-computer.ts';
+import { planAtGateway } from './to-gateway.ts';
+
+interface DropTarget {
+  readonly groupId: string;
+  /** null: this computer has no synced folder, so each file or directory is shared by itself. */
+  readonly directory: string | null;
+}
+
+interface ShareProps {
+  readonly groupId: string;
+  readonly onClose: () => void;
+}
+
+export function ShareDialog({ groupId, onClose }: ShareProps) {
+  const share = (path: string) => {
+    onClose();
+    sharePath(groupId, path);
+  };
+  const shareFolder = async (path: string) => {
+    let isSure = false;
+    await attempt(async () => {
+      isSure = await askAboutFolder(groupId, path);
+    });
+    if (isSure) share(path);
+  };
+  const shareDropped = (items: readonly DroppedItem[]) => {
+    onClose();
+    sendAll({ groupId, directory: null }, items);
+  };
+  return (
+    <Dialog title={`Share in ${groupId}`} onClose={onClose}>
+      <Chooser start="" onFile={({ path }) => share(path)}>
+        {({ path }) => (
+          <>
+            <PickButton text="From another place" onPicked={shareDropped} />
+            <button type="button" class="quiet-button" onClick={() => shareFolder(path)}>
+              Share this folder
+            </button>
+          </>
+        )}
+      </Chooser>
+    </Dialog>
+  );
+}
+
+/** Asks for confirmation: a folder may contain more than expected, and sharing cannot be undone. */
+async function askAboutFolder(groupId: string, path: string): Promise<boolean> {
+  const { files, bytes, is_all } = await request<FolderSize>('GET', `/size?${new URLSearchParams({ path })}`);
+  const found = `${is_all ? '' : 'More than '}${plural(files, 'file')} (${formatSize(bytes)}) in ${path}`;
+  const text = `${found}, hidden ones too, can then be downloaded by everybody in ${groupId}.`;
+  return (await choose(`Share this folder in ${groupId}?`, text, ['Go back', 'Share it'])) === 'Share it';
+}
+
+export function sharePath(groupId: string, path: string, onShared: () => void = reloadListings): void {
+  const name = path.split(/[\\/]/).findLast((part) => part !== '') ?? path;
+  enqueue([{ path: name, size: 0 }], async () => [shareInPlace(groupId, path, name)], onShared);
+}
+
+function PickButton({ text, onPicked }: { text: string; onPicked: (files: readonly DroppedItem[]) => void }) {
+  return (
+    <label class="quiet-button">
+      {text}
+      <input
+        type="file"
+        multiple
+        class="hidden"
+        onChange={({ currentTarget }) => onPicked(readPicked(currentTarget.files!))}
+      />
+    </label>
+  );
+}
+
+/** What is dropped anywhere on a group is shared there. */
+export function useDrop(target: DropTarget) {
+  const [isOver, setIsOver] = useState(false);
+  const listeners = {
+    onDragOver: (event: DragEvent) => setIsOver(hasFiles(event)),
+    onDragLeave: (event: DragEvent) => {
+      if (!(event.currentTarget as Element).contains(event.relatedTarget as Node | null)) setIsOver(false);
+    },
+    onDrop: async (event: DragEvent) => {
+      setIsOver(false);
+      if (!hasFiles(event)) return;
+      sendAll(target, await readDropped(event.dataTransfer!));
+    },
+  };
+  return { isOver, listeners };
+}
+
+/** Takes the files out of the input, so that the same ones can be picked again. */
+export function sendPicked(target: DropTarget, input: HTMLInputElement): void {
+  sendAll(target, readPicked(input.files!));
+  input.value = '';
+}
+
+function sendAll({ groupId, directory }: DropTarget, items: readonly DroppedItem[]): void {
+  if (directory !== null)
+    enqueue(items, (isGateway ? planAtGateway : planInFolder)(groupId, directory), reloadListings);
+  else enqueue(sharesOf(items), async (shares) => shares.map((share) => shareCopy(groupId, share)), reloadListings);
+}

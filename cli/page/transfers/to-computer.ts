@@ -1,0 +1,136 @@
+// Uploads to `mt web`. A browser hides a file's path, so the page's server gets a copy, and moves that into the synced folder or shares it.
+
+import { lastNameOf, parentOf } from '../../render/paths.ts';
+import { AnswerError, ask, request } from '../api/server.ts';
+import { type Destination, planDrop } from './compare.ts';
+import { type DroppedItem, randomWord, requireReadable, UNREADABLE } from './dropped.ts';
+import { groupBy } from './group-by.ts';
+import { publish } from './publish.ts';
+import type { Item, Plan, Progress, Skip, Task } from './queue.ts';
+
+/** The bytes per request: small enough to show progress, and to notice a closed tab soon. */
+const STEP_BYTES = 16 * 2 ** 20;
+const DECLINED = { skipped: 'The group keeps its own.' };
+
+/** Without a folder, a directory is shared as one item. */
+export interface Share extends Item {
+  readonly parts: readonly DroppedItem[];
+}
+
+export function planInFolder(group_id: string, directory: string): Plan<DroppedItem> {
+  return (items, persist, signal) => {
+    const made = new Map([[directory, Promise.resolve()]]);
+    const make = (path: string): Promise<void> => {
+      const making = made.get(path) ?? make(parentOf(path)).then(() => makeUnlessThere(group_id, path));
+      made.set(path, making);
+      if (path !== directory) making.catch(() => made.delete(path));
+      return making;
+    };
+    const add = (path: string, content: File, existing: 'refuse' | 'replace'): Task => ({
+      send: async (progress) => {
+        const name = lastNameOf(path);
+        await make(parentOf(path));
+        await withCopy([{ path: name, size: content.size, content }], progress, async (batch) => {
+          // Without the signal, because the daemon would add the file all the same.
+          await request('POST', '/dropped-in-folder', {
+            body: JSON.stringify({ batch, name, group_id, path, existing }),
+          });
+          return true;
+        });
+      },
+    });
+    const destination: Destination = {
+      ...{ groupId: group_id, directory },
+      add: (path, content) => add(path, content, 'refuse'),
+      makeDirectory: (path) => ({ send: () => make(path).then(() => undefined) }),
+      replace: async ({ path }, content) => add(path, content, 'replace'),
+    };
+    return planDrop(destination, items, persist, signal);
+  };
+}
+
+async function makeUnlessThere(group_id: string, path: string): Promise<void> {
+  await ask('make_directory', { group_id, path }).catch(async (error: unknown) => {
+    if (!(error instanceof AnswerError) || error.code !== 'DESTINATION_EXISTS') throw error;
+    const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
+    if ((await ask('list_entries', { group_id, ...query })).entries[0]?.kind !== 'directory') throw error;
+  });
+}
+
+export function sharesOf(items: readonly DroppedItem[]): Share[] {
+  const byName = groupBy(items, (item) => (item.path.includes('/') ? item.path.split('/')[0]! : item));
+  return [...byName.values()].map((parts) => ({
+    path: parts[0]!.path.split('/')[0]!,
+    size: parts.reduce((sum, { size }) => sum + size, 0),
+    parts,
+  }));
+}
+
+export function shareCopy(group_id: string, { path: name, parts }: Share): Task {
+  return {
+    send: async (progress) => {
+      if (parts.every(({ content }) => content === 'directory')) {
+        const message = `${name} has no files in it`;
+        throw new AnswerError({ code: 'EMPTY', message, suggestion: 'There is nothing to share.' });
+      }
+      const isShared = await withCopy(parts, progress, (batch) =>
+        publish(name, (options) =>
+          request('POST', '/dropped', {
+            body: JSON.stringify({ batch, name, group_id, ...options }),
+            ...reading(progress),
+          }),
+        ),
+      );
+      return isShared ? undefined : DECLINED;
+    },
+  };
+}
+
+/** @param path on this computer. Nothing is copied. */
+export function shareInPlace(group_id: string, path: string, name: string): Task {
+  const send = async (progress: Progress): Promise<Skip | undefined> =>
+    (await publish(name, (options) => ask('upload_file', { path, group_id, ...options }, reading(progress))))
+      ? undefined
+      : DECLINED;
+  return { send };
+}
+
+function reading({ signal, report }: Progress) {
+  return {
+    signal,
+    onEvent: (event: { bytes_done: number; size: number }) => report(event.bytes_done, event.size, 'Reading'),
+  };
+}
+
+/** @param use false: it has not taken the copy, which is then deleted. */
+async function withCopy(
+  parts: readonly DroppedItem[],
+  { signal, report }: Progress,
+  use: (batch: string) => Promise<boolean>,
+): Promise<boolean> {
+  const batch = randomWord();
+  const size = parts.reduce((sum, part) => sum + part.size, 0);
+  const put = (query: Record<string, string>, body: Blob | '') =>
+    request('PUT', `/dropped?${new URLSearchParams({ batch, ...query })}`, { body, signal });
+  let [sentBytes, isTaken] = [0, false];
+  try {
+    for (const { path, content } of parts) {
+      if (content === 'unreadable')
+        throw new AnswerError({ ...UNREADABLE, message: `The browser cannot read ${path}` });
+      if (content === 'directory') await put({ path, kind: 'directory' }, '');
+      for (let offset = 0; content !== 'directory' && (offset === 0 || offset < content.size); offset += STEP_BYTES) {
+        const body = content.slice(offset, offset + STEP_BYTES);
+        await put({ path, offset: `${offset}`, mtime_ms: `${content.lastModified}` }, body).catch(async (error) => {
+          await requireReadable(content);
+          throw error;
+        });
+        sentBytes += body.size;
+        report(sentBytes, size, 'Copying');
+      }
+    }
+    isTaken = await use(batch);
+    return isTaken;
+  } finally {
+    if (!isTaken) await request('DELETE', `/dropped?${new URLSearchParams({ batch })}`).catch(() => {});
+  }
+}

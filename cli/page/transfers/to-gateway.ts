@@ -1,0 +1,49 @@
+// Uploads into a group's directory at a gateway.
+import type { UploadCheck } from '../../../codec/control/page-api.ts';
+import { childOf, parentOf } from '../../render/paths.ts';
+import { AnswerError, ask, request } from '../api/server.ts';
+import { type Destination, planDrop } from './compare.ts';
+import type { DroppedItem } from './dropped.ts';
+import type { Plan } from './queue.ts';
+import { TusTask } from './tus.ts';
+
+/** A path, and the revision at which it is meant, so that it follows the moves of its directories. */
+type Place = Pick<UploadCheck, 'path' | 'as_of'>;
+
+export function planAtGateway(group_id: string, directory: string): Plan<DroppedItem> {
+  const check = ({ path, as_of }: Place) => {
+    const body = JSON.stringify({ group_id, path, size: 0, as_of: as_of ?? undefined });
+    return request<UploadCheck>('POST', '/upload', { body });
+  };
+  const send = (content: File, { path, as_of }: Place, replaced: UploadCheck['existing']) => {
+    const seen = { expect: `${replaced?.revision ?? 0}`, ...(replaced?.sha1 && { expect_sha1: replaced.sha1 }) };
+    const metadata = { group_id, filename: path, ...seen, ...(as_of !== null && { as_of: `${as_of}` }) };
+    return new TusTask('/api/uploads', content, metadata);
+  };
+  /** Any path in the directory. */
+  let inside: Place = { path: childOf(directory, '_'), as_of: null };
+  return async (items, persist, signal) => {
+    inside = await persist(() => check(inside));
+    const { as_of } = inside;
+    const makeDirectory = async (path: string): Promise<undefined> => {
+      const now = await check({ path, as_of });
+      // An earlier attempt may have made it.
+      const isThere = now.existing?.path === now.path && !now.existing.is_file;
+      if (!isThere) await ask('make_directory', { group_id, path: now.path });
+    };
+    const destination: Destination = {
+      ...{ groupId: group_id, directory: parentOf(inside.path) },
+      add: (path, content) => send(content, { path, as_of }, null),
+      makeDirectory: (path) => ({ send: () => makeDirectory(path) }),
+      replace: async ({ path, editor, changed_at, file }, content) => {
+        const { existing, ...place } = await check({ path, as_of });
+        const isSeen =
+          existing?.editor === editor && existing.changed_at === changed_at && existing.sha1 === file?.sha1;
+        if (!existing || isSeen) return send(content, place, existing);
+        const changed = { code: 'VERSION_CONFLICT', message: `"${path}" has changed in the group` };
+        return { send: () => Promise.reject(new AnswerError(changed)) };
+      },
+    };
+    return await planDrop(destination, items, persist, signal);
+  };
+}

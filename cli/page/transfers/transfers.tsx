@@ -1,0 +1,100 @@
+// The user's downloads: running ones with their piece maps, then waiting ones, then finished ones.
+import type { DownloadRow } from '../../../codec/control/control-api.ts';
+import { formatRate, formatSize, plural } from '../../render/numbers.ts';
+import { pathOf } from '../../render/paths.ts';
+import { ask } from '../api/server.ts';
+import { downloads, refreshDaemon, status } from '../state/store.ts';
+import { ConfirmButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { ProgressLine } from '../widgets/progress-line.tsx';
+import { Some } from '../widgets/some.tsx';
+import { PieceMap } from './piece-map.tsx';
+
+const ORDER: readonly DownloadRow['state'][] = ['downloading', 'paused', 'failed', 'complete'];
+
+export function TransfersView() {
+  const rows = downloads.value.toSorted((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
+  return (
+    <section>
+      <header class="head">
+        <div>
+          <h1>Transfers</h1>
+          <p class="quiet">
+            {formatRate(status.value?.download_rate ?? 0)} down, {formatRate(status.value?.upload_rate ?? 0)} up
+          </p>
+        </div>
+      </header>
+      {rows.length === 0 && (
+        <div class="empty">
+          <Icon name="transfers" />
+          <h2>No downloads</h2>
+          <p class="quiet">Choose a file in one of your groups, and it appears here.</p>
+        </div>
+      )}
+      <div class="transfers">
+        <Some rows={rows}>
+          {(row) => (
+            <li key={`${row.group_id}/${row.file_name}`}>
+              <Transfer row={row} />
+            </li>
+          )}
+        </Some>
+      </div>
+    </section>
+  );
+}
+
+function Transfer({ row }: { row: DownloadRow }) {
+  const ref = { group_id: row.group_id, file_name: row.file_name };
+  const act = (method: 'pause_download' | 'resume_download' | 'cancel_download') =>
+    attempt(() => ask(method, ref)).then(refreshDaemon);
+  const isActive = row.state === 'downloading';
+  return (
+    <article>
+      <header>
+        <h2>{pathOf(row.file_name)}</h2>
+        <span class="quiet">
+          {row.group_id} · {formatSize(row.size)}
+          {isActive && ` · from ${plural(row.peers, 'member')}`}
+        </span>
+      </header>
+      {row.state === 'complete' ? <p class="quiet">{row.destination}</p> : <ProgressLine transfer={row} />}
+      {isActive && <PieceMap {...ref} />}
+      <footer>
+        {isActive && (
+          <button
+            type="button"
+            class="quiet-button"
+            aria-label={`Pause ${pathOf(row.file_name)}`}
+            onClick={() => act('pause_download')}
+          >
+            Pause
+          </button>
+        )}
+        {(row.state === 'paused' || row.state === 'failed') && (
+          <button type="button" aria-label={`Continue ${pathOf(row.file_name)}`} onClick={() => act('resume_download')}>
+            Continue
+          </button>
+        )}
+        {row.state === 'complete' ? (
+          <button
+            type="button"
+            class="quiet-button"
+            aria-label={`Clear ${pathOf(row.file_name)}`}
+            onClick={() => act('cancel_download')}
+          >
+            Clear
+          </button>
+        ) : (
+          <ConfirmButton
+            action="Cancel"
+            of={pathOf(row.file_name)}
+            question={`Cancel the download of ${pathOf(row.file_name)}? The part that was fetched is deleted.`}
+            onYes={() => act('cancel_download')}
+          />
+        )}
+      </footer>
+    </article>
+  );
+}

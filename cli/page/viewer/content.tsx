@@ -1,0 +1,103 @@
+// Shows one file by its kind. Its content never becomes markup of the page: SVG is an <img>, HTML is text, and office files get a frame.
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { type PreviewKind, previewKindOf } from '../../../codec/http/file-types.ts';
+import { formatSize } from '../../render/numbers.ts';
+import { parseCsv } from './formats/csv.ts';
+import { Table } from './formats/table.tsx';
+import { ENCODINGS } from './formats/text.ts';
+import { Office } from './office.tsx';
+import { Pdf } from './pdf.tsx';
+import { loadPicture } from './picture.ts';
+import { Player } from './player.tsx';
+import {
+  Caption,
+  noPreview,
+  notLoaded,
+  type ReadText,
+  readText,
+  Sentence,
+  TEXT_BYTES_MAX,
+  useLoaded,
+  type ViewedFile,
+} from './source.tsx';
+
+/** A table is drawn a part at a time, so it may be longer than a text. */
+const TABLE_BYTES_MAX = 2 * 2 ** 20;
+
+type Props = { readonly file: ViewedFile };
+
+const VIEWS: Readonly<Record<PreviewKind, (props: Props) => ComponentChildren>> = {
+  ...{ image: Picture, audio: Player, video: Player, pdf: Pdf, docx: Office, xlsx: Office },
+  ...{ text: Text, markdown: Text, csv: Text, none: () => <Sentence problem={noPreview()} /> },
+};
+
+export function Content({ file }: Props) {
+  const View = VIEWS[previewKindOf(file.path)];
+  return <View file={file} />;
+}
+
+/** Without swipe and zoom, which gallery.tsx adds. */
+function Picture({ file }: Props) {
+  const picture = useLoaded(file.key, (signal) => loadPicture(file, signal));
+  if (picture === null || picture instanceof Error) return <Sentence problem={picture} />;
+  return (
+    <>
+      <div class="picture" ref={(box) => box?.replaceChildren(picture.image)} />
+      <Caption text={picture.remark} />
+    </>
+  );
+}
+
+function Text({ file }: Props) {
+  const [isPlain, setIsPlain] = useState(false);
+  const [chosen, setChosen] = useState<string>();
+  const fileKind = previewKindOf(file.path);
+  const kind = isPlain ? 'text' : fileKind;
+  const bytesMax = kind === 'csv' ? TABLE_BYTES_MAX : TEXT_BYTES_MAX;
+  const label = `${kind === 'csv' ? 'Table' : 'Text'} of ${file.path}`;
+  const read = useLoaded(`${kind} ${chosen} ${file.key}`, async (signal) => {
+    const found = await readText(file, bytesMax, signal, chosen);
+    return { ...found, view: await viewOf(file, found, kind, label) };
+  });
+  if (read === null || read instanceof Error) return <Sentence problem={read} />;
+  const { text, view, isCut, encoding } = read;
+  if (text === '') return <Sentence problem={noPreview('This file is empty')} />;
+  return (
+    <div class="document">
+      {view}
+      <p class="remarks quiet">
+        {isCut && <span>This is only the beginning: {formatSize(bytesMax)}.</span>}
+        {(chosen || !encoding.startsWith('utf') || text.includes('\ufffd')) && (
+          <label>
+            {chosen ? 'Encoding' : 'Encoding (guessed)'}
+            <select value={encoding} onChange={({ currentTarget }) => setChosen(currentTarget.value)}>
+              {Object.entries(ENCODINGS).map(([value, name]) => (
+                <option key={value} value={value}>
+                  {name}
+                </option>
+              ))}
+            </select>
+          </label>
+        )}
+        {fileKind !== 'text' && (
+          <button type="button" class="link" onClick={() => setIsPlain(!isPlain)}>
+            {isPlain ? 'Show formatted' : 'Show as text'}
+          </button>
+        )}
+      </p>
+    </div>
+  );
+}
+
+async function viewOf(
+  file: ViewedFile,
+  { text, isCut }: ReadText,
+  kind: PreviewKind,
+  label: string,
+): Promise<ComponentChildren> {
+  if (kind === 'csv') return <Table rows={parseCsv(text, isCut)} label={label} />;
+  if (kind !== 'markdown') return <textarea readOnly aria-label={label} value={text} />;
+  const { Markdown } = await import('./markdown.tsx').catch(notLoaded);
+  return <Markdown file={file} text={text} label={label} />;
+}

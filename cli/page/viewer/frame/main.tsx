@@ -1,0 +1,64 @@
+// The script of the frame that shows an office file (office.tsx). The build puts it into office.html, whose policy allows only this script.
+import { render } from 'preact';
+import { useState } from 'preact/hooks';
+import { plural } from '../../../render/numbers.ts';
+import { type FrameAnswer, type OfficeFile, OfficeRefusal } from '../formats/office-zip.ts';
+import { Table } from '../formats/table.tsx';
+import { readWorkbook, type Sheet } from '../formats/workbook.ts';
+import { showDocument } from './docx.ts';
+
+const answer = (word: FrameAnswer) => parent.postMessage(word, '*');
+
+addEventListener('message', ({ source, data }: MessageEvent<OfficeFile>) => {
+  if (source !== parent) return;
+  show(data).then(
+    () => answer('shown'),
+    (error) => answer(error instanceof OfficeRefusal ? error.reason : 'failed'),
+  );
+});
+addEventListener('keydown', ({ key }) => key === 'Escape' && answer('escape'));
+answer('ready');
+
+async function show({ kind, parts }: OfficeFile): Promise<void> {
+  const top = document.body.appendChild(document.createElement('div'));
+  render(
+    kind === 'docx' ? <Remarks {...(await showDocument(parts))} /> : <Workbook sheets={readWorkbook(parts)} />,
+    top,
+  );
+}
+
+function Remarks({ remarks, missing = [] }: { remarks: readonly string[]; missing?: readonly string[] }) {
+  const paragraphsOf = (texts: readonly string[]) => texts.map((text, at) => <p key={at}>{text}</p>);
+  return (
+    <div class="remarks" role="status">
+      {paragraphsOf(remarks)}
+      {missing.length > 0 && (
+        <details>
+          <summary>
+            Text is missing from {plural(missing.length, 'paragraph')}. Download the file to see it in place.
+          </summary>
+          {paragraphsOf(missing)}
+        </details>
+      )}
+    </div>
+  );
+}
+
+function Workbook({ sheets }: { sheets: readonly Sheet[] }) {
+  const [at, setAt] = useState(0);
+  const { name, rows, remarks } = sheets[at]!;
+  return (
+    <main class="workbook">
+      <Remarks remarks={remarks} />
+      <Table key={at} rows={rows} label={name} />
+      <nav aria-label="Sheets">
+        {sheets.map((one, index) => (
+          <button key={index} type="button" aria-pressed={index === at} onClick={() => setAt(index)}>
+            {one.name}
+          </button>
+        ))}
+        <span>Without colours and fonts</span>
+      </nav>
+    </main>
+  );
+}

@@ -1,0 +1,121 @@
+// Loads a picture outside the document. A browser then reads only its header, so one that is too large is refused before it is decoded.
+import { isHeic, THUMBNAIL_SOURCE_BYTES_MAX, THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
+import { formatSize } from '../../render/numbers.ts';
+import { type JpegEnd, jpegEndOf, mayEndInScan } from './formats/jpeg.ts';
+import { isTooLarge } from './formats/pixels.ts';
+import { hasSecondPage, isTiff, type ReadRange } from './formats/tiff.ts';
+import { noPreview, readBytes, type ViewedFile } from './source.tsx';
+
+/** No event says that the header has arrived. */
+const HEADER_POLL_MS = 100;
+const TAIL_BYTES = 4 * 1024;
+/** The last bytes of a small file may be from its headers. */
+const SMALL_JPEG_BYTES_MAX = 256 * 1024;
+const CHECKED_JPEG_BYTES_MAX = 64 * 2 ** 20;
+/** Up to a PNG's width and height. */
+const HEAD_BYTES = 24;
+
+export interface LoadedPicture {
+  readonly image: HTMLImageElement;
+  /** What it lacks of the file. */
+  readonly remark: string | null;
+}
+
+/** @throws AnswerError */
+export async function loadPicture(file: ViewedFile, signal: AbortSignal): Promise<LoadedPicture> {
+  if (file.size === 0) throw noPreview('This file is empty');
+  const url = await file.locate();
+  const read = (first: number, length: number) => readBytes(url, length, signal, first);
+  const [own, jpeg, hasPages] = await Promise.all([
+    loadImage(file, url, signal),
+    checkJpeg(file, read).catch(() => null),
+    /\.tiff?$/i.test(file.path) && hasSecondPage(read).catch(() => false),
+  ]);
+  if (jpeg?.end === 'truncated') throw noPreview('This picture is damaged: its file ends too early');
+  // Without the marker, a browser may leave out the last rows.
+  const image = jpeg && jpeg.end !== 'whole' ? await loadImage(file, await withEndMarker(jpeg.bytes), signal) : own;
+  const remarks = [
+    jpeg?.end === 'unsure' && 'This file has no end marker, so some detail may be missing.',
+    hasPages && 'Only the first page is shown.',
+    !image && 'This is a converted copy. Download the file for full quality.',
+  ];
+  // The browser does not say whether the connection failed, but another read does.
+  return {
+    image: image ?? (await loadCopy(file, await read(0, HEAD_BYTES), signal)),
+    remark: remarks.filter(Boolean).join(' ') || null,
+  };
+}
+
+/** @returns null if the browser cannot read it. @throws AnswerError if it has too many pixels. */
+async function loadImage(file: ViewedFile, src: string, signal: AbortSignal): Promise<HTMLImageElement | null> {
+  signal.throwIfAborted();
+  const image = Object.assign(new Image(), { alt: `Preview of ${file.path}`, draggable: false });
+  const isRefused = () => !isDrawing(file) && isTooLarge(image);
+  let poll: ReturnType<typeof setInterval> | undefined;
+  const isLoaded = await new Promise<boolean>((resolve) => {
+    poll = setInterval(() => (signal.aborted || isRefused()) && resolve(false), HEADER_POLL_MS);
+    Object.assign(image, { onload: () => resolve(true), onerror: () => resolve(false), src });
+  });
+  clearInterval(poll);
+  if (isLoaded && !isRefused()) return image;
+  const problem = isRefused() && tooLarge(image);
+  image.removeAttribute('src');
+  if (problem) throw problem;
+  return null;
+}
+
+/** The server's copy of a picture that the browser cannot read. @throws AnswerError with the reason why there is none. */
+async function loadCopy(file: ViewedFile, head: Uint8Array, signal: AbortSignal): Promise<HTMLImageElement> {
+  const format = isHeic(head) ? 'HEIC' : isTiff(head) ? 'TIFF' : null;
+  if (format === null) throw unreadable(head);
+  const lack = `This browser cannot show this ${format} picture`;
+  if (file.size > THUMBNAIL_SOURCE_BYTES_MAX)
+    throw noPreview(`${lack}, and only files of up to ${formatSize(THUMBNAIL_SOURCE_BYTES_MAX)} are converted`);
+  if (!file.convert) throw noPreview(`${lack}, and only synced files are converted`);
+  const { image, has_heic_decoder } = await file.convert(signal);
+  const copy = image && (await loadImage(file, `data:${THUMBNAIL_TYPE};base64,${image}`, signal));
+  if (copy) return copy;
+  if (format === 'TIFF' || has_heic_decoder) throw noPreview(`${lack}, and it could not be converted`);
+  throw noPreview(
+    `${lack}. Download it, or have heif-convert (package libheif-examples) installed on the computer that serves this page`,
+  );
+}
+
+function unreadable(head: Uint8Array): Error {
+  if (head.length === HEAD_BYTES && String.fromCharCode(...head.subarray(12, 16)) === 'IHDR') {
+    const view = new DataView(head.buffer, head.byteOffset);
+    const size = { naturalWidth: view.getUint32(16), naturalHeight: view.getUint32(20) };
+    if (isTooLarge(size)) return tooLarge(size);
+  }
+  return noPreview('This browser cannot read this picture. Download it to try another program');
+}
+
+function tooLarge({ naturalWidth, naturalHeight }: Parameters<typeof isTooLarge>[0]): Error {
+  const size = [naturalWidth, naturalHeight].map((side) => side.toLocaleString('en')).join(' × ');
+  return noPreview(`This picture is too large to show: ${size} pixels`);
+}
+
+/** A large file is read a second time only if its last bytes give cause. @returns null if it was not read. */
+async function checkJpeg(
+  { path, size }: ViewedFile,
+  read: ReadRange,
+): Promise<{ end: JpegEnd; bytes: Uint8Array } | null> {
+  if (!/\.(jpe?g|jfif)$/i.test(path) || size > CHECKED_JPEG_BYTES_MAX) return null;
+  if (size > SMALL_JPEG_BYTES_MAX && !mayEndInScan(await read(size - TAIL_BYTES, TAIL_BYTES))) return null;
+  const bytes = await read(0, CHECKED_JPEG_BYTES_MAX);
+  return { end: jpegEndOf(bytes), bytes };
+}
+
+/** @returns a data URL. The page's policy allows no blob. */
+function withEndMarker(jpeg: Uint8Array): Promise<string> {
+  const reader = new FileReader();
+  reader.readAsDataURL(new Blob([jpeg as Uint8Array<ArrayBuffer>, Uint8Array.of(0xff, 0xd9)], { type: 'image/jpeg' }));
+  return new Promise((resolve, onerror) =>
+    Object.assign(reader, { onload: () => resolve(reader.result as string), onerror }),
+  );
+}
+
+/** A drawing has no pixels of its own, and takes any size. */
+export function isDrawing({ path }: ViewedFile): boolean {
+  return /\.svg$/i.test(path);
+}

@@ -1,0 +1,113 @@
+// A file as the viewer knows it, the reading of its bytes, and the sentence that takes its place when it cannot be shown.
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { ThumbnailAnswer } from '../../../codec/control/read-api.ts';
+import { AnswerError, UNREACHABLE } from '../api/server.ts';
+import { adviceOf } from '../api/words.ts';
+import { type DecodedText, decodeText } from './formats/text.ts';
+import { NOT_LOADED } from './load.ts';
+
+/** More would freeze the tab. */
+export const TEXT_BYTES_MAX = 256 * 1024;
+
+export interface ViewedFile {
+  readonly path: string;
+  readonly size: number;
+  /** Differs between files, and whenever a file's content does. */
+  readonly key: string;
+  /** @returns the address of one version's bytes, which answers ranges. @throws AnswerError if nobody can supply them. */
+  readonly locate: () => Promise<string>;
+  /** Asks the server for a copy of a picture that every browser shows. null: the server does not have this version. */
+  readonly convert: ((signal: AbortSignal) => Promise<ThumbnailAnswer>) | null;
+  /** What a relative URL in this file names. @returns null if that is outside the group or the link. */
+  readonly resolve: (url: string) => Neighbour | null;
+}
+
+export interface Neighbour {
+  /** The address of the page that shows it. */
+  readonly href: string;
+  /** @returns null if there is no such file. */
+  readonly find: (signal: AbortSignal) => Promise<ViewedFile | null>;
+}
+
+export interface ReadText extends DecodedText {
+  readonly isCut: boolean;
+}
+
+export function noPreview(message = 'There is no preview for this file'): AnswerError {
+  return new AnswerError({ code: 'NO_PREVIEW', message });
+}
+
+/** For a library that could not be fetched. */
+export function notLoaded(): never {
+  throw new AnswerError({ code: 'NOT_LOADED', message: NOT_LOADED.replace(/\.$/, '') });
+}
+
+/** At most `length` bytes from an address. @throws AnswerError with the server's sentence. */
+export async function readBytes(
+  url: string,
+  length: number,
+  signal: AbortSignal | null,
+  first = 0,
+): Promise<Uint8Array> {
+  try {
+    const response = await fetch(url, { headers: { range: `bytes=${first}-${first + length - 1}` }, signal });
+    if (response.ok) return new Uint8Array(await response.arrayBuffer()).subarray(0, length);
+    const isOurs = response.headers.get('content-type')?.startsWith('text/plain');
+    const message = (isOurs && (await response.text()).trim().replace(/\.$/, '')) || 'The file could not be read';
+    throw new AnswerError({ code: 'REFUSED', message });
+  } catch (error) {
+    throw error instanceof AnswerError ? error : new AnswerError(UNREACHABLE);
+  }
+}
+
+/** @throws AnswerError, also if the file is not text. */
+export async function readText(
+  file: ViewedFile,
+  bytesMax: number,
+  signal: AbortSignal,
+  encoding?: string,
+): Promise<ReadText> {
+  const bytes = await readBytes(await file.locate(), bytesMax + 1, signal);
+  const isCut = bytes.length > bytesMax;
+  const decoded = decodeText(bytes.subarray(0, bytesMax), isCut, encoding);
+  if (decoded === null) throw noPreview();
+  return { ...decoded, isCut };
+}
+
+/** Runs `load` once for each key, and aborts it when the key changes. @returns null until it has ended. */
+export function useLoaded<T>(key: string, load: (signal: AbortSignal) => Promise<T>): T | Error | null {
+  const slot = useMemo(() => ({ outcome: null as T | Error | null }), [key]);
+  const [, redraw] = useState({});
+  useEffect(() => {
+    const ended = new AbortController();
+    const settle = (outcome: T | Error) => {
+      slot.outcome = outcome;
+      if (!ended.signal.aborted) redraw({});
+    };
+    load(ended.signal).then(settle, (error) => settle(error instanceof Error ? error : noPreview()));
+    return () => ended.abort();
+  }, [slot]);
+  return slot.outcome;
+}
+
+/** @param problem null: it is still loading. A library's own message would mean nothing to the reader. */
+export function Sentence({ problem }: { problem: Error | null }) {
+  if (problem === null) return <p class="sentence quiet">Loading …</p>;
+  const known =
+    problem instanceof AnswerError ? problem : noPreview('The viewer cannot show this file. Download it to open it');
+  const advice = adviceOf(known);
+  return (
+    <p class={known.code === 'NO_PREVIEW' ? 'sentence' : 'sentence problem'} role="status">
+      {known.message}.{advice && ` ${advice}`}
+    </p>
+  );
+}
+
+/** Says what a picture or a video lacks. */
+export function Caption({ text }: { text: string | null }) {
+  return text === null ? null : (
+    <p class="caption" role="status">
+      {text}
+    </p>
+  );
+}

@@ -1,0 +1,129 @@
+// The viewer's window, for both pages and for links: a file's name, its content, its details, and the steps to its neighbours.
+import type { ComponentChildren } from 'preact';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import { previewKindOf } from '../../../codec/http/file-types.ts';
+import { maskBidi } from '../../../codec/text/bidi.ts';
+import { formatSize } from '../../render/numbers.ts';
+import { lastNameOf } from '../../render/paths.ts';
+import { useModal } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { dialogs, Notices } from '../widgets/notices.tsx';
+import { closeViewer, viewInstead, wantsDetails } from './address.ts';
+import { Content } from './content.tsx';
+import { Scroller } from './formats/scroller.tsx';
+import { Gallery } from './gallery.tsx';
+import { Sentence, type ViewedFile } from './source.tsx';
+
+/** The search for the open file's neighbours ends after this many files of the listing. */
+const SEARCHED_FILES_MAX = 1_000;
+
+interface ViewerProps {
+  readonly path: string;
+  /** The file at that path, or why it cannot be shown; null while that is not known. */
+  readonly file: ViewedFile | Error | null;
+  /** The files of the listing, in its order. */
+  readonly files: readonly ViewedFile[];
+  /** Loads more of the listing; null if there is no more. */
+  readonly onLast: (() => void) | null;
+  readonly details: ComponentChildren;
+  /** The buttons. */
+  readonly children: ComponentChildren;
+}
+
+export function Viewer({ path, file, files, onLast, details, children }: ViewerProps) {
+  const { dialog, id } = useModal();
+  const [hasDetails, setHasDetails] = useState(wantsDetails);
+  const name = lastNameOf(path);
+  const row = files.filter((other) => isInGallery(other.path) === isInGallery(path));
+  const at = row.findIndex((other) => other.path === path);
+  const step = (by: number) => at >= 0 && row[at + by] && viewInstead(row[at + by]!.path);
+  const shown = file instanceof Error ? null : file;
+  const needsMore = at < 0 ? shown !== null && files.length < SEARCHED_FILES_MAX : at === row.length - 1;
+  useEffect(() => {
+    if (needsMore) onLast?.();
+  }, [needsMore, path, at < 0 && files.length]);
+  useEffect(() => {
+    const before = document.title;
+    document.title = maskBidi(name);
+    return () => {
+      document.title = before;
+    };
+  }, [name]);
+  useLayoutEffect(() => {
+    const onKey = (event: KeyboardEvent) => {
+      if (dialogs.value.at(-1) !== id || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+      if (event.key === 'Escape') {
+        // The window stays until the address has changed, so that no click on the listing comes between.
+        event.preventDefault();
+        return closeViewer();
+      }
+      const usesArrows = (event.target as Element).closest('textarea, input, audio, video, [tabindex="0"]');
+      if (!usesArrows && /^Arrow(Left|Right)$/.test(event.key)) step(event.key === 'ArrowLeft' ? -1 : 1);
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  });
+  const hasSteps = at >= 0 && row.length > 1;
+  return (
+    <dialog
+      ref={dialog}
+      class="viewer"
+      aria-label={name}
+      onClose={({ target }) => target === dialog.current && closeViewer()}
+    >
+      <header>
+        <button type="button" class="plain" aria-label="Close" onClick={closeViewer}>
+          <Icon name="close" />
+        </button>
+        <div>
+          <h1 class="name" title={name}>
+            {name}
+          </h1>
+          <p class="quiet" aria-live="polite">
+            {hasSteps && <span>{`${at + 1} of ${row.length}${onLast ? ' or more' : ''}`}</span>}
+            {shown && <span>{formatSize(shown.size)}</span>}
+          </p>
+        </div>
+        {details && (
+          <button
+            type="button"
+            class="quiet-button"
+            aria-expanded={hasDetails}
+            onClick={() => setHasDetails(!hasDetails)}
+          >
+            Details
+          </button>
+        )}
+      </header>
+      <div class="stage">
+        {shown === null && <Sentence problem={file as Error | null} />}
+        {shown && isInGallery(path) && <Gallery files={at < 0 ? [shown] : row} file={shown} />}
+        {shown && previewKindOf(path) !== 'image' && <Content key={shown.key} file={shown} />}
+      </div>
+      {hasDetails && details && (
+        <Scroller class="details" label="Details">
+          {details}
+        </Scroller>
+      )}
+      <div class="buttons">
+        {hasSteps && <Step text="Previous" isPossible={at > 0} onClick={() => step(-1)} />}
+        <div>{children}</div>
+        {hasSteps && <Step text="Next" isPossible={at < row.length - 1} onClick={() => step(1)} />}
+      </div>
+      <Notices dialog={id} />
+    </dialog>
+  );
+}
+
+function Step({ text, isPossible, onClick }: { text: string; isPossible: boolean; onClick: () => void }) {
+  return (
+    <button type="button" class="quiet-button step" aria-label={text} disabled={!isPossible} onClick={onClick}>
+      <Icon name="back" />
+    </button>
+  );
+}
+
+/** Pictures and videos are stepped through together, as in a camera roll, and all other files together. */
+function isInGallery(path: string): boolean {
+  return ['image', 'video'].includes(previewKindOf(path));
+}

@@ -1,0 +1,213 @@
+// This computer: who is logged in, whether all is well, limits, and what is shared from here.
+import { useEffect, useState } from 'preact/hooks';
+import type { ShareRow } from '../../../codec/control/control-api.ts';
+import { formatSize, plural } from '../../render/numbers.ts';
+import { pathOf } from '../../render/paths.ts';
+import { ask } from '../api/server.ts';
+import { withoutCommands } from '../api/words.ts';
+import { LocalFolders } from '../folder/local-folders.tsx';
+import { Computers } from '../people/computers.tsx';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { computer, refreshDaemon, status, userId } from '../state/store.ts';
+import { sharePath } from '../transfers/share.tsx';
+import { Chooser } from '../widgets/chooser.tsx';
+import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { ChangePassword } from '../widgets/passwords.tsx';
+import { Some } from '../widgets/some.tsx';
+import { AtLoginSwitch } from './program.tsx';
+
+const SHARES_MS = 3_000;
+const GATEWAY_MS = 30_000;
+const MB = 2 ** 20;
+
+const SHARE_STATES: Record<ShareRow['state'], string> = {
+  shared: 'Available to the group',
+  missing: 'The file is not where it was',
+  changed: 'The file was changed',
+  damaged: 'Damaged, being repaired',
+  not_shared: 'Not shared',
+  pending: 'Waiting for the server',
+};
+
+export function ComputerView() {
+  const trackers = useAnswer('tracker_status', {}, SHARES_MS).answer?.trackers ?? [];
+  const reachable = trackers.filter((tracker) => tracker.reachable).length;
+  const gatewayUrl = useAnswer('gateway_address', {}, GATEWAY_MS).answer?.url;
+  const onlyHere = status.value?.only_here ?? 0;
+  return (
+    <section class="computer">
+      <header class="head">
+        <div>
+          <h1>This computer</h1>
+          <p class="quiet">Logged in as {userId.value}</p>
+          {computer.value && <p class="quiet">mini-torrent {computer.value.version}</p>}
+          {gatewayUrl && (
+            <p class="quiet">
+              On a phone or another browser:{' '}
+              <a class="address" href={gatewayUrl} target="_blank" rel="noreferrer">
+                {gatewayUrl}
+              </a>
+            </p>
+          )}
+        </div>
+        <ChangePassword />
+        <ConfirmButton
+          action="Log out"
+          question="Log out? Your folders and shared files continue when you log in the next time."
+          onYes={() => attempt(() => ask('logout', {})).then(refreshDaemon)}
+        />
+      </header>
+      <div class="facts">
+        <Fact
+          text={trackers.length > 1 ? 'Servers' : 'Server'}
+          value={connectionText({ reachable, total: trackers.length })}
+          isGood={trackers.length === 0 || reachable > 0}
+        />
+        <Fact text="Sent since the start" value={formatSize(status.value?.bytes_uploaded ?? 0)} />
+        <Fact text="Fetched since the start" value={formatSize(status.value?.bytes_downloaded ?? 0)} />
+        {onlyHere > 0 && <Fact text="Only on this computer" value={plural(onlyHere, 'file')} />}
+      </div>
+      <AtLoginSwitch />
+      <Limits />
+      <LocalFolders />
+      <Shares />
+      <Computers groupId={null} />
+    </section>
+  );
+}
+
+function connectionText({ reachable, total }: { reachable: number; total: number }): string {
+  if (total === 0) return 'Asking …';
+  if (total === 1) return reachable === 1 ? 'Connected' : 'Cannot be reached';
+  return `${reachable} of ${total} answer`;
+}
+
+/** Advice about commands is left out: there are buttons. */
+function stateOf({ note, state }: ShareRow): string {
+  return note !== undefined && withoutCommands(note) === note ? note : SHARE_STATES[state];
+}
+
+function Shares() {
+  const { answer, problem, refresh } = useAnswer('show_shares', { singles: true }, SHARES_MS);
+  if (answer === null) return <Loading problem={problem} />;
+  const { shares } = answer;
+  if (shares.length === 0) return null;
+  const stop = ({ group_id, file_name }: ShareRow) =>
+    attempt(
+      () => ask('stop_share', { group_id, file_name }),
+      `${pathOf(file_name)} is no longer shared from here.`,
+    ).then(refresh);
+  return (
+    <>
+      <h2>Single files shared from here ({shares.length})</h2>
+      <Some rows={shares}>
+        {(file) => (
+          <li key={`${file.group_id}/${file.file_name}`}>
+            <Icon name={file.state === 'shared' ? 'file' : 'warning'} />
+            <span class="name">
+              {pathOf(file.file_name)}
+              <span class="quiet">
+                {file.group_id} · {stateOf(file)}
+              </span>
+            </span>
+            {file.state === 'missing' && <FindButton file={file} onFound={refresh} />}
+            {file.state === 'changed' && (
+              <button
+                type="button"
+                aria-label={`Publish ${pathOf(file.file_name)}`}
+                onClick={() => sharePath(file.group_id, file.path, refresh)}
+              >
+                Publish
+              </button>
+            )}
+            <button
+              type="button"
+              class="quiet-button"
+              aria-label={`Stop sharing ${pathOf(file.file_name)}`}
+              onClick={() => stop(file)}
+            >
+              Stop
+            </button>
+          </li>
+        )}
+      </Some>
+    </>
+  );
+}
+
+/** Lets the user locate a shared file that was moved. */
+function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<void> }) {
+  const [isOpen, setIsOpen] = useState(false);
+  const { group_id, file_name } = file;
+  const relocate = async (path: string) => {
+    if (!(await attempt(() => ask('relocate', { group_id, file_name, path }), `${pathOf(file_name)} is shared again.`)))
+      return;
+    setIsOpen(false);
+    await onFound();
+  };
+  return (
+    <>
+      <button type="button" aria-label={`Find ${pathOf(file_name)}`} onClick={() => setIsOpen(true)}>
+        Find
+      </button>
+      {isOpen && (
+        <Dialog title={`Where is ${pathOf(file_name)} now?`} onClose={() => setIsOpen(false)}>
+          <Chooser start="" onFile={({ path }) => relocate(path)}>
+            {({ path }) => (
+              <button type="button" class="quiet-button" onClick={() => relocate(path)}>
+                It is this folder
+              </button>
+            )}
+          </Chooser>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+function Fact({ text, value, isGood = true }: { text: string; value: string; isGood?: boolean }) {
+  return (
+    <div class={isGood ? 'fact' : 'fact is-bad'}>
+      <span class="quiet">{text}</span>
+      <b>{value}</b>
+    </div>
+  );
+}
+
+function Limits() {
+  const [limits, setLimits] = useState<{ up: number; down: number } | null>(null);
+  useEffect(() => void ask('limits', { up: null, down: null }).then(setLimits, () => {}), []);
+  if (!limits) return null;
+  const set = (change: { up: number | null; down: number | null }) =>
+    attempt(async () => setLimits(await ask('limits', change)), 'The limit holds from now on.');
+  return (
+    <form class="limits" onSubmit={(event) => event.preventDefault()}>
+      <LimitField text="Upload limit" value={limits.up} onSet={(up) => set({ up, down: null })} />
+      <LimitField text="Download limit" value={limits.down} onSet={(down) => set({ up: null, down })} />
+    </form>
+  );
+}
+
+function LimitField({ text, value, onSet }: { text: string; value: number; onSet: (bytes: number) => void }) {
+  return (
+    <label>
+      {text}
+      <span class="unit">
+        <input
+          type="number"
+          min="0"
+          step="any"
+          placeholder="none"
+          value={value === 0 ? '' : String(value / MB)}
+          onChange={({ currentTarget }) =>
+            // Invalid input reads as an empty field, which would mean no limit.
+            currentTarget.reportValidity() && onSet(Math.round(Number(currentTarget.value) * MB))
+          }
+        />
+        MB/s
+      </span>
+    </label>
+  );
+}

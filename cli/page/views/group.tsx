@@ -1,0 +1,156 @@
+// One group: its status line and its tabs.
+import { useMemo, useRef, useState } from 'preact/hooks';
+import { plural } from '../../render/numbers.ts';
+import { FileManager } from '../files/files.tsx';
+import { HistoryView } from '../files/history.tsx';
+import { LinksView, useLinks } from '../files/links.tsx';
+import { CopyWarning } from '../files/space.tsx';
+import { TrashView } from '../files/trash.tsx';
+import { FolderSettings } from '../folder/folder-settings.tsx';
+import { StatusLine, SyncOffer } from '../folder/team-folder.tsx';
+import { TroubleList } from '../folder/trouble-list.tsx';
+import { troublesOf } from '../folder/troubles.ts';
+import { PeopleView } from '../people/people.tsx';
+import { useAnswer } from '../state/live.tsx';
+import { groups, hrefTo, isOutside, isServerDown, manages, place, requestCounts } from '../state/store.ts';
+import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { Waiting } from './groups.tsx';
+
+const STATUS_MS = 1_500;
+
+export function GroupView({ groupId }: { groupId: string }) {
+  const { answer, problem, refresh } = useAnswer('show_folder', { group_id: groupId }, STATUS_MS);
+  const hasNone = problem?.code === 'NO_SUCH_SHARE';
+  const folder = !hasNone && answer?.mode === 'two-way' ? answer : null;
+  const [isSharing, setIsSharing] = useState(false);
+  const picker = useRef<HTMLInputElement>(null);
+  const [, , tab = 'files', ...names] = place.value;
+  const directory = names.join('/');
+  const target = { groupId, directory: folder && directory };
+  const drop = useDrop(target);
+  const hasGateway = !!useLinks(groupId).answer?.gateway_url;
+  const isManager = manages(groupId);
+  const share = () => (folder ? picker.current!.click() : setIsSharing(true));
+  const troubles = useMemo(
+    () => (answer && !hasNone ? troublesOf(answer, isServerDown.value) : []),
+    [answer, hasNone, isServerDown.value],
+  );
+  const isStopped = troubles[0]?.severity === 'stopped';
+  const progress = `${answer?.status} ${answer?.devices.filter(({ up_to_date }) => up_to_date).length}`;
+  const statusLine = folder && (
+    <StatusLine folder={folder} troubles={troubles} isStale={problem !== null} onChanged={refresh} />
+  );
+  if (troubles[0]?.remedy === 'stop' && folder) {
+    return (
+      <section class="group">
+        <GroupHead groupId={groupId} />
+        {statusLine}
+      </section>
+    );
+  }
+  if (!folder && isOutside(groupId)) return <NotMember groupId={groupId} />;
+  return (
+    <section class="group" {...drop.listeners}>
+      <GroupHead groupId={groupId}>
+        <button type="button" disabled={isStopped} onClick={share}>
+          <Icon name="plus" />
+          {folder ? 'Add files' : 'Share'}
+        </button>
+        {folder && (
+          <input
+            ref={picker}
+            type="file"
+            multiple
+            hidden
+            onChange={({ currentTarget }) => sendPicked(target, currentTarget)}
+          />
+        )}
+      </GroupHead>
+      {statusLine ??
+        ((hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />)}
+      {!folder && troubles.length > 0 && (
+        <div class="status-line">
+          <TroubleList folder={answer!} troubles={troubles} onChanged={refresh} />
+        </div>
+      )}
+      {!isStopped && <CopyWarning groupId={groupId} progress={progress} />}
+      <nav class="tabs" aria-label={`Views of ${groupId}`}>
+        <Tab groupId={groupId} name="files" text="Files" here={tab} />
+        <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
+        <Tab groupId={groupId} name="history" text="History" here={tab} />
+        <Tab groupId={groupId} name="trash" text="Trash" here={tab} />
+        {hasGateway && <Tab groupId={groupId} name="links" text="Links" here={tab} />}
+        <Tab groupId={groupId} name="settings" text="Settings" here={tab} />
+      </nav>
+      {tab === 'files' && (
+        <FileManager
+          groupId={groupId}
+          directory={directory}
+          canEdit={folder !== null}
+          hasFolder={!hasNone && answer !== null}
+          isStopped={isStopped || (folder !== null && problem !== null)}
+          onShare={share}
+        />
+      )}
+      {tab === 'people' && <PeopleView groupId={groupId} isManager={isManager} />}
+      {tab === 'history' && <HistoryView groupId={groupId} />}
+      {tab === 'trash' && <TrashView groupId={groupId} />}
+      {tab === 'links' && <LinksView groupId={groupId} />}
+      {tab === 'settings' && (
+        <FolderSettings groupId={groupId} folder={folder} isManager={isManager} onChanged={refresh} />
+      )}
+      {isSharing && <ShareDialog groupId={groupId} onClose={() => setIsSharing(false)} />}
+      {drop.isOver && (
+        <div class="drop-here">Drop files or a folder to add them to {(folder && directory) || groupId}</div>
+      )}
+    </section>
+  );
+}
+
+export function NotMember({ groupId }: { groupId: string }) {
+  return (
+    <section class="empty">
+      <Icon name="group" />
+      <h1>You are not a member of {groupId}</h1>
+      <p class="quiet">To see its files, ask its owner for an invitation.</p>
+      <a class="quiet-button" href={hrefTo()}>
+        Your groups
+      </a>
+    </section>
+  );
+}
+
+export function GroupHead({ groupId, children }: { groupId: string; children?: preact.ComponentChildren }) {
+  const group = groups.value?.find(({ group_id }) => group_id === groupId);
+  return (
+    <header class="head">
+      <a class="back plain" href={hrefTo()} aria-label="All groups">
+        <Icon name="back" />
+      </a>
+      <div>
+        <h1>{groupId}</h1>
+        <p class="quiet">{group && `${plural(group.members, 'member')}, owned\u00a0by ${group.owner}`}</p>
+      </div>
+      {children}
+    </header>
+  );
+}
+
+interface TabProps {
+  readonly groupId: string;
+  readonly name: string;
+  readonly text: string;
+  readonly here: string;
+  /** The number of pending join requests, shown as a badge. */
+  readonly count?: number | undefined;
+}
+
+export function Tab({ groupId, name, text, here, count }: TabProps) {
+  return (
+    <a href={hrefTo('group', groupId, name)} aria-current={here === name ? 'page' : undefined}>
+      {text}
+      {count !== undefined && <Waiting count={count} />}
+    </a>
+  );
+}

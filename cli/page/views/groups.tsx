@@ -1,0 +1,176 @@
+// The groups: one's own first, then those that one may ask to join.
+import { useState } from 'preact/hooks';
+import { plural } from '../../render/numbers.ts';
+import { isGateway } from '../api/mode.ts';
+import { ask } from '../api/server.ts';
+import { JoinForm } from '../people/join.tsx';
+import { Loading } from '../state/live.tsx';
+import {
+  type Group,
+  go,
+  groups,
+  groupsProblem,
+  hrefTo,
+  isOutside,
+  localGroups,
+  place,
+  refreshGroups,
+  requestCounts,
+} from '../state/store.ts';
+import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { NameField } from '../widgets/name-field.tsx';
+import { attempt } from '../widgets/notices.tsx';
+
+/** Fewer fit on a screen without a search. */
+const SEARCH_FROM = 8;
+/** A network may have thousands. */
+const OTHERS_MAX = 100;
+
+export function GroupList() {
+  const [wanted, setWanted] = useState('');
+  const all = groups.value;
+  if (all === null) return localGroups.value.length > 0 ? <LocalGroups /> : <Loading problem={groupsProblem.value} />;
+  const found = all.filter(({ group_id }) => group_id.toLowerCase().includes(wanted.toLowerCase()));
+  const isOwn = ({ standing }: Group) => standing === 'owner' || standing === 'member';
+  const ended = localGroups.value.filter(isOutside);
+  const own = found.filter(isOwn);
+  const others = isGateway ? [] : found.filter((group) => !isOwn(group));
+  return (
+    <div class="groups">
+      {all.length >= SEARCH_FROM && (
+        <label class="search">
+          <Icon name="search" />
+          <input
+            type="search"
+            placeholder="Find a group"
+            aria-label="Find a group"
+            value={wanted}
+            onInput={({ currentTarget }) => setWanted(currentTarget.value)}
+          />
+        </label>
+      )}
+      <h2>Your groups</h2>
+      {own.length + ended.length === 0 && (
+        <p class="quiet">{all.length === 0 ? 'There are no groups yet.' : 'None.'}</p>
+      )}
+      <ul>
+        {own.map((group) => (
+          <GroupLink key={group.group_id} groupId={group.group_id}>
+            {requestCounts.value.has(group.group_id) ? (
+              <Waiting count={requestCounts.value.get(group.group_id)!} />
+            ) : (
+              <span class="quiet">{plural(group.members, 'member')}</span>
+            )}
+          </GroupLink>
+        ))}
+        {ended.map((groupId) => (
+          <GroupLink key={groupId} groupId={groupId}>
+            <span class="quiet">ended</span>
+          </GroupLink>
+        ))}
+      </ul>
+      {!isGateway && <NewGroup />}
+      <JoinWithCode />
+      {others.length > 0 && <h2>Other groups</h2>}
+      <ul>
+        {others.slice(0, OTHERS_MAX).map((group) => (
+          <OtherGroup key={group.group_id} {...group} />
+        ))}
+        {others.length > OTHERS_MAX && (
+          <li class="quiet">{others.length - OTHERS_MAX} more: type a part of the name above.</li>
+        )}
+      </ul>
+    </div>
+  );
+}
+
+/** Until a tracker answers: the groups whose files can be listed from this computer's folders. */
+function LocalGroups() {
+  return (
+    <div class="groups">
+      <h2>Your groups</h2>
+      <ul>
+        {localGroups.value.map((groupId) => (
+          <GroupLink key={groupId} groupId={groupId} />
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function GroupLink({ groupId, children }: { groupId: string; children?: preact.ComponentChildren }) {
+  return (
+    <li>
+      <a href={hrefTo('group', groupId)} aria-current={place.value[1] === groupId ? 'page' : undefined}>
+        <Icon name="folder" />
+        <span class="name">{groupId}</span>
+        {children}
+      </a>
+    </li>
+  );
+}
+
+/** The number of pending join requests. */
+export function Waiting({ count }: { count: number }) {
+  const words = `${count} ${count === 1 ? 'person asks' : 'people ask'} to join`;
+  return (
+    <b class="count" title={words}>
+      {count}
+      <span class="hidden"> {words.replace(/^\d+ /, '')}</span>
+    </b>
+  );
+}
+
+function OtherGroup({ group_id, owner, standing }: Group) {
+  const join = () => attempt(() => ask('join_group', { group_id }), `Asked ${owner} to let you into ${group_id}.`);
+  return (
+    <li class="other-group">
+      <span class="name">{group_id}</span>
+      {standing === 'requested' ? (
+        <span class="quiet">Waiting for {owner}</span>
+      ) : (
+        <button type="button" class="quiet-button" onClick={() => join().then(refreshGroups)}>
+          Ask to join
+        </button>
+      )}
+    </li>
+  );
+}
+
+function JoinWithCode() {
+  return (
+    <DialogButton text="Join with a code" class="link wide">
+      {(close) => (
+        <Dialog title="Join with a code" onClose={close}>
+          <JoinForm onJoined={close} />
+        </Dialog>
+      )}
+    </DialogButton>
+  );
+}
+
+function NewGroup() {
+  const [isOpen, setIsOpen] = useState(false);
+  const [name, setName] = useState('');
+  const create = async () => {
+    if (!(await attempt(() => ask('create_group', { group_id: name, team: true }), `Created ${name}.`))) return;
+    setIsOpen(false);
+    await refreshGroups();
+    go('group', name);
+  };
+  return (
+    <>
+      <button type="button" class="quiet-button wide" onClick={() => setIsOpen(true)}>
+        <Icon name="plus" />
+        New group
+      </button>
+      {isOpen && (
+        <FormDialog title="New group" action="Create" onSubmit={create} onClose={() => setIsOpen(false)}>
+          <NameField autofocus value={name} onInput={setName} />
+          <p class="quiet">You decide who joins it.</p>
+        </FormDialog>
+      )}
+    </>
+  );
+}

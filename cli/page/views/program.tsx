@@ -1,0 +1,49 @@
+// The program itself on this computer: whether it starts at login, and whether the server offers a newer version.
+import { useEffect, useState } from 'preact/hooks';
+import type { AtLogin, Update } from '../../desktop/web/answers.ts';
+import { request } from '../api/server.ts';
+import { NOT_AT_LOGIN } from '../folder/first-run.tsx';
+import { keepFresh } from '../state/store.ts';
+import { attempt } from '../widgets/notices.tsx';
+
+/** The page's server answers from its daily check. */
+const UPDATE_MS = 3_600_000;
+
+export function AtLoginSwitch() {
+  const [state, setState] = useState<AtLogin | null>(null);
+  useEffect(() => void request<AtLogin>('GET', '/at-login').then(setState, () => {}), []);
+  if (state === null) return null;
+  if (state.is_by_server)
+    return <p class="program">The server on this computer starts mini-torrent when you log in.</p>;
+  const set = async (is_on: boolean) => {
+    setState({ ...state, is_on, warning: null });
+    if (!(await attempt(() => request<AtLogin>(is_on ? 'POST' : 'DELETE', '/at-login').then(setState))))
+      setState(state);
+  };
+  return (
+    <div class="program">
+      <label class="check">
+        <input type="checkbox" checked={state.is_on} onChange={({ currentTarget }) => set(currentTarget.checked)} />
+        Start mini-torrent whenever I log in
+      </label>
+      <p class="quiet" role="status">
+        {state.warning ?? (state.is_on ? 'Files sync only while it runs.' : NOT_AT_LOGIN)}
+      </p>
+    </div>
+  );
+}
+
+export function UpdateOffer() {
+  const [update, setUpdate] = useState<Update | null>(null);
+  const refresh = async () => setUpdate((await request<{ update: Update | null }>('GET', '/update')).update);
+  useEffect(() => keepFresh(refresh, UPDATE_MS), []);
+  if (update === null) return null;
+  return (
+    <p class="update">
+      Version {update.version} is available.{' '}
+      <a href={update.url} target="_blank" rel="noreferrer">
+        Get it from your server
+      </a>
+    </p>
+  );
+}

@@ -1,0 +1,84 @@
+// Folders of this computer, to choose a file or a place in. A path can be typed too, or its beginning.
+import type { ComponentChildren } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { Folder, FolderEntry } from '../../desktop/web/answers.ts';
+import { formatSize } from '../../render/numbers.ts';
+import { request } from '../api/server.ts';
+import { Icon } from './icons.tsx';
+import { attempt } from './notices.tsx';
+
+interface ChooserProps {
+  /** Empty: the home directory. */
+  readonly start: string;
+  /** Null: only a folder can be chosen. */
+  readonly onFile: ((file: FolderEntry) => void) | null;
+  /** Buttons below the list. @param folder that is shown */
+  readonly children: (folder: Folder) => ComponentChildren;
+}
+
+export function Chooser({ start, onFile, children }: ChooserProps) {
+  const [folder, setFolder] = useState<Folder | null>(null);
+  const [typed, setTyped] = useState(start);
+  const browse = (path: string) =>
+    attempt(async () => {
+      const found = await request<Folder>('GET', `/folder?${new URLSearchParams({ path })}`);
+      setFolder(found);
+      setTyped(found.is_part ? path : found.path);
+    });
+  useEffect(() => void browse(start), []);
+  if (folder === null) return <p class="quiet">Loading …</p>;
+  const { parent, entries, more } = folder;
+  return (
+    <>
+      <form
+        class="path"
+        onSubmit={(event) => {
+          event.preventDefault();
+          void browse(typed);
+        }}
+      >
+        <button
+          type="button"
+          class="plain"
+          aria-label="Folder above"
+          disabled={parent === null}
+          onClick={() => browse(parent!)}
+        >
+          <Icon name="back" />
+        </button>
+        <input
+          aria-label="Folder"
+          spellcheck={false}
+          value={typed}
+          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+        />
+        <button type="submit" class="quiet-button">
+          Go
+        </button>
+      </form>
+      <ul class="chooser">
+        {entries.map((entry) => (
+          <li key={entry.path}>
+            <button
+              type="button"
+              class="plain"
+              disabled={!entry.is_folder && onFile === null}
+              onClick={() => (entry.is_folder ? browse(entry.path) : onFile?.(entry))}
+            >
+              <Icon name={entry.is_folder ? 'folder' : 'file'} />
+              <span class="name">{entry.name}</span>
+              <span class="quiet">{entry.size === null ? '' : formatSize(entry.size)}</span>
+            </button>
+          </li>
+        ))}
+        {entries.length === 0 && <li class="quiet nothing">This folder is empty.</li>}
+        {more > 0 && (
+          <li class="quiet nothing">
+            {more} more. To find one, type the beginning of its name behind the path, then press Enter.
+          </li>
+        )}
+      </ul>
+      <footer>{children(folder)}</footer>
+    </>
+  );
+}

@@ -1,0 +1,207 @@
+// How copies are stored in a repository (docs/formats.md): a restic snapshot of each folder, and a last one with the server's backup and
+// copy.json. The tags of that last one repeat what listing and retention need, so that both take one call of restic.
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as v from 'valibot';
+import { MtError } from '../../../codec/errors.ts';
+import { countSchema, idSchema } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import type { Restic } from './restic.ts';
+
+export const BACKUP_FILE = 'server.backup';
+const DOCUMENT_FILE = 'copy.json';
+const DOCUMENT_SIZE_MAX = 64 * 2 ** 20;
+export const ARCHIVES = '.mt-kept';
+export const MARKER_PREFIX = '.folder-';
+const HOST_PREFIX = 'mt-server-';
+const SHORT_ID_LENGTH = 8;
+
+/** restic 0.14 reports only the start of a new snapshot's id. */
+const snapshotIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{8,64}$/));
+const snapshotsSchema = v.nullable(
+  v.array(
+    v.object({ id: snapshotIdSchema, hostname: v.optional(v.string(), ''), tags: v.nullish(v.array(v.string()), []) }),
+  ),
+);
+const folderSchema = v.object({
+  snapshot: snapshotIdSchema,
+  mode: v.picklist(['two-way', 'receive']),
+  local_rules: v.array(v.string()),
+  /** Of everything in the snapshot, the archive included. */
+  bytes: countSchema,
+});
+const documentSchema = v.object({
+  format: v.literal(1),
+  at: countSchema,
+  complete: v.boolean(),
+  keep: v.nullable(countSchema),
+  limit: countSchema,
+  groups: v.array(
+    v.object({
+      group_id: idSchema,
+      number: countSchema,
+      files: countSchema,
+      size: countSchema,
+      missing: countSchema,
+      lost: countSchema,
+      reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
+      folder: v.nullable(folderSchema),
+    }),
+  ),
+});
+export type CopyDocument = v.InferOutput<typeof documentSchema>;
+export type CopiedGroup = CopyDocument['groups'][number];
+
+export interface Snapshot {
+  readonly id: string;
+  /** The `seriesOf` the server that made it. A restored server has a new one. */
+  readonly series: string;
+}
+
+export interface Copy extends Snapshot {
+  /** The start of the cluster key's fingerprint, which a restored server shares with the lost one. */
+  readonly key: string;
+  /** Greater than that of every earlier copy in the repository. It orders the copies, since a clock may have been wrong. */
+  readonly sequence: number;
+  /** Unix ms of its backup. */
+  readonly at: number;
+  readonly complete: boolean;
+  readonly files: number;
+  readonly size: number;
+  readonly folders: readonly { group_id: string; number: number; snapshot: string; complete: boolean; lost: number }[];
+}
+
+export interface Catalog {
+  /** Newest first. */
+  readonly copies: readonly Copy[];
+  readonly folders: readonly Snapshot[];
+}
+
+export function shortId({ id }: Pick<Snapshot, 'id'>): string {
+  return id.slice(0, SHORT_ID_LENGTH);
+}
+
+/** Snapshots that `mt offsite` did not make are left out. @throws MtError */
+export async function readCatalog(restic: Restic): Promise<Catalog> {
+  let listed: unknown;
+  const onLine = (line: string): void => {
+    if (/^(\[[{\]]|null$)/.test(line)) listed = orNull(() => JSON.parse(line)) ?? (line === 'null' ? null : undefined);
+  };
+  await restic.run(['snapshots', '--json', '--no-lock'], { onLine });
+  const own = (understood(snapshotsSchema, listed) ?? [])
+    .filter(({ hostname }) => hostname.startsWith(HOST_PREFIX))
+    .map(({ id, hostname, tags }) => ({ id, series: hostname.slice(HOST_PREFIX.length), tags }));
+  return {
+    copies: own
+      .filter(({ tags }) => tags.includes('mt-copy'))
+      .map((snapshot) => copyOf(snapshot, snapshot.tags))
+      .sort((a, b) => b.sequence - a.sequence || b.at - a.at),
+    folders: own.filter(({ tags }) => tags.includes('mt-folder')),
+  };
+}
+
+/** @throws MtError */
+export function storeFolder(
+  restic: Restic,
+  series: string,
+  folder: { group_id: string; path: string },
+): Promise<Snapshot> {
+  const words = ['.', `--exclude=${ARCHIVES}/*/.staging-*`, '--tag=mt-folder', `--tag=group=${folder.group_id}`];
+  return backUp(restic, series, words, { cwd: folder.path, mayBePartial: true });
+}
+
+/** Only this makes a copy exist. @param directory has BACKUP_FILE. @throws MtError */
+export async function storeCopy(
+  restic: Restic,
+  { series, key, sequence }: Pick<Copy, 'series' | 'key' | 'sequence'>,
+  directory: string,
+  document: CopyDocument,
+): Promise<Copy> {
+  const { at, complete, groups } = document;
+  const total = (field: 'files' | 'size'): number => groups.reduce((sum, group) => sum + group[field], 0);
+  const facts = { key, sequence, at, complete, files: total('files'), size: total('size') };
+  const tags = [
+    'mt-copy',
+    ...Object.entries(facts).map(([name, value]) => `${name}=${value}`),
+    ...groups.flatMap(({ group_id, number, folder, reason, lost }) =>
+      folder ? `folder=${group_id}:${number}:${shortId({ id: folder.snapshot })}:${reason === null}:${lost}` : [],
+    ),
+  ];
+  writeFileSync(join(directory, DOCUMENT_FILE), `${JSON.stringify(document, null, 2)}\n`);
+  const words = [BACKUP_FILE, DOCUMENT_FILE, '--force', ...tags.map((tag) => `--tag=${tag}`)];
+  return copyOf(await backUp(restic, series, words, { cwd: directory }), tags);
+}
+
+/** Also writes BACKUP_FILE into the directory. @throws MtError */
+export async function fetchDocument(restic: Restic, copy: Copy, directory: string): Promise<CopyDocument> {
+  await restic.run(['restore', copy.id, `--target=${directory}`, '--verify', '--no-lock']);
+  const path = join(directory, DOCUMENT_FILE);
+  const json = orNull(() => (statSync(path).size > DOCUMENT_SIZE_MAX ? null : JSON.parse(readFileSync(path, 'utf8'))));
+  if (v.is(documentSchema, json)) return json;
+  if (json?.format > 1)
+    throw new MtError('NEEDS_ATTENTION', `A newer release made the copy ${shortId(copy)}`, 'Upgrade mini-torrent.');
+  throw new MtError(
+    'INTEGRITY',
+    `The copy ${shortId(copy)} has no valid ${DOCUMENT_FILE}`,
+    'See the others: mt offsite list',
+  );
+}
+
+/** @param id or its start. Without it, the newest. @throws MtError PATH_NOT_FOUND */
+export function chooseCopy({ copies }: Catalog, id?: string): Copy {
+  const start = id?.trim().toLowerCase();
+  const found = start === undefined ? copies.slice(0, 1) : copies.filter((copy) => start && copy.id.startsWith(start));
+  if (found.length === 1) return found[0]!;
+  if (copies.length === 0)
+    throw new MtError('PATH_NOT_FOUND', 'The repository has no copy yet', 'On the server, run: mt offsite run');
+  const message = `${found.length > 0 ? 'Several copies have' : 'No copy has'} the id "${id}"`;
+  throw new MtError('PATH_NOT_FOUND', message, 'See the copies: mt offsite list --recovery FILE');
+}
+
+async function backUp(
+  restic: Restic,
+  series: string,
+  words: readonly string[],
+  call: { cwd: string; mayBePartial?: boolean },
+): Promise<Snapshot> {
+  let id: unknown;
+  const onLine = (line: string): void => {
+    id = orNull(() => JSON.parse(line).snapshot_id) ?? id;
+  };
+  await restic.run(['backup', ...words, '--json', `--host=${HOST_PREFIX}${series}`], { ...call, onLine });
+  return { id: understood(snapshotIdSchema, id), series };
+}
+
+function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
+  const all = (name: string): string[] =>
+    tags.flatMap((tag) => (tag.startsWith(`${name}=`) ? tag.slice(name.length + 1) : []));
+  const count = (name: string): number => Number(all(name)[0]) || 0;
+  const folders = all('folder').map((tag) => {
+    const [group_id, number, snapshot, complete, lost] = tag.split(':');
+    return {
+      group_id: group_id!,
+      number: Number(number),
+      snapshot: understood(snapshotIdSchema, snapshot),
+      complete: complete === 'true',
+      lost: Number(lost) || 0,
+    };
+  });
+  const complete = tags.includes('complete=true');
+  return {
+    id,
+    series,
+    key: all('key')[0] ?? '',
+    sequence: count('sequence'),
+    at: count('at'),
+    complete,
+    files: count('files'),
+    size: count('size'),
+    folders,
+  };
+}
+
+function understood<S extends v.GenericSchema>(schema: S, answer: unknown): v.InferOutput<S> {
+  const { success, output } = v.safeParse(schema, answer);
+  if (success) return output;
+  throw new MtError('NEEDS_ATTENTION', "restic's answer has an unknown form", 'Install restic 0.14 or later.');
+}

@@ -1,0 +1,127 @@
+// Measures which of a group's files a snapshot has. restic's exit code cannot tell: it skips a directory that is renamed during the backup.
+import { lstatSync } from 'node:fs';
+import { join } from 'node:path';
+import type { InventoryEntry } from '../../../codec/control/inventory.ts';
+import { TREE_BYTES_MIN } from '../../../codec/limits.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { isFileOf } from './content.ts';
+import { ARCHIVES } from './copies.ts';
+import { type Inventory, needsContent } from './inventory.ts';
+import type { Restic } from './restic.ts';
+
+/** A file or directory of the snapshot. Times are Unix ms. */
+type Node = { path: string; spelling: string | null; type: string; size: number; mtime: number; ctime: number };
+
+const SCHEMA = `CREATE TABLE IF NOT EXISTS nodes (path TEXT PRIMARY KEY, spelling TEXT, type TEXT, size INTEGER, mtime INTEGER, ctime INTEGER) WITHOUT ROWID;
+  DELETE FROM nodes`;
+/** The bytes of the files below a directory, and of their entries in a tree document (codec/content/tree.ts). */
+const BUNDLE_SIZES = `SELECT total(size) AS files, total(octet_length(path) - octet_length(:top) - 1 + iif(type = 'dir', 3, 11)) AS tree
+  FROM nodes WHERE path > :top || '/' AND path < :top || '0'`;
+
+interface Source {
+  readonly group_id: string;
+  /** The folder. */
+  readonly path: string;
+  readonly snapshot: string;
+  /** Unix ms. The backup knows of every edit in the folder before this time. */
+  readonly scannedAtMs: number;
+}
+
+export interface Coverage {
+  files: number;
+  size: number;
+  missing: number;
+  /** Files that neither the snapshot nor any computer has. They do not count as missing. */
+  lost: number;
+  /** Those of the missing files that the server held at the time of the backup. */
+  skipped: number;
+  /** Of the whole snapshot. */
+  bytes: number;
+}
+
+/** @throws MtError */
+export async function measureCoverage(
+  restic: Restic,
+  inventory: Inventory,
+  source: Source,
+  signal: AbortSignal,
+): Promise<Coverage> {
+  const { db } = inventory;
+  const coverage = {
+    files: 0,
+    size: 0,
+    missing: 0,
+    lost: 0,
+    skipped: 0,
+    bytes: await loadNodes(restic, inventory, source.snapshot),
+  };
+  const between = db.prepare('SELECT * FROM nodes WHERE path BETWEEN ? AND ? ORDER BY path LIMIT 1');
+  const bundleSizes = db.prepare(BUNDLE_SIZES);
+  const find = (entry: InventoryEntry, first: string, last = first): Node | null => {
+    const node = between.get(first, last) as Node | undefined;
+    if (entry.kind === 'file') return node?.type === 'file' && node.size === entry.size ? node : null;
+    if (node?.type !== 'dir') return null;
+    // A bundle's directory may also have ignored files.
+    const { files, tree } = bundleSizes.get({ top: node.path }) as { files: number; tree: number };
+    return files >= entry.size - entry.tree_size && TREE_BYTES_MIN + tree >= entry.tree_size ? node : null;
+  };
+  for (const entry of inventory.entriesOf(source.group_id)) {
+    if (!needsContent(entry)) continue;
+    const archived = `${ARCHIVES}/${source.group_id}/${entry.hash}`;
+    const node = find(entry, entry.path);
+    if ((node && (await isSameVersion(entry, node, source, signal))) || find(entry, `${archived}-`, `${archived}.`)) {
+      coverage.files++;
+      coverage.size += entry.size - entry.tree_size;
+    } else if (entry.copies === 0) coverage.lost++;
+    else {
+      coverage.missing++;
+      coverage.skipped += Number(entry.held);
+    }
+  }
+  return coverage;
+}
+
+/** An edit may keep the size, and a file may arrive after the backup. Only such files are hashed, in the folder, if they are still as restic saw them. */
+async function isSameVersion(entry: InventoryEntry, node: Node, source: Source, signal: AbortSignal): Promise<boolean> {
+  if (entry.kind === 'bundle') return entry.held;
+  if (entry.held && (node.ctime < source.scannedAtMs || isSameTime(node.mtime, entry.mtime))) return true;
+  const path = join(source.path, node.spelling ?? node.path);
+  const isSame = await isFileOf(entry, path, signal).catch(() => false);
+  return (
+    isSame &&
+    isSameTime(
+      node.mtime,
+      orNull(() => lstatSync(path).mtimeMs),
+    )
+  );
+}
+
+/** One of them may have been rounded. */
+function isSameTime(aMs: number, bMs: number | null): boolean {
+  return bMs !== null && Math.abs(aMs - bMs) <= 1;
+}
+
+/** @returns the bytes of all files. */
+async function loadNodes(restic: Restic, { db }: Inventory, snapshot: string): Promise<number> {
+  db.exec(SCHEMA);
+  // Of two names with one NFC form, a folder syncs the one that is in NFC.
+  const insert = db.prepare(`INSERT INTO nodes VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE
+    SET (spelling, type, size, mtime, ctime) = (NULL, excluded.type, excluded.size, excluded.mtime, excluded.ctime) WHERE excluded.spelling IS NULL`);
+  let bytes = 0;
+  const onLine = (line: string): void => {
+    const { type, path, size = 0, mtime, ctime } = orNull(() => JSON.parse(line)) ?? {};
+    if ((type !== 'file' && type !== 'dir') || typeof path !== 'string' || !Number.isSafeInteger(size)) return;
+    const [spelling, normal] = [path.slice(1), path.slice(1).normalize()];
+    insert.run(
+      normal,
+      spelling === normal ? null : spelling,
+      type,
+      size,
+      Date.parse(mtime) || 0,
+      Date.parse(ctime) || Date.now(),
+    );
+    bytes += size;
+  };
+  await restic.run(['ls', snapshot, '--json', '--no-lock'], { onLine });
+  return bytes;
+}

@@ -1,0 +1,96 @@
+// The entries of a server's backup, in a scratch database, so that memory does not grow with the number of files.
+import { spawn } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
+import type { InventoryEntry, InventoryGroup, InventoryLine } from '../../../codec/control/inventory.ts';
+import { type ErrorWire, MtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { mtArguments } from '../run-mt.ts';
+import { BACKUP_FILE } from './copies.ts';
+import { forEachLine } from './lines.ts';
+import { openDatabase } from './sqlite.ts';
+
+/** Nothing is ever committed. `path` is null unless the entry is current, and `line` is the entry as JSON. */
+const SCHEMA = `PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN;
+  CREATE TABLE entries (group_id TEXT, path TEXT, hash TEXT, line TEXT);
+  CREATE INDEX by_path ON entries (group_id, path)`;
+
+export class Inventory implements Disposable {
+  readonly groups: InventoryGroup[] = [];
+  /** Callers may add tables. */
+  readonly db: DatabaseSync;
+  readonly #directory: string;
+  readonly #byPath: StatementSync;
+  #byHash: StatementSync | null = null;
+
+  /** @param directory has BACKUP_FILE. */
+  constructor(directory: string) {
+    const path = join(directory, 'inventory.sqlite');
+    rmSync(path, { force: true });
+    this.#directory = directory;
+    this.db = openDatabase(path);
+    this.db.exec(SCHEMA);
+    this.#byPath = this.db.prepare('SELECT line FROM entries WHERE group_id = ? AND path = ?');
+  }
+
+  /** @throws MtError */
+  async load(signal: AbortSignal, { verify = false } = {}): Promise<void> {
+    const words = [
+      'trackerd',
+      'inventory',
+      join(this.#directory, BACKUP_FILE),
+      '--json',
+      ...(verify ? ['--verify'] : []),
+    ];
+    const insert = this.db.prepare('INSERT INTO entries VALUES (?, ?, ?, ?)');
+    const child = spawn(process.execPath, mtArguments(words), {
+      stdio: ['ignore', 'pipe', 'ignore'],
+      windowsHide: true,
+      signal,
+    });
+    const closed = new Promise((resolve) => child.on('error', () => {}).on('close', resolve));
+    const endedEarly = (): MtError =>
+      signal.aborted
+        ? new MtError('INTERRUPTED', 'Interrupted')
+        : new MtError('INTERNAL', 'mt trackerd inventory ended before it had listed every file');
+    await forEachLine(child.stdout, (text) => {
+      const line = orNull(() => JSON.parse(text) as InventoryLine | { error: ErrorWire });
+      if (line === null) throw endedEarly();
+      if ('error' in line) throw MtError.fromWire(line.error);
+      if (line.kind === 'group') this.groups.push(line);
+      else insert.run(line.group_id, line.current ? line.path : null, line.hash, text);
+    });
+    if ((await closed) !== 0) throw endedEarly();
+  }
+
+  /** The group's current entries, by path. */
+  *entriesOf(groupId: string): Generator<InventoryEntry> {
+    const select = this.db.prepare('SELECT line FROM entries WHERE group_id = ? AND path NOT NULL ORDER BY path');
+    for (const row of select.iterate(groupId)) yield entryOf(row)!;
+  }
+
+  at(groupId: string, path: string): InventoryEntry | undefined {
+    return entryOf(this.#byPath.get(groupId, path));
+  }
+
+  /** Any version with this content. */
+  withHash(groupId: string, hash: string): InventoryEntry | undefined {
+    if (!this.#byHash) this.db.exec('CREATE INDEX by_hash ON entries (group_id, hash)');
+    this.#byHash ??= this.db.prepare('SELECT line FROM entries WHERE group_id = ? AND hash = ?');
+    return entryOf(this.#byHash.get(groupId, hash));
+  }
+
+  [Symbol.dispose](): void {
+    this.db.close();
+  }
+}
+
+/** Directories and symlinks are restored from the backup alone. */
+export function needsContent({ kind }: InventoryEntry): boolean {
+  return kind === 'file' || kind === 'bundle';
+}
+
+function entryOf(row: Record<string, unknown> | undefined): InventoryEntry | undefined {
+  return row && JSON.parse(row.line as string);
+}

@@ -1,0 +1,162 @@
+// Makes one copy: the server's backup first, then each folder, measured against that backup. So the copy is the state at the backup's time.
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { FolderRoot } from '../../../codec/control/folder-api.ts';
+import type { InventoryGroup } from '../../../codec/control/inventory.ts';
+import { nullOn } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { type Ask, folderRoots } from '../../client/folders.ts';
+import { formatDuration } from '../../render/units.ts';
+import { writeServerBackup } from '../backup.ts';
+import type { OffsiteSettings } from '../offsite-state.ts';
+import {
+  ARCHIVES,
+  BACKUP_FILE,
+  type Catalog,
+  type CopiedGroup,
+  MARKER_PREFIX,
+  type Snapshot,
+  shortId,
+  storeCopy,
+  storeFolder,
+} from './copies.ts';
+import { measureCoverage } from './coverage.ts';
+import { Inventory, needsContent } from './inventory.ts';
+import type { Caller } from './lock.ts';
+import type { Restic } from './restic.ts';
+
+/** The first pass, and two more if files changed during it. */
+const PASSES_MAX = 3;
+
+export interface RunRequest extends Caller {
+  readonly ask: Ask;
+  /** How long a folder may take to catch up with its group. */
+  readonly waitMsMax: number;
+}
+
+interface Job extends RunRequest {
+  readonly restic: Restic;
+  readonly settings: OffsiteSettings;
+  readonly series: string;
+  readonly catalog: Catalog;
+  readonly scratch: string;
+}
+
+interface Folder extends FolderRoot {
+  /** The revision that it has reached by a scan that began at `atMs`; null if it did not catch up. */
+  reached?: { revision: number; atMs: number } | null;
+}
+
+interface Made {
+  /** With the new copy first. */
+  readonly catalog: Catalog;
+  readonly groups: readonly CopiedGroup[];
+  readonly problems: readonly string[];
+}
+
+/** @throws MtError */
+export async function makeCopy(job: Job): Promise<Made> {
+  const { ask, signal, scratch, catalog, settings, series } = job;
+  const daemon = { ...(await ask('status', {})), folders: await folderRoots(ask) };
+  const folders: Folder[] = daemon.folders.filter(({ mode }) => mode !== 'send');
+  const stored: Snapshot[] = [];
+  if (folders.length > 0) job.note(`Waiting up to ${formatDuration(job.waitMsMax)} for the folders to be up to date.`);
+  for (let pass = 1; ; pass++) {
+    await Promise.all(folders.map((folder) => catchUp(job, folder)));
+    rmSync(join(scratch, BACKUP_FILE), { force: true });
+    const { last_backup_at: at } = await writeServerBackup(join(scratch, BACKUP_FILE), daemon, signal);
+    using inventory = new Inventory(scratch);
+    await inventory.load(signal);
+    const groups: CopiedGroup[] = [];
+    for (const group of inventory.groups) {
+      const folder = folders.find(({ group_id }) => group_id === group.group_id);
+      groups.push(
+        folder ? await copyGroup(job, inventory, group, folder, stored) : uncopied(inventory, group, 'no_folder'),
+      );
+    }
+    if (pass < PASSES_MAX && groups.some(({ reason }) => reason === 'changing')) {
+      job.note('Files changed during the copy, so it is repeated.');
+      continue;
+    }
+    const here = groups.filter(({ reason }) => reason !== 'no_folder');
+    const complete = here.length > 0 && here.every(({ reason }) => reason === null);
+    const document = { format: 1, at, complete, keep: settings.keep, limit: settings.limit, groups } as const;
+    const key = shortId({ id: daemon.cluster_keys?.[0] ?? series });
+    const sequence = (catalog.copies[0]?.sequence ?? 0) + 1;
+    const copy = await storeCopy(job.restic, { series, key, sequence }, scratch, document);
+    const problems = folders
+      .filter((folder) => !hasMarker(folder))
+      .map(({ group_id, path }) => `The folder ${path} is missing. Mount its disk, or see: mt sync ${group_id}`);
+    if (here.length === 0)
+      problems.push(
+        `The server has no folder, so no file is copied. Run: ${daemon.user_id ? 'mt keep <group_id> <directory>' : 'mt login <user_id>'}`,
+      );
+    return {
+      catalog: { copies: [copy, ...catalog.copies], folders: [...stored, ...catalog.folders] },
+      groups,
+      problems,
+    };
+  }
+}
+
+/** A folder that has failed to catch up is not waited for again. */
+async function catchUp({ ask, waitMsMax }: Job, folder: Folder): Promise<void> {
+  if (folder.reached === null) return;
+  const atMs = Date.now();
+  const params = { group_id: folder.group_id, user_id: null, everyone: false, timeout_ms: waitMsMax };
+  const answer = await ask('wait_for_folder', params, { unbounded: true }).catch(nullOn());
+  folder.reached = answer && { revision: answer.revision, atMs };
+}
+
+/** @param stored gets the new snapshot. */
+async function copyGroup(
+  job: Job,
+  inventory: Inventory,
+  group: InventoryGroup,
+  folder: Folder,
+  stored: Snapshot[],
+): Promise<CopiedGroup> {
+  const { group_id, number } = group;
+  const isHere = hasMarker(folder);
+  if (isHere) {
+    job.note(`Copying ${group_id}.`);
+    stored.push(await storeFolder(job.restic, job.series, folder));
+  }
+  const snapshot = isHere ? stored.at(-1)!.id : lastSnapshotOf(job, group);
+  if (snapshot === undefined) return uncopied(inventory, group, 'not_here');
+  const source = { ...folder, snapshot, scannedAtMs: (isHere && folder.reached?.atMs) || 0 };
+  const { skipped, bytes, ...counts } = await measureCoverage(job.restic, inventory, source, job.signal);
+  const hasChanged = isHere && (skipped > 0 || (folder.reached?.revision ?? group.revision) < group.revision);
+  const listed = await job.ask('ignore', { group_id, add: [], remove: [], local: true }).catch(nullOn());
+  const local_rules = listed?.rules.flatMap((rule) => (rule.source === 'local' ? rule.pattern : [])) ?? [];
+  const isAllLost = counts.lost > 0 && counts.files === 0;
+  return {
+    ...{ group_id, number, ...counts },
+    reason: isHere && counts.missing === 0 && !isAllLost ? null : hasChanged ? 'changing' : 'not_here',
+    folder: { snapshot, mode: folder.mode === 'two-way' ? 'two-way' : 'receive', local_rules, bytes },
+  };
+}
+
+function uncopied(
+  inventory: Inventory,
+  { group_id, number }: InventoryGroup,
+  reason: CopiedGroup['reason'],
+): CopiedGroup {
+  const counts = { files: 0, size: 0, missing: 0, lost: 0 };
+  for (const entry of inventory.entriesOf(group_id))
+    if (needsContent(entry)) counts[entry.copies > 0 ? 'missing' : 'lost']++;
+  return { group_id, number, ...counts, reason, folder: null };
+}
+
+function lastSnapshotOf({ catalog, series }: Job, { number }: InventoryGroup): string | undefined {
+  return catalog.copies
+    .flatMap((copy) => (copy.series === series ? copy.folders : []))
+    .find((one) => one.number === number)?.snapshot;
+}
+
+/** A disk that is not mounted leaves an empty directory. */
+function hasMarker({ group_id, path }: FolderRoot): boolean {
+  return (orNull(() => readdirSync(join(path, ARCHIVES, group_id))) ?? []).some((name) =>
+    name.startsWith(MARKER_PREFIX),
+  );
+}

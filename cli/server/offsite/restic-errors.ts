@@ -1,0 +1,86 @@
+// Turns restic's messages into errors. Its exit codes do not help: 0.14 exits with 1 for everything. It also asks whether a repository
+// exists when the storage is unreachable, so only the storage's own "not found" means that there is none.
+import { type ErrorCode, MtError } from '../../../codec/errors.ts';
+import type { Variables } from './variables.ts';
+
+export const FULL =
+  /no space left|not enough space|quota|insufficient storage|\(507\)|storage.?full|cap.exceeded|minimum free (disk|drive)/i;
+export const LOCKED = /repository is already locked/;
+const SECRET_NAME = /KEY|SECRET|PASS|TOKEN|SAS|PROXY/;
+const DETAIL_LENGTH_MAX = 300;
+
+type Kind = readonly [pattern: RegExp, code: ErrorCode, message: string, advice: string];
+
+const UNREACHABLE: Kind = [
+  /connection (refused|reset|closed|lost)|no such host|resolve hostname|dial tcp|timed out|i\/o timeout|unreachable|no route to|service unavailable|bad gateway|\(50[234]\)/i,
+  'TIMEOUT',
+  'The repository @ does not answer',
+  'Check its address and the network.',
+];
+/** The first that matches applies. `@` stands for the address. */
+const KINDS: readonly Kind[] = [
+  [
+    FULL,
+    'DISK_FULL',
+    "The repository @ or this computer's disk is full",
+    'Earlier copies stay. Add room, or delete old copies: mt offsite forget --before 7d',
+  ],
+  [
+    /wrong password or no key found/,
+    'BAD_CREDENTIALS',
+    'The repository @ has another password',
+    'Use the recovery file that was written for it. For a new repository, choose another address.',
+  ],
+  [
+    /access.?denied|access key id|signature|unauthorized|forbidden|\(40[13]\)|: 40[13]\b|authenticationfailed|permission denied[ ,]+(\(|please)|host key verification/i,
+    'BAD_CREDENTIALS',
+    'The storage of @ refuses the credentials',
+    'Check the keys and their rights. For SFTP, ssh must log in without a question.',
+  ],
+  [
+    LOCKED,
+    'NEEDS_ATTENTION',
+    'Another restic is using the repository @',
+    'Try again later. The lock of a dead computer expires after 30 minutes.',
+  ],
+  UNREACHABLE,
+  [
+    /(repository|bucket) does not exist|unable to open config file.*(no such file|does(n't| not) exist|not.?found|cannot find|\b404\b)/i,
+    'PATH_NOT_FOUND',
+    'There is no repository at @',
+    'Check its address, and mount its disk if it has one. Only mt offsite start creates a repository.',
+  ],
+  [
+    /permission denied|read-only file system/i,
+    'PERMISSION',
+    'restic lacks a permission to work with @',
+    'Check the rights of that path.',
+  ],
+  [
+    /repository contains errors|ciphertext verification|invalid data returned|does not match|not found in (repository|index)|no matching ID|unexpected content|<(data|index)\/.*(no such file|does not exist)/i,
+    'INTEGRITY',
+    'The repository @ is damaged',
+    'Keep it, and start a new one at another address: mt offsite start',
+  ],
+];
+const OTHER: Kind = [/^Fatal/, 'NEEDS_ATTENTION', 'restic has failed on @', 'Correct that, and try again.'];
+
+/** @param said the last lines of stderr. @param isSilent it was stopped because it made no progress. */
+export function resticError(said: readonly string[], variables: Variables, isSilent = false): MtError {
+  const address = variables.RESTIC_REPOSITORY!;
+  const lineWith = (pattern: RegExp): string | undefined =>
+    said.findLast((line) => pattern.test(line.replaceAll(address, '')));
+  const [pattern, code, message, advice] = KINDS.find(([one]) => lineWith(one)) ?? (isSilent ? UNREACHABLE : OTHER);
+  const detail = withoutSecrets(lineWith(pattern) ?? said.at(-1) ?? '', variables)
+    .replace(/^(Fatal: )+|^.*returned error, retrying after \S+ /, '')
+    .slice(0, DETAIL_LENGTH_MAX);
+  return new MtError(code, `${message.replace('@', () => address)}${detail && ` (restic: ${detail})`}`, advice);
+}
+
+function withoutSecrets(text: string, variables: Variables): string {
+  return Object.entries(variables)
+    .flatMap(([name, value]) => (SECRET_NAME.test(name) ? [value, encodeURIComponent(value)] : []))
+    .sort((a, b) => b.length - a.length)
+    .reduce((rest, secret) => rest.replaceAll(secret, '***'), text)
+    .replaceAll(/\/\/[^/\s]*:[^/\s]*@/g, '//***@');
+}

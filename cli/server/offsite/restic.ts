@@ -1,0 +1,184 @@
+// Runs restic 0.14 or later. Secrets reach it only through its environment. Each call derives the key anew, in about half a CPU second.
+import { spawn } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { findTool } from '../../../codec/system/base/tools.ts';
+import { forEachLine } from './lines.ts';
+import { FULL, LOCKED, resticError } from './restic-errors.ts';
+import type { Variables } from './variables.ts';
+
+/** No credential is inherited, so each copy proves that the recovery file is enough. */
+const INHERITED =
+  /^(PATH|HOME|USER|LOGNAME|TMPDIR|TE?MP|SYSTEMROOT|PROGRAMDATA|USERPROFILE|\w*APPDATA|XDG_CONFIG_HOME|SSH_AUTH_SOCK|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i;
+const ANSWER_MS_MAX = 30_000;
+/** An outage of a minute or two does not end a long transfer. */
+const FAILED_PROBES_MAX = 4;
+/** For a stuck connection to a storage that still answers others. A slow line may need hours for the packs that restic has queued. */
+const STALL_MS_MAX = 6 * 3_600_000;
+/** restic 0.17 and later would try to open the repository for 15 minutes. */
+const OPEN_RETRIES_MAX = 3;
+/** The time that restic gets to remove its lock. */
+const STOP_MS_MAX = 5_000;
+const SAID_LINES_MAX = 40;
+/** A snapshot was made, but lacks files that vanished or could not be read. */
+const EXIT_PARTIAL = 3;
+const PROBE = ['cat', 'config', '--no-lock'];
+
+interface ResticOptions {
+  readonly variables: Variables;
+  readonly signal: AbortSignal;
+  readonly cacheDir?: string;
+  /** Bytes a second, in each direction. */
+  readonly limit?: number;
+  readonly answerMsMax?: number;
+}
+
+interface Call {
+  readonly cwd?: string;
+  readonly onLine?: (line: string) => void;
+  /** Errors of single files are no failure, because the caller measures the result. */
+  readonly mayBePartial?: boolean;
+}
+
+export class Restic {
+  readonly #program: string;
+  readonly #options: ResticOptions;
+  #hasAnswered = false;
+
+  /** @throws MtError NEEDS_ATTENTION */
+  constructor(options: ResticOptions) {
+    const program = findTool('restic', 'restic.exe');
+    if (program === null) {
+      const advice = 'Install it with "sudo apt install restic", or from https://restic.net.';
+      throw new MtError('NEEDS_ATTENTION', 'Off-site copies need restic, which is not in the PATH', advice);
+    }
+    this.#program = program;
+    this.#options = options;
+  }
+
+  /** Opens the repository, and reads nothing else. @throws MtError */
+  probe(signal = this.#options.signal): Promise<void> {
+    return this.#spawn(PROBE, {}, signal);
+  }
+
+  /** @throws MtError */
+  async run(words: readonly string[], call: Call = {}): Promise<void> {
+    try {
+      await this.#spawn(words, call);
+    } catch (error) {
+      if (!isMtError(error) || !LOCKED.test(error.message)) throw error;
+      // A killed restic leaves its lock. This removes only such stale ones.
+      await this.#spawn(['unlock'], {});
+      await this.#spawn(words, call);
+    }
+  }
+
+  async #spawn(words: readonly string[], call: Call, signal = this.#options.signal): Promise<void> {
+    const { variables, cacheDir, limit } = this.#options;
+    const flags = [
+      cacheDir ? `--cache-dir=${cacheDir}` : '--no-cache',
+      ...(limit ? ['upload', 'download'].map((way) => `--limit-${way}=${Math.ceil(limit / 1024)}`) : []),
+      // 0.14 does not read these two variables.
+      ...(variables.RESTIC_CACERT ? [`--cacert=${variables.RESTIC_CACERT}`] : []),
+      ...(variables.RESTIC_TLS_CLIENT_CERT ? [`--tls-client-cert=${variables.RESTIC_TLS_CLIENT_CERT}`] : []),
+    ];
+    const child = spawn(this.#program, [...words, ...flags], {
+      cwd: call.cwd,
+      env: environmentOf(variables),
+      stdio: ['ignore', 'pipe', 'pipe'],
+      windowsHide: true,
+    });
+    const ended = new AbortController();
+    const said: string[] = [];
+    let [lastLine, openRetries, isSilent] = ['', 0, false];
+    const stop = (): void => {
+      if (child.killed || ended.signal.aborted) return;
+      child.kill('SIGINT');
+      setTimeout(() => {
+        child.kill('SIGKILL');
+        // Its ssh or rclone may still hold the pipes.
+        for (const pipe of [child.stdout, child.stderr]) pipe.destroy();
+      }, STOP_MS_MAX).unref();
+    };
+    const giveUp = (): void => {
+      isSilent = true;
+      stop();
+    };
+    if (signal.aborted) stop();
+    signal.addEventListener('abort', stop);
+    child.on('error', ({ message }) => said.push(message));
+    this.#untilStalled(words, () => withoutClock(lastLine), ended.signal).then(giveUp, () => {});
+    const output = forEachLine(child.stdout, (line) => {
+      lastLine = line;
+      call.onLine?.(line);
+    });
+    output.catch(stop);
+    const errors = forEachLine(child.stderr, (line) => {
+      if (child.killed) return;
+      said.push(...messagesIn(line));
+      said.splice(0, said.length - SAID_LINES_MAX);
+      if (line.startsWith('Save(') && FULL.test(line.slice(line.lastIndexOf('/')))) stop();
+      if (/^\w+\(<config\/.*retrying/.test(line) && ++openRetries >= OPEN_RETRIES_MAX) giveUp();
+    });
+    const reading = Promise.allSettled([output, errors]);
+    await new Promise((resolve) => child.on('close', resolve));
+    ended.abort();
+    signal.removeEventListener('abort', stop);
+    const [read] = await reading;
+    if (signal.aborted) throw new MtError('INTERRUPTED', 'Interrupted');
+    if (read.status === 'rejected' && read.reason?.code !== 'ERR_STREAM_PREMATURE_CLOSE') throw read.reason;
+    if (child.exitCode !== 0 || child.killed) {
+      if (child.signalCode && !child.killed) said.push(`killed by ${child.signalCode}`);
+      const error = resticError(said, variables, isSilent);
+      const hasSkippedFiles =
+        child.exitCode === EXIT_PARTIAL ||
+        (said.some((line) => /^Fatal: There were \d+ errors/.test(line)) &&
+          !said.some((line) => line.startsWith('Load(')) &&
+          isMtError(error, 'PERMISSION', 'NEEDS_ATTENTION'));
+      if (!call.mayBePartial || !hasSkippedFiles || child.killed) throw error;
+    }
+    this.#hasAnswered = true;
+  }
+
+  /** Silence alone proves nothing, since 0.14 restores without any output. So a second restic asks whether the storage still answers. */
+  async #untilStalled(words: readonly string[], progress: () => string, signal: AbortSignal): Promise<void> {
+    const { answerMsMax = ANSWER_MS_MAX } = this.#options;
+    for (let [seen, silentMs, failureCount] = ['', 0, 0]; ; ) {
+      await sleep(answerMsMax, null, { signal });
+      if (words === PROBE) return;
+      silentMs += answerMsMax;
+      if (progress() !== seen) {
+        [seen, silentMs, failureCount] = [progress(), 0, 0];
+        continue;
+      }
+      const failure = await this.probe(signal).catch((error: unknown) => error);
+      failureCount = isMtError(failure, 'TIMEOUT') ? failureCount + 1 : 0;
+      if (failureCount >= (this.#hasAnswered ? FAILED_PROBES_MAX : 1)) return;
+      if (silentMs >= STALL_MS_MAX && words[0] !== 'restore') return;
+    }
+  }
+}
+
+function environmentOf(variables: Variables): NodeJS.ProcessEnv {
+  const { RESTIC_REPOSITORY: address, RESTIC_REST_USERNAME: user, RESTIC_REST_PASSWORD: password = '' } = variables;
+  // Before 0.16.1, restic takes a REST server's password only from the address.
+  const login = user ? `${encodeURIComponent(user)}:${encodeURIComponent(password)}@` : '';
+  return {
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
+    ...variables,
+    RESTIC_REPOSITORY: address!.replace(/^rest:https?:\/\//, (start) => start + login),
+    RESTIC_PROGRESS_FPS: '0.5',
+  };
+}
+
+/** Without the names of files, which members choose: `quota.xlsx` must not look like a full disk. With --json, a file's error has no `message`. */
+function messagesIn(line: string): string[] {
+  if (line.startsWith('ignoring error for ')) return [line.replaceAll(/ ([A-Z]:)?[/\\].*?(?=: |$)/g, ' a file')];
+  const text: unknown = line.startsWith('{') ? orNull(() => JSON.parse(line).message) : line;
+  return typeof text === 'string' ? text.split('\n').flatMap((part) => part.trim() || []) : [];
+}
+
+function withoutClock(progressLine: string): string {
+  return progressLine.replaceAll(/^\[[\d:]+\]|"seconds_\w+":\d+,?/g, '');
+}

@@ -1,0 +1,288 @@
+// `mt offsite restore`: the folders first, then the server. It writes nothing to the repository, so it also serves as a rehearsal.
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statfsSync } from 'node:fs';
+import { join } from 'node:path';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { ownTrackerDir } from '../../../codec/system/base/places.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
+import { freeBytes } from '../../../codec/system/files/disks.ts';
+import { replaceFileSync, syncWholeDisk } from '../../../codec/system/files/durable.ts';
+import { fileError } from '../../../codec/system/files/file-error.ts';
+import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
+import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
+import { wrap } from '../../render/text.ts';
+import { formatSize, formatTime, plural } from '../../render/units.ts';
+import { type DaemonFacts, requireNoServerData, restoreServer } from '../backup.ts';
+import { readDocument } from '../files.ts';
+import {
+  BACKUP_FILE,
+  type Catalog,
+  type CopiedGroup,
+  type Copy,
+  type CopyDocument,
+  chooseCopy,
+  fetchDocument,
+  readCatalog,
+  shortId,
+} from './copies.ts';
+import { Inventory } from './inventory.ts';
+import { type Caller, withLock } from './lock.ts';
+import { rebuildFolder } from './rebuild-folder.ts';
+import { Restic } from './restic.ts';
+import { KEEP_DAYS } from './start.ts';
+import { readRecoveryFile } from './variables.ts';
+
+/** In the destination while a restore is unfinished. Its files `copy`, `fetched-<snapshot>` and `server` record how far it got. */
+const PROGRESS = '.mt-restoring';
+const UNPUBLISHED = '.unpublished';
+
+interface RestoreRequest extends Caller {
+  readonly recoveryFile: string;
+  readonly directory: string;
+  readonly copyId: string | undefined;
+  readonly isFilesOnly: boolean;
+  /** One that already runs on this computer. */
+  readonly daemon: DaemonFacts | null;
+  warn(sentence: string): void;
+}
+
+interface Job extends RestoreRequest {
+  readonly restic: Restic;
+  readonly document: CopyDocument;
+  readonly scratch: string;
+}
+
+interface RestoredGroup {
+  readonly group_id: string;
+  readonly path: string | null;
+  readonly missing: number;
+  readonly set_aside: number;
+  readonly set_aside_in: string | null;
+}
+
+export interface Restored {
+  readonly copy_id: string;
+  readonly at: number;
+  readonly missing: number;
+  readonly set_aside: number;
+  readonly groups: readonly RestoredGroup[];
+  readonly steps: readonly string[];
+}
+
+/** @throws MtError */
+export async function restoreOffsite(request: RestoreRequest): Promise<Restored> {
+  const { directory, signal, isFilesOnly } = request;
+  const progress = join(directory, PROGRESS);
+  const variables = readRecoveryFile(request.recoveryFile);
+  requireOutsideFolders(
+    directory,
+    request.daemon?.folders.map(({ path }) => path),
+    'A restored copy',
+  );
+  const begun = orNull(() => readFileSync(join(progress, 'copy'), 'utf8'));
+  if (begun === null) requireUnused(directory);
+  if (!isFilesOnly && !hasUnfinishedServer(progress)) requireNoServerData();
+  const catalog = await readCatalog(new Restic({ variables, signal }));
+  const copy = chooseCopy(catalog, request.copyId ?? begun ?? undefined);
+  if (begun !== null && begun !== copy.id) {
+    const advice = 'Leave out --copy to finish it, or name another directory.';
+    throw new MtError(
+      'DESTINATION_EXISTS',
+      `${directory} has an unfinished restore of the copy ${shortId({ id: begun })}`,
+      advice,
+    );
+  }
+  for (const warning of warningsOf(catalog, copy, isFilesOnly)) request.warn(warning);
+  // Otherwise it would be made private, as the parent of `progress`.
+  orNull(() => mkdirSync(directory, { recursive: true }));
+  const restored = await withLock(progress, request, async (scratch) => {
+    if (!existsSync(join(progress, 'copy'))) requireUnused(directory);
+    const restic = new Restic({ variables, signal, cacheDir: join(progress, 'cache') });
+    const job = { ...request, restic, scratch, document: await fetchDocument(restic, copy, scratch) };
+    unmarkDeletedGroups(job);
+    requireRoom(job);
+    using inventory = new Inventory(scratch);
+    await inventory.load(signal);
+    replaceFileSync(join(progress, 'copy'), copy.id, { isDurable: true });
+    const groups: RestoredGroup[] = [];
+    for (const group of job.document.groups) groups.push(await restoreGroup(job, inventory, group));
+    await syncWholeDisk(directory);
+    const steps = isFilesOnly ? [] : await installServer(job, variables.RESTIC_REPOSITORY!);
+    rmSync(join(progress, 'copy'));
+    const total = (field: 'missing' | 'set_aside'): number => groups.reduce((sum, group) => sum + group[field], 0);
+    return {
+      copy_id: shortId(copy),
+      at: copy.at,
+      missing: total('missing'),
+      set_aside: total('set_aside'),
+      groups,
+      steps,
+    };
+  });
+  rmSync(progress, { recursive: true, force: true });
+  return restored;
+}
+
+export function restoredText({ copy_id, at, groups, steps }: Restored, columns: number): string {
+  const linesOf = ({ group_id, path, missing, set_aside, set_aside_in }: RestoredGroup): string[] => [
+    `${group_id} ${path ? `is in ${path}` : 'has no folder in this copy'}.`,
+    ...(missing > 0
+      ? [`  ${plural(missing, 'file is', 'files are')} missing. A member's computer or another copy may have more.`]
+      : []),
+    ...(set_aside > 0
+      ? [`  ${plural(set_aside, 'private or changed file is', 'private or changed files are')} in ${set_aside_in}.`]
+      : []),
+  ];
+  return [
+    `Restored the copy ${copy_id} of ${formatTime(at)}.`,
+    ...groups.flatMap(linesOf),
+    ...(steps.length > 0
+      ? ['', 'The remaining steps:', ...steps.flatMap((step, index) => stepLines(`${index + 1}. `, step, columns))]
+      : []),
+  ].join('\n');
+}
+
+/** A command or a path stays on one line, so that users can copy it. */
+function stepLines(label: string, step: string, columns: number): string[] {
+  return step
+    .split(/(?<=:) (?=mt (?:computers|offsite) )/)
+    .flatMap((part) => (/^mt |[/\\]/.test(part) ? part : wrap(part, columns - label.length)))
+    .map((line, index) => (index === 0 ? label : ' '.repeat(label.length)) + line);
+}
+
+async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup): Promise<RestoredGroup> {
+  const { group_id, folder, missing, lost } = group;
+  if (folder === null) return { group_id, path: null, missing: missing + lost, set_aside: 0, set_aside_in: null };
+  const { root, unpublished, fetched } = placesOf(job, group);
+  if (!existsSync(fetched)) {
+    job.note(`Fetching ${group_id} (${formatSize(folder.bytes)}).`);
+    makePrivateDirectory(unpublished);
+    const words = ['restore', folder.snapshot, `--target=${unpublished}`, '--verify', '--no-lock'];
+    await job.restic.run(words, { mayBePartial: true }).catch((error: unknown) => {
+      // The intact files are still wanted.
+      if (!isMtError(error, 'INTEGRITY')) throw error;
+      job.warn(`${error.message}.`);
+    });
+    await syncWholeDisk(unpublished);
+    replaceFileSync(fetched, '', { isDurable: true });
+  }
+  job.note(`Comparing ${group_id} with the group's hashes.`);
+  const counts = await rebuildFolder({ ...job, inventory, group_id, root, unpublished });
+  return { group_id, path: root, ...counts, set_aside_in: counts.set_aside > 0 ? unpublished : null };
+}
+
+/**
+ * A group may be named `lab.unpublished`, or `Lab` on a disk that ignores case, and must not get the files of `lab`. Its directory then
+ * has a suffix that no group's name can have.
+ */
+export function directoryNameOf(
+  group: { group_id: string; number: number },
+  all: readonly { group_id: string }[],
+): string {
+  const name = group.group_id.toLowerCase();
+  const isTaken = all.some(
+    ({ group_id }) =>
+      group_id !== group.group_id && [group_id, group_id + UNPUBLISHED].some((one) => one.toLowerCase() === name),
+  );
+  return isTaken ? `${group.group_id}+${group.number}` : group.group_id;
+}
+
+function placesOf(
+  { directory, document }: Job,
+  group: CopiedGroup,
+): { root: string; unpublished: string; fetched: string } {
+  const root = join(
+    directory,
+    directoryNameOf(
+      group,
+      document.groups.filter(({ folder }) => folder),
+    ),
+  );
+  return {
+    root,
+    unpublished: root + UNPUBLISHED,
+    fetched: join(directory, PROGRESS, `fetched-${group.folder!.snapshot}`),
+  };
+}
+
+/** `rm -r DIRECTORY/*` between two attempts deletes the fetched files, but leaves the hidden record of them. */
+function unmarkDeletedGroups(job: Job): void {
+  for (const group of job.document.groups.filter(({ folder }) => folder)) {
+    const { root, unpublished, fetched } = placesOf(job, group);
+    if (!existsSync(root) && !existsSync(unpublished)) rmSync(fetched, { force: true });
+  }
+}
+
+/** It first deletes what an interrupted fetch has left, which restic 0.14 cannot continue. */
+function requireRoom(job: Job): void {
+  const due = job.document.groups.filter((group) => group.folder && !existsSync(placesOf(job, group).fetched));
+  for (const group of due) rmSync(placesOf(job, group).unpublished, { recursive: true, force: true });
+  const [needed, free] = [
+    due.reduce((sum, { folder }) => sum + folder!.bytes, 0),
+    freeBytes(statfsSync(job.directory)),
+  ];
+  if (free === null || free >= needed) return;
+  const message = `The copy needs ${formatSize(needed)}, and the disk of ${job.directory} has ${formatSize(free)} free`;
+  throw new MtError('DISK_FULL', message, 'Free some space, or name a directory on another disk.');
+}
+
+function requireUnused(directory: string): void {
+  try {
+    if (readdirSync(directory).every((name) => name === PROGRESS || name === 'lost+found')) return;
+  } catch (error) {
+    if (!existsSync(directory)) return;
+    if ((error as NodeJS.ErrnoException).code !== 'ENOTDIR') throw fileError(error, `${directory} cannot be read`);
+  }
+  throw new MtError('DESTINATION_EXISTS', `${directory} is not an empty directory`, 'Name a new or an empty one.');
+}
+
+/** Whether this restore was interrupted in its last step, and no server has started since. */
+function hasUnfinishedServer(progress: string): boolean {
+  const begunIn = orNull(() => readFileSync(join(progress, 'server'), 'utf8'));
+  return begunIn === ownTrackerDir(process.env) && readDocument('last-start') === null;
+}
+
+/** @returns the steps that are left to a person. */
+async function installServer(job: Job, address: string): Promise<string[]> {
+  const { keep, limit, groups } = job.document;
+  const [progress, trackerDir] = [join(job.directory, PROGRESS), ownTrackerDir(process.env)];
+  if (hasUnfinishedServer(progress) && existsSync(trackerDir))
+    renameSync(trackerDir, `${trackerDir}.interrupted-${Date.now()}`);
+  requireNoServerData();
+  replaceFileSync(join(progress, 'server'), trackerDir, { isDurable: true });
+  const folderSteps = new Map(
+    groups.filter(({ folder }) => folder).map((group) => [group.group_id, stepsOf(job, group)]),
+  );
+  const { json } = await restoreServer(join(job.scratch, BACKUP_FILE), job.daemon, folderSteps);
+  const options = `${keep === KEEP_DAYS ? '' : ` --keep ${keep ?? 'all'}`}${limit > 0 ? ` --limit ${Math.ceil(limit / 1024)}K` : ''}`;
+  return [
+    ...json.steps,
+    'Retire each lost computer, so that nobody waits for it or counts its copies: mt computers <group_id> --forget <computer>',
+    `Unless this is a rehearsal, resume the copies, with --ping if you had it: mt offsite start ${shellWord(address)} --recovery ${shellWord(job.recoveryFile)}${options}`,
+  ];
+}
+
+function stepsOf(job: Job, group: CopiedGroup): string[] {
+  const { group_id } = group;
+  const { mode, local_rules } = group.folder!;
+  const root = shellWord(placesOf(job, group).root);
+  if (job.daemon?.folders.some((one) => one.group_id === group_id && one.mode !== 'send'))
+    return [`This computer already has a folder of ${group_id}. Copy the files that it lacks from ${root}.`];
+  return [
+    `mt ${mode === 'receive' ? 'keep' : 'sync'} ${group_id} ${root}`,
+    ...(local_rules.length > 0
+      ? [`mt ignore ${group_id} --local -- ${local_rules.map((rule) => shellWord(rule)).join(' ')}`]
+      : []),
+  ];
+}
+
+function warningsOf({ copies }: Catalog, copy: Copy, isFilesOnly: boolean): string[] {
+  const complete = copies.find((one) => one.complete);
+  return [
+    copy !== copies[0] &&
+      !isFilesOnly &&
+      `This is not the newest copy. It brings back all access that was withdrawn after ${formatTime(copy.at)}.`,
+    !copy.complete &&
+      `This copy is incomplete.${complete ? ` The newest complete one is ${shortId(complete)}, of ${formatTime(complete.at)}.` : ''}`,
+  ].filter((warning) => warning !== false);
+}

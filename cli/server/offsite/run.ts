@@ -1,0 +1,103 @@
+// `mt offsite run`, which the supervisor starts too: makes a copy, maintains the repository, and records the outcome.
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { readDocument, writeDocument } from '../files.ts';
+import type { OffsiteSettings } from '../offsite-state.ts';
+import { sentenceOf } from '../status.ts';
+import { readCatalog } from './copies.ts';
+import { explainDiskError, withLock } from './lock.ts';
+import { maintain } from './maintenance.ts';
+import { makeCopy, type RunRequest } from './make-copy.ts';
+import {
+  HOW_TO_START,
+  offsiteDir,
+  ownSeries,
+  readRecord,
+  requireSettings,
+  resticOf,
+  timesOf,
+  updateRecord,
+} from './record.ts';
+import { type OffsiteStatus, statusOf } from './status.ts';
+
+/** How soon `mt offsite stop` or another `start` ends a run. */
+const SETTINGS_CHECK_MS = 1_000;
+const PING_MS_MAX = 10_000;
+
+/** If a run is under way, this one waits and shares its outcome. If that one is killed or interrupted, this one takes over. @throws MtError */
+export function runOffsite(request: RunRequest): Promise<OffsiteStatus> {
+  const before = readRecord(requireSettings());
+  return withLock(offsiteDir(), request, async (scratch) => {
+    const settings = requireSettings();
+    if (settings.started_at === null)
+      throw new MtError('PATH_NOT_FOUND', 'Off-site copies are stopped', `Start them again: ${HOW_TO_START}`);
+    const { tried_at, started_at, is_running, error } = readRecord(settings);
+    const hasJoined = tried_at !== before.tried_at && started_at === settings.started_at && !is_running;
+    if (!hasJoined || error?.code === 'INTERRUPTED') await recordedRun(request, settings, scratch);
+    else if (error) throw MtError.fromWire(error);
+    return statusOf(settings, readRecord(settings), false);
+  });
+}
+
+async function recordedRun(request: RunRequest, settings: OffsiteSettings, scratch: string): Promise<void> {
+  const { started_at } = settings;
+  const changed = new AbortController();
+  using _watch = setInterval(() => {
+    if (readDocument('offsite')?.started_at !== started_at) changed.abort();
+  }, SETTINGS_CHECK_MS);
+  const signal = AbortSignal.any([request.signal, changed.signal]);
+  const untilChanged = new Promise<never>((_, reject) => {
+    changed.signal.onabort = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
+  });
+  untilChanged.catch(() => {});
+  const ask: RunRequest['ask'] = (method, params, options) =>
+    Promise.race([request.ask(method, params, options), untilChanged]);
+  updateRecord(settings, {
+    started_at,
+    tried_at: Date.now(),
+    is_running: true,
+    attempts: readRecord(settings).attempts + 1,
+  });
+  try {
+    const problems = await copyAndMaintain({ ...request, ask, signal }, settings, scratch);
+    updateRecord(settings, { tried_at: Date.now(), is_running: false, problems });
+  } catch (thrown) {
+    const error = signal.aborted
+      ? new MtError('INTERRUPTED', 'The copy was interrupted')
+      : explainDiskError(thrown, scratch);
+    orNull(() => updateRecord(settings, { tried_at: Date.now(), is_running: false, error: toMtError(error).toWire() }));
+    throw error;
+  }
+}
+
+/** @returns what went wrong although the copy exists. */
+async function copyAndMaintain(request: RunRequest, settings: OffsiteSettings, scratch: string): Promise<string[]> {
+  const restic = resticOf(settings, request.signal);
+  const catalog = await readCatalog(restic);
+  updateRecord(settings, timesOf(catalog.copies));
+  const made = await makeCopy({ ...request, restic, settings, series: ownSeries(), catalog, scratch });
+  const { at, complete } = made.catalog.copies[0]!;
+  const groups = made.groups.map(({ number: _number, folder: _folder, ...coverage }) => coverage);
+  const problems = [...made.problems];
+  updateRecord(settings, { ...timesOf(made.catalog.copies), attempts: 0, error: null, groups, problems });
+  // With --backup, that time describes the backup directory.
+  if (readDocument('options')?.backup === undefined) writeDocument('last-backup', { at });
+  await maintain(restic, settings, made.catalog, request).catch((error: unknown) => {
+    if (!isMtError(error)) throw error;
+    if (!readRecord(settings).damage) problems.push(`Older copies were not checked or deleted. ${sentenceOf(error)}`);
+  });
+  const failure =
+    complete && settings.ping && !readRecord(settings).damage && (await ping(settings.ping, request.signal));
+  return failure ? [...problems, `The address of --ping ${failure}.`] : problems;
+}
+
+/** @returns what went wrong, without the address, which is a secret. */
+async function ping(url: string, signal: AbortSignal): Promise<string | null> {
+  try {
+    const response = await fetch(url, { signal: AbortSignal.any([signal, AbortSignal.timeout(PING_MS_MAX)]) });
+    await response.body?.cancel();
+    return response.ok ? null : `answered with status ${response.status}`;
+  } catch {
+    return 'did not answer';
+  }
+}

@@ -1,0 +1,87 @@
+// `mt offsite start`: the recovery file, then the repository, then the settings. So no repository exists whose password is not on the disk.
+import { randomBytes, randomUUID } from 'node:crypto';
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { dirname, isAbsolute } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { replaceFileSync } from '../../../codec/system/files/durable.ts';
+import { fileError } from '../../../codec/system/files/file-error.ts';
+import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
+import { makePrivateFile } from '../../../codec/system/files/private.ts';
+import { readDocument, writeDocument } from '../files.ts';
+import type { OffsiteSettings } from '../offsite-state.ts';
+import { requireCredentials } from './address.ts';
+import { Restic } from './restic.ts';
+import { readEnvFile, readRecoveryFile, recoveryText, type Variables } from './variables.ts';
+
+export const KEEP_DAYS = 30;
+const PASSWORD_BYTES = 24;
+
+export type StartOptions = Partial<Pick<OffsiteSettings, 'keep' | 'limit' | 'ping'>>;
+
+interface StartRequest {
+  readonly address: string;
+  readonly recoveryFile: string;
+  readonly envFile: string | null;
+  /** One that is left out keeps its stored value. */
+  readonly options: StartOptions;
+  /** The daemon's folders. */
+  readonly roots: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+/** @throws MtError */
+export async function startOffsite(request: StartRequest): Promise<{ settings: OffsiteSettings; created: boolean }> {
+  const { address, recoveryFile, envFile, roots, signal } = request;
+  const places = { 'The recovery file': recoveryFile, 'The file of --env': envFile, 'The repository': address };
+  for (const [what, path] of Object.entries(places))
+    if (path !== null && isAbsolute(path) && !orNull(() => statSync(path).isFIFO()))
+      requireOutsideFolders(path, roots, what);
+  const stored = readDocument('offsite');
+  const same = stored?.variables.RESTIC_REPOSITORY === address ? stored : null;
+  const adopted = existsSync(recoveryFile) ? readRecoveryFile(recoveryFile) : null;
+  if (adopted && adopted.RESTIC_REPOSITORY !== address) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${recoveryFile} is the recovery file of another repository, ${adopted.RESTIC_REPOSITORY}`,
+      'Name a new file. If the repository has moved, correct its address in this one.',
+    );
+  }
+  const fresh = { RESTIC_REPOSITORY: address, RESTIC_PASSWORD: randomBytes(PASSWORD_BYTES).toString('hex') };
+  const variables = requireCredentials({
+    ...(adopted ?? same?.variables ?? fresh),
+    ...(envFile !== null && readEnvFile(envFile)),
+  });
+  const restic = new Restic({ variables, signal });
+  const created = (await restic.probe().catch(nullOn('PATH_NOT_FOUND'))) === null;
+  // A new repository on the empty mount point would put every later copy on the server's own disk.
+  if (created && same?.started_at && isAbsolute(address)) {
+    throw new MtError(
+      'PATH_NOT_FOUND',
+      `The repository at ${address} is gone`,
+      'Mount its disk. To create a new repository there, first run: mt offsite stop',
+    );
+  }
+  if (!isDeepStrictEqual(variables, adopted)) writeRecoveryFile(recoveryFile, variables);
+  if (created) await restic.run(['init']);
+  const settings = {
+    ...{ keep: KEEP_DAYS, limit: 0, ping: null, ...stored, ...request.options },
+    ...{ id: same && !created ? same.id : randomUUID(), started_at: Date.now(), variables },
+  };
+  writeDocument('offsite', settings);
+  return { settings, created };
+}
+
+function writeRecoveryFile(path: string, variables: Variables): void {
+  try {
+    replaceFileSync(orNull(() => realpathSync(path)) ?? path, recoveryText(variables), { isDurable: true });
+  } catch (cause) {
+    const error = fileError(cause, `The recovery file ${path} cannot be written`);
+    throw isMtError(error, 'PATH_NOT_FOUND')
+      ? new MtError('INVALID_ARGUMENT', error.message, `Create ${dirname(path)} first.`)
+      : error;
+  }
+  // The file system of a memory stick may have no modes.
+  orNull(() => makePrivateFile(path));
+}

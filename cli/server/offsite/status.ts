@@ -1,0 +1,97 @@
+// The state of the off-site copies, for `mt offsite` and `mt doctor`. It reads the server's record, and never asks the storage.
+import { orNull } from '../../../codec/or-null.ts';
+import { facts } from '../../render/table.ts';
+import { formatSize, formatTime, plural } from '../../render/units.ts';
+import { DAY_MS } from '../backup-names.ts';
+import { readDocument } from '../files.ts';
+import type { GroupCoverage, OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
+import { sentenceOf } from '../status.ts';
+import { isLocked } from './lock.ts';
+import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
+
+/** One daily copy may fail. */
+const COMPLETE_AGE_MS_MAX = 2 * DAY_MS;
+export const OVERDUE = 'There is no complete copy of the last 48 hours.';
+
+export interface OffsiteStatus
+  extends Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at' | 'checked_at' | 'groups'> {
+  readonly state: 'off' | 'running' | 'complete' | 'incomplete' | 'failed';
+  readonly repository: string | null;
+  readonly damaged: boolean;
+  readonly problem: string | null;
+}
+
+export function offsiteStatus(): OffsiteStatus {
+  const settings = readDocument('offsite');
+  const isHeld = (): boolean => settings !== null && orNull(() => isLocked(offsiteDir())) === true;
+  // A run may begin or end while the record is read.
+  const wasHeld = isHeld();
+  return statusOf(settings, readRecord(settings), wasHeld || isHeld());
+}
+
+/** @param isHeld whether another process has the lock. */
+export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord, isHeld: boolean): OffsiteStatus {
+  const { last_at, last_complete_at, oldest_at, checked_at, groups, is_running, damage, error } = record;
+  const wasKilled = is_running && !isHeld && record.attempts > 0;
+  const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && sentenceOf(error);
+  const gaps = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
+  const problem = [damage, ...(failure ? [failure] : [...gaps, ...record.problems])].filter(Boolean).join(' ') || null;
+  const stateOf = (): OffsiteStatus['state'] => {
+    if (!settings?.started_at) return 'off';
+    // After `start`, the supervisor begins within seconds.
+    if ((is_running && isHeld) || record.started_at !== settings.started_at) return 'running';
+    if (failure || damage || last_at === null) return 'failed';
+    return last_at === last_complete_at ? 'complete' : 'incomplete';
+  };
+  const repository = settings?.variables.RESTIC_REPOSITORY ?? null;
+  return {
+    state: stateOf(),
+    repository,
+    last_at,
+    last_complete_at,
+    oldest_at,
+    checked_at,
+    damaged: damage !== null,
+    problem,
+    groups,
+  };
+}
+
+export function isOverdue({ last_complete_at }: OffsiteStatus): boolean {
+  return last_complete_at === null || Math.abs(Date.now() - last_complete_at) > COMPLETE_AGE_MS_MAX;
+}
+
+export function statusText(status: OffsiteStatus): string {
+  const { state, repository, groups } = status;
+  if (repository === null) return `This server makes no off-site copies. To begin: ${HOW_TO_START}`;
+  const time = (atMs: number | null): string => (atMs === null ? 'none yet' : formatTime(atMs));
+  const problem = [isOverdue(status) && OVERDUE, status.problem].filter(Boolean).join(' ');
+  return facts([
+    ['state', state],
+    ['repository', repository],
+    ['last copy', time(status.last_at)],
+    ['last complete', time(status.last_complete_at)],
+    ['oldest copy', time(status.oldest_at)],
+    ['last check', time(status.checked_at)],
+    ...groups.map((group) => ['group', groupText(group)] as const),
+    ...(problem ? [['problem', problem] as const] : []),
+  ]);
+}
+
+function groupText({ group_id, files, size, missing, reason }: GroupCoverage): string {
+  if (reason === 'no_folder')
+    return `${group_id}: not copied, since it has no folder here. Run: mt keep ${group_id} <directory>`;
+  return `${group_id}: ${plural(files, 'file')}, ${formatSize(size)}${missing > 0 ? `; ${missing} missing` : ''}`;
+}
+
+function gapsOf({ group_id, missing, lost, reason }: GroupCoverage): string[] {
+  const why =
+    reason === 'changing'
+      ? 'kept changing or could not be read'
+      : `the server has not received, or ignores (see: mt sync ${group_id})`;
+  return [
+    missing > 0 && `${group_id} lacks ${plural(missing, 'file')} that ${why}.`,
+    lost > 0 &&
+      `${plural(lost, 'file')} of ${group_id} can be found on no computer. Try an earlier copy (see: mt offsite list).`,
+  ].filter((gap) => gap !== false);
+}

@@ -1,0 +1,104 @@
+// The recovery file and the file of `--env`: restic's environment variables, one a line. No message quotes a line, which may be a secret.
+import { readFileSync, statSync } from 'node:fs';
+import { MtError } from '../../../codec/errors.ts';
+import { errnoOf } from '../../../codec/system/base/errno.ts';
+import { decodeText, LINE_BREAK } from '../../../codec/text/typed-text.ts';
+import { readAddress, requireCredentials } from './address.ts';
+
+export type Variables = Readonly<Record<string, string>>;
+
+const FILE_SIZE_MAX = 65_536;
+const OWN = ['RESTIC_REPOSITORY', 'RESTIC_PASSWORD'];
+const ALLOWED =
+  /^((AWS|B2|AZURE|GOOGLE|OS|ST|RCLONE)_\w+|RESTIC_(REPOSITORY|PASSWORD|REST_USERNAME|REST_PASSWORD|CACERT|TLS_CLIENT_CERT|COMPRESSION|PACK_SIZE)|(HTTPS?|NO)_PROXY|SSL_CERT_FILE)$/;
+/** As sh, cmd.exe, PowerShell and INI files write it. */
+const ASSIGNMENT = /^(?:export\s+|set\s+|\$env:)?([a-z_]\w*)\s*=\s*(.*)$/i;
+/** An empty line, a comment, the `export` of a wrapped line, or a section such as `[default]` of an AWS credentials file. */
+const SKIPPED = /^($|#|;|export$|\[[\w -]+\]$)/;
+/** What a mail program puts before each line of a reply. */
+const MAIL_QUOTE = /^[>\s]+/;
+/** Word processors replace straight quotes with typographic ones. */
+const QUOTED = /^(?:'((?:[^']|'\\'')*)'|"((?:[^"\\]|\\.)*)"|[‘’‚“”„](.*?)[‘’“”]);?(?:\s+#.*)?$/;
+
+/** @throws MtError INVALID_ARGUMENT */
+export function readRecoveryFile(path: string): Variables {
+  const variables = readVariables(path);
+  const lacking = OWN.find((name) => !variables[name]);
+  if (lacking) {
+    const advice = 'Name the file that mt offsite start wrote, with all its lines.';
+    throw new MtError('INVALID_ARGUMENT', `${path} is not a recovery file: it has no ${lacking}`, advice);
+  }
+  return requireCredentials({ ...variables, RESTIC_REPOSITORY: readAddress(variables.RESTIC_REPOSITORY!) });
+}
+
+/** @throws MtError INVALID_ARGUMENT */
+export function readEnvFile(path: string): Variables {
+  const variables = readVariables(path);
+  const own = OWN.find((name) => name in variables);
+  if (!own) return variables;
+  const advice = 'Remove that line. To use a repository that exists, give this file as --recovery instead.';
+  throw new MtError('INVALID_ARGUMENT', `${path} sets ${own}, which mt offsite start sets itself`, advice);
+}
+
+/** The comments are short, so that a mail program does not wrap them. */
+export function recoveryText(variables: Variables): string {
+  return [
+    '# mini-torrent recovery file, format 1.',
+    '# Keep it secret, and on no computer of the team.',
+    '# To restore: mt offsite restore THIS_FILE DIRECTORY',
+    '# Without mini-torrent: . ./THIS_FILE && restic snapshots',
+    ...Object.entries(variables).map(([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'`),
+    '',
+  ].join('\n');
+}
+
+function readVariables(path: string): Variables {
+  const variables: Record<string, string> = {};
+  for (const [index, raw] of readText(path).split(LINE_BREAK).entries()) {
+    const refuse = (what: string, advice: string): never => {
+      throw new MtError('INVALID_ARGUMENT', `Line ${index + 1} of ${path} ${what}`, advice);
+    };
+    const line = raw
+      .replaceAll(/\p{Cf}/gu, '')
+      .replace(MAIL_QUOTE, '')
+      .trim();
+    if (SKIPPED.test(line)) continue;
+    const [, typedName, typedValue] =
+      (line.includes('\0') ? null : ASSIGNMENT.exec(line)) ??
+      refuse(
+        'is not of the form NAME=value',
+        'Save the file as plain text, with one variable on each line. Remove any other text.',
+      );
+    const name = typedName!.toUpperCase();
+    if (!ALLOWED.test(name))
+      refuse(
+        `sets ${/^[A-Z][A-Z_]{0,30}$/.test(typedName!) ? name : 'a variable'}, which mt offsite does not pass to restic`,
+        'Remove the line, or correct its name. S3 takes AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_DEFAULT_REGION.',
+      );
+    if (/^"?(\$[({A-Za-z]|`)/.test(typedValue!))
+      refuse('needs a shell to compute its value', "Write the value itself, in 'single quotes'.");
+    const value = unquoted(typedValue!) ?? refuse('has unmatched quotes', `Write it on one line: ${name}='value'`);
+    if ((variables[name] ?? value) !== value) refuse(`sets ${name} a second time`, 'Keep only the right line.');
+    if (value !== '') variables[name] = value;
+  }
+  return variables;
+}
+
+function unquoted(typed: string): string | null {
+  if (!/^['"‘’‚“”„]/.test(typed)) return typed.replace(/\s+#.*$/, '');
+  const [, single, double, typographic] = QUOTED.exec(typed) ?? [];
+  return single?.replaceAll("'\\''", "'") ?? double?.replaceAll(/\\(["\\$`])/g, '$1') ?? typographic ?? null;
+}
+
+/** A pipe is accepted, so that a password manager can supply the file. */
+function readText(path: string): string {
+  let why: string;
+  try {
+    const stat = statSync(path);
+    if (stat.isFIFO() || (stat.isFile() && stat.size <= FILE_SIZE_MAX)) return decodeText(readFileSync(path));
+    why = stat.isFile() ? 'is too large for a file of variables' : 'is not a file';
+  } catch (error) {
+    why = errnoOf(error) === 'ENOENT' ? 'does not exist' : `cannot be read (${errnoOf(error)})`;
+  }
+  throw new MtError('INVALID_ARGUMENT', `${path} ${why}`, 'Name a text file with lines of the form NAME=value.');
+}

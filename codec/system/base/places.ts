@@ -1,0 +1,132 @@
+// The default paths of the three programs: where they store their files and find each other. All of them use the same
+// rules. It changes nothing on the disk.
+import { readFileSync, statSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { isAbsolute, join, resolve } from 'node:path';
+import { MtError } from '../../errors.ts';
+import { SYSTEM } from './kind.ts';
+import { HAS_MODES, ownUid } from './users.ts';
+
+/** `sun_path` with its closing NUL is 108 bytes on Linux and 104 on macOS. On Windows a file there only names a pipe. */
+const SOCKET_PATH_BYTES_MAX = { linux: 107, macos: 103, windows: 32_000 };
+
+/** mini-torrent's folder in the XDG state directory; on Windows in %LOCALAPPDATA%. */
+export function stateDir(env: NodeJS.ProcessEnv): string {
+  return join(xdgFolder(env, 'XDG_STATE_HOME', '.local/state'), 'mini-torrent');
+}
+
+/** mini-torrent's folder in the XDG configuration directory; on Windows in %LOCALAPPDATA%. */
+export function configDir(env: NodeJS.ProcessEnv): string {
+  return join(xdgFolder(env, 'XDG_CONFIG_HOME', '.config'), 'mini-torrent');
+}
+
+/** The XDG data directory, which has the user's own menu entries. */
+export function dataHome(env: NodeJS.ProcessEnv): string {
+  return xdgFolder(env, 'XDG_DATA_HOME', '.local/share');
+}
+
+/** Where `mt desktop install` puts the program. */
+export function programDir(env: NodeJS.ProcessEnv): string {
+  const base = SYSTEM === 'windows' ? join(localAppData(env), 'Programs') : join(homeDir(env), '.local', 'lib');
+  return join(base, 'mini-torrent');
+}
+
+/** The user's download directory, with its localised name from xdg-user-dirs. */
+export function downloadsDir(env: NodeJS.ProcessEnv): string {
+  const home = homeDir(env);
+  try {
+    const names = readFileSync(join(xdgFolder(env, 'XDG_CONFIG_HOME', '.config'), 'user-dirs.dirs'), 'utf8');
+    const named = /^XDG_DOWNLOAD_DIR="(.+)"$/m.exec(names)?.[1];
+    if (named) return resolve(named.replace('$HOME', home));
+  } catch {
+    // No xdg-user-dirs: use the default name.
+  }
+  return join(home, 'Downloads');
+}
+
+export function homeDir(env: NodeJS.ProcessEnv): string {
+  return (SYSTEM !== 'windows' && env.HOME) || homedir();
+}
+
+/** A relative path in such a variable is ignored, as the XDG Base Directory Specification says. */
+function xdgFolder(env: NodeJS.ProcessEnv, variable: string, otherwise: string): string {
+  const base = env[variable];
+  if (base && isAbsolute(base)) return base;
+  if (SYSTEM === 'windows') return localAppData(env);
+  return join(homeDir(env), otherwise);
+}
+
+function localAppData(env: NodeJS.ProcessEnv): string {
+  return env.LOCALAPPDATA || join(homedir(), 'AppData', 'Local');
+}
+
+/** A peer daemon's data directory. */
+export function defaultPeerDir(env: NodeJS.ProcessEnv): string {
+  return join(stateDir(env), 'peer');
+}
+
+/** Where daemons record how they were started. */
+export function startRecordsDir(env: NodeJS.ProcessEnv): string {
+  return join(stateDir(env), 'started');
+}
+
+/** The data directory of a tracker that was started without arguments. Its tracker file is stored beside it. */
+export function ownTrackerDir(env: NodeJS.ProcessEnv): string {
+  return join(stateDir(env), 'own-tracker');
+}
+
+/** The options and logs of `mt server`. */
+export function ownServerDir(env: NodeJS.ProcessEnv): string {
+  return join(stateDir(env), 'server');
+}
+
+export function ownTrackerInfo(dataDir: string): string {
+  return `${dataDir}.txt`;
+}
+
+/** The default tracker info file of this user's daemons. A tracker that is started here without arguments writes it. */
+export function knownTrackers(env: NodeJS.ProcessEnv): string {
+  return join(stateDir(env), 'trackers.txt');
+}
+
+/** A peer daemon's control socket: MT_SOCKET, else in $XDG_RUNTIME_DIR/mini-torrent/, else in the default data directory. */
+export function defaultSocket(env: NodeJS.ProcessEnv): string {
+  return env.MT_SOCKET || (runtimeSocket(env) ?? lastingSocket(env));
+}
+
+/** The user's runtime directory, which the system removes at their last logout; null: there is none. */
+export function runtimeDir({ XDG_RUNTIME_DIR: folder }: NodeJS.ProcessEnv): string | null {
+  return folder && isAbsolute(folder) && !isForeign(folder) ? resolve(folder) : null;
+}
+
+/** The default socket where there is a runtime directory. */
+export function runtimeSocket(env: NodeJS.ProcessEnv): string | null {
+  const folder = runtimeDir(env);
+  return folder && join(folder, 'mini-torrent', 'peerd.sock');
+}
+
+/** The default socket where there is none. A daemon at `runtimeSocket` with the default data directory listens here as well. */
+export function lastingSocket(env: NodeJS.ProcessEnv): string {
+  return join(defaultPeerDir(env), 'peerd.sock');
+}
+
+/** Whether it is another user's directory, as after `su`. The specification forbids using that. */
+function isForeign(folder: string): boolean {
+  try {
+    return HAS_MODES && statSync(folder).uid !== ownUid();
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
+  }
+}
+
+/** @returns the path itself. @throws MtError USAGE when it is too long for a socket. */
+export function requireSocketPath(path: string): string {
+  const sizeBytes = Buffer.byteLength(path);
+  const maxBytes = SOCKET_PATH_BYTES_MAX[SYSTEM];
+  if (sizeBytes <= maxBytes) return path;
+  throw new MtError(
+    'USAGE',
+    `The path of the socket is too long: it has ${sizeBytes} bytes, and ${maxBytes} is the most`,
+    'Choose a shorter path with --socket PATH, both for mt-peerd and for mt.',
+  );
+}

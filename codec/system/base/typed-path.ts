@@ -1,0 +1,55 @@
+// Resolves a path that a person typed where no shell expanded it: in a configuration file, an environment variable, `--flag=~/x`, a
+// field of the page, or any argument under cmd.exe. All programs use it for every such path.
+import { existsSync } from 'node:fs';
+import { basename, isAbsolute, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { orNull } from '../../or-null.ts';
+import { withoutMark } from '../../text/typed-text.ts';
+import { warnOnStderr } from '../../text/warning.ts';
+import { SYSTEM } from './kind.ts';
+import { homeDir } from './places.ts';
+
+/** The first name of a path, if it may stand for the home directory. */
+const HOME = /^(?:~([\w.-]*)|\$HOME|\$\{HOME\}|%USERPROFILE%|\$env:USERPROFILE)(?=$|[/\\])/;
+
+/** Paths that were warned of: a program may resolve the same one many times. */
+const warned = new Set<string>();
+
+/**
+ * The absolute path. What exists under the literal name is taken literally: releases up to 0.2.0 kept their data in a directory named
+ * `~` when they were told `~/mt`, and it must stay in use.
+ * @param folder where a relative path begins; default: the working directory.
+ */
+export function resolveTypedPath(typed: string, env: NodeJS.ProcessEnv, folder = ''): string {
+  const expanded = expandPath(typed, env);
+  if (expanded === typed) return resolve(folder, typed);
+  const [literal, meant] = [resolve(folder, typed), resolve(folder, expanded)];
+  if (!existsSync(literal)) return meant;
+  if (!warned.has(literal)) warnOnStderr(`Using ${literal} because it exists. To use ${meant}, move it there.`);
+  warned.add(literal);
+  return literal;
+}
+
+/** Expands the home directory and a file: URL, and drops what copying adds: quotation marks around a full path, a line end. */
+export function expandPath(typed: string, env: NodeJS.ProcessEnv): string {
+  const text = withoutMark(typed).replace(/\r\n?$/, '');
+  const inner = /^\s*(["'])(.+)\1\s*$/.exec(text)?.[2];
+  const path = inner !== undefined && (isAbsolute(inner) || HOME.test(inner)) ? inner : text;
+  if (path.startsWith('file:///')) return pathOfUrl(path);
+  return expandHome(path, env);
+}
+
+/** `~`, `~/…`, and the other spellings of this user's home directory. */
+export function expandHome(path: string, env: NodeJS.ProcessEnv): string {
+  const [first, user] = HOME.exec(path) ?? [];
+  if (first === undefined) return path;
+  const home = homeDir(env);
+  const rest = path.slice(first.length);
+  // `~ann` alone may be a backup file of an editor.
+  if (user && (user !== (env.USER ?? basename(home)) || rest === '')) return path;
+  return home + (SYSTEM !== 'windows' && rest.startsWith('\\') ? rest.replaceAll('\\', '/') : rest);
+}
+
+function pathOfUrl(url: string): string {
+  return orNull(() => fileURLToPath(url)) ?? url;
+}

@@ -1,0 +1,40 @@
+// Hands a file to the system's own programs. The caller decides whether the file is safe to open.
+
+import { spawn } from 'node:child_process';
+import { dirname, join, sep } from 'node:path';
+import { MtError } from '../../errors.ts';
+import { SYSTEM } from '../base/kind.ts';
+import { systemProgram } from '../base/tools.ts';
+
+/** @param path absolute. @throws MtError PATH_NOT_FOUND if the system has no program for it. */
+export function openFile(path: string): Promise<void> {
+  if (SYSTEM === 'windows') return launch('rundll32', ['url.dll,FileProtocolHandler', path]);
+  return launch(SYSTEM === 'macos' ? 'open' : 'xdg-open', [path]);
+}
+
+/** Shows it in the file manager without opening it: on macOS a directory may be an application. */
+export function revealFile(path: string): Promise<void> {
+  if (SYSTEM === 'windows') return launch('explorer', ['/select,', path]);
+  return SYSTEM === 'macos' ? launch('open', ['-R', path]) : launch('xdg-open', [dirname(path)]);
+}
+
+/** Shows what a directory contains, in the file manager. */
+export function openDirectory(path: string): Promise<void> {
+  // With a final backslash, Windows cannot mistake it for a program of the same name.
+  if (SYSTEM === 'windows') return openFile(join(path, sep));
+  return SYSTEM === 'macos' ? revealFile(path) : openFile(path);
+}
+
+function launch(command: string, words: readonly string[]): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const child = spawn(systemProgram(command), words, { stdio: 'ignore', detached: true });
+    child.once('spawn', resolve).once('error', (cause) => {
+      reject(
+        new MtError('PATH_NOT_FOUND', `This computer has no ${command}`, 'Open the file from your file manager.', {
+          cause,
+        }),
+      );
+    });
+    child.unref();
+  });
+}

@@ -1,0 +1,84 @@
+// Makes files and names survive a power loss. Node's fsync is a full one on macOS already, and Windows has none for directories.
+
+import { execFile } from 'node:child_process';
+import { constants, fsyncSync, renameSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { promisify } from 'node:util';
+import { openDescriptor } from '../base/descriptor.ts';
+import { errnoOf } from '../base/errno.ts';
+import { SYSTEM } from '../base/kind.ts';
+import { systemProgram } from '../base/tools.ts';
+
+/** Windows flushes only files that are open for writing. */
+export const FOR_SYNC = SYSTEM === 'windows' ? constants.O_RDWR : constants.O_RDONLY;
+/** Whether a directory can be flushed. NTFS keeps a journal of its names. */
+export const HAS_DIRECTORY_SYNC = SYSTEM !== 'windows';
+/** For SQLite: on macOS, a plain fsync leaves data in the drive's cache. */
+export const FULL_SYNC = SYSTEM === 'macos' ? 'fullfsync = ON' : 'fullfsync = OFF';
+
+const FLUSH_CALLS = ['fsync', 'fdatasync', 'syncfs'];
+/** The file system has no flush, or the file was closed. */
+const NOT_ATTEMPTED = ['EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF', 'EPERM', 'EACCES', 'EISDIR'];
+/** What `sync` prints for the errors of syncfs(2), with glibc or musl. */
+const SYNCFS_ERRORS = {
+  EIO: /(Input\/output|I\/O) error$/m,
+  ENOSPC: /No space left on device$/m,
+  EDQUOT: /quota exceeded$/im,
+};
+
+/**
+ * Whether a flush has failed to write data. Linux reports that once and marks the pages as clean. So the next flush succeeds, and a read
+ * may still return the bytes from the cache. Only writing them again makes them durable.
+ */
+export function isFailedFlush(error: unknown): boolean {
+  return (
+    FLUSH_CALLS.includes((error as NodeJS.ErrnoException | null)?.syscall ?? '') &&
+    !NOT_ATTEMPTED.includes(errnoOf(error))
+  );
+}
+
+export function syncFileSync(path: string): void {
+  using file = openDescriptor(path, FOR_SYNC);
+  fsyncSync(file.fd);
+}
+
+/** New and changed names in the directory `path` survive when this returns. */
+export function syncDirectorySync(path: string): void {
+  if (HAS_DIRECTORY_SYNC) syncFileSync(path);
+}
+
+/**
+ * Replaces a small file atomically, so that a reader sees the old text or the new one.
+ * @param options with `isDurable`, the new text also survives a power loss when this returns.
+ */
+export function replaceFileSync(path: string, text: string, { mode = 0o600, isDurable = false } = {}): void {
+  const temporary = `${path}.new`;
+  writeFileSync(temporary, text, { mode, flush: isDurable });
+  renameSync(temporary, path);
+  if (isDurable) syncDirectorySync(dirname(path));
+}
+
+/** As `syncDirectorySync`, without blocking this thread. */
+export async function syncDirectory(path: string): Promise<void> {
+  if (!HAS_DIRECTORY_SYNC) return;
+  await using directory = await open(path, constants.O_RDONLY);
+  await directory.sync();
+}
+
+/**
+ * Flushes the whole file system of `path` with syncfs(2). Node lacks that call, so it runs coreutils.
+ * @returns false if this system cannot, and each file needs its own fsync. @throws NodeJS.ErrnoException if data could not be written.
+ */
+export async function syncWholeDisk(path: string): Promise<boolean> {
+  if (SYSTEM !== 'linux') return false;
+  const env = { ...process.env, LC_ALL: 'C' };
+  return await promisify(execFile)(systemProgram('sync'), ['-f', '--', path], { env }).then(
+    () => true,
+    ({ stderr = '' }: { stderr?: string }) => {
+      const [code] = Object.entries(SYNCFS_ERRORS).find(([, text]) => text.test(stderr)) ?? [];
+      if (code) throw Object.assign(new Error(stderr.trim()), { code, syscall: 'syncfs' });
+      return false;
+    },
+  );
+}

@@ -1,0 +1,14 @@
+// Converts the system errors of file operations to errors for users.
+
+import { MtError } from '../../errors.ts';
+import { errnoOf, isOutOfSpace } from '../base/errno.ts';
+
+/** @param what failed, as the start of a sentence. */
+export function fileError(cause: unknown, what: string): unknown {
+  if (cause instanceof MtError) return cause;
+  const code = errnoOf(cause) || 'unknown error';
+  if (code === 'ENOENT') return new MtError('PATH_NOT_FOUND', `${what}: there is no such file or directory`);
+  if (isOutOfSpace(cause))
+    return new MtError('DISK_FULL', `${what} (${code})`, 'Free some space on its disk.', { cause });
+  return new MtError('PERMISSION', `${what} (${code})`, undefined, { cause });
+}

@@ -1,0 +1,99 @@
+// The platform differences of synced folders: mount points, open files, file watching, and hiding a directory.
+
+import { execFile } from 'node:child_process';
+import { constants, lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { orNull } from '../../or-null.ts';
+import { SYSTEM } from '../base/kind.ts';
+import { systemProgram } from '../base/tools.ts';
+import { CAN_HOLD } from './open-files.ts';
+
+/** Windows and macOS watch a whole tree with one handle. A handle for each directory would block renames on Windows. */
+export const HAS_RECURSIVE_WATCH = SYSTEM !== 'linux';
+
+/** O_ACCMODE of open(2); 0 is O_RDONLY. */
+const ACCESS_MODE = 3;
+/** PROC_PID_INIT_INO. In any other namespace, /proc lacks the processes outside the container. */
+const HOST_PID_NAMESPACE = 'pid:[4026531836]';
+
+/** What to do when the kernel refuses another watch. */
+export const WATCH_LIMIT_ADVICE = 'Raise the limit with: sysctl fs.inotify.max_user_watches=1048576';
+
+/** The absolute paths of all mount points, bind mounts included. Empty where only device numbers reveal them. */
+export function mountPoints(): Set<string> {
+  if (!CAN_HOLD) return new Set();
+  // proc(5): the fifth field, with space, tab, newline and backslash as octal escapes.
+  const unescaped = (field: string): string =>
+    field.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
+  const lines = readFileSync('/proc/self/mountinfo', 'utf8').split('\n');
+  return new Set(lines.map((line) => unescaped(line.split(' ')[4] ?? '')));
+}
+
+/** How processes have a file open. */
+export interface OpenFile {
+  readonly isWriting: boolean;
+  /** One of them holds a write lock on it, or on a part of it. */
+  readonly isLocked: boolean;
+}
+
+export interface OpenFiles {
+  find(file: { readonly dev: bigint; readonly ino: bigint }): OpenFile | null;
+  /** False: the handles of some processes are hidden. */
+  readonly isComplete: boolean;
+}
+
+/**
+ * The files that the other processes of this user have open now, by device and inode, so under any name and mount.
+ * null if this system cannot tell.
+ */
+export function openFiles(): OpenFiles | null {
+  if (!CAN_HOLD) return null;
+  const byInode = new Map<string, (OpenFile & { link: string })[]>();
+  for (const pid of otherProcesses()) {
+    for (const fd of orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []) {
+      const link = `/proc/${pid}/fd/${fd}`;
+      // proc_pid_fdinfo(5). Unlike stat, it asks no file system, which might hang or be served by this very process. `ino` needs Linux 5.14.
+      const info = orNull(() => readFileSync(`/proc/${pid}/fdinfo/${fd}`, 'latin1')) ?? '';
+      const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(link, { bigint: true }).ino));
+      const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '2', 8);
+      const handle = { link, isWriting: (flags & ACCESS_MODE) !== 0, isLocked: /^lock:.* WRITE /m.test(info) };
+      if (inode !== null) byInode.set(inode, [...(byInode.get(inode) ?? []), handle]);
+    }
+  }
+  const find: OpenFiles['find'] = ({ dev, ino }) => {
+    const isOnDevice = ({ link }: { link: string }): boolean =>
+      orNull(() => statSync(link, { bigint: true }).dev) === dev;
+    const handles = (byInode.get(String(ino)) ?? []).filter(isOnDevice);
+    if (handles.length === 0) return null;
+    return {
+      isWriting: handles.some(({ isWriting }) => isWriting),
+      isLocked: handles.some(({ isLocked }) => isLocked),
+    };
+  };
+  return {
+    find,
+    isComplete: process.geteuid!() === 0 && orNull(() => readlinkSync('/proc/self/ns/pid')) === HOST_PID_NAMESPACE,
+  };
+}
+
+/**
+ * Whether another process of this user has a file of this name open for writing. The directory is not compared, because a sandbox may mount
+ * it elsewhere. It takes one system call for each handle, where `openFiles` takes five. True if this system cannot tell.
+ */
+export function mayHaveWriter(name: string): boolean {
+  if (!CAN_HOLD) return true;
+  // proc_pid_fd(5): the link's own mode shows how the file was opened.
+  const isWriter = (link: string): boolean =>
+    readlinkSync(link).endsWith(`/${name}`) && (lstatSync(link).mode & constants.S_IWUSR) !== 0;
+  return otherProcesses().some((pid) =>
+    orNull(() => readdirSync(`/proc/${pid}/fd`))?.some((fd) => orNull(() => isWriter(`/proc/${pid}/fd/${fd}`))),
+  );
+}
+
+function otherProcesses(): string[] {
+  return readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid));
+}
+
+/** A leading dot hides nothing on Windows. A failure leaves the directory visible, which does no harm. */
+export function hideDirectory(path: string): void {
+  if (SYSTEM === 'windows') execFile(systemProgram('attrib'), ['+h', path], { windowsHide: true }, () => {});
+}

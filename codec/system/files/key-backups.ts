@@ -1,0 +1,54 @@
+// Keeps backups that contain the cluster key away from groups: whoever has that key can pose as the trackers. Such a backup is marked in its
+// SQLite header, so that a folder knows it under any name.
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { MtError } from '../../errors.ts';
+import { orNull } from '../../or-null.ts';
+import { stateDir } from '../base/places.ts';
+
+/** The `application_id` of such a backup: "MTKY". */
+export const KEY_BACKUP_ID = 0x4d544b59;
+/** https://sqlite.org/fileformat.html, 1.3: the header begins with this text, and has the application id at this offset. */
+const SQLITE_MAGIC = 'SQLite format 3\0';
+const ID_OFFSET = 68;
+export const KEY_BACKUP_HEAD_SIZE = ID_OFFSET + 4;
+/** At the top of every synced or kept folder. A watched one has none. */
+const FOLDER_MARK = '.mt-kept';
+
+/** @param head a file's first KEY_BACKUP_HEAD_SIZE bytes, or more. */
+export function isKeyBackup(head: Uint8Array): boolean {
+  if (head.length < KEY_BACKUP_HEAD_SIZE) return false;
+  const bytes = Buffer.from(head.buffer, head.byteOffset, KEY_BACKUP_HEAD_SIZE);
+  return bytes.readUInt32BE(ID_OFFSET) === KEY_BACKUP_ID && bytes.toString('latin1').startsWith(SQLITE_MAGIC);
+}
+
+/** What such a backup is made of, for a folder that contains the state directory. The paths have no symlinks, and need not exist. */
+export function serverSecrets(env: NodeJS.ProcessEnv): string[] {
+  const state = orNull(() => realpathSync.native(stateDir(env))) ?? stateDir(env);
+  return ['cluster.key', 'own-tracker', 'gateway', 'server'].map((name) => join(state, name));
+}
+
+/**
+ * @param directory absolute. It need not exist.
+ * @param roots the folders that the daemon has named, without symlinks.
+ * @param what is as secret as such a backup, as the start of a sentence.
+ * @throws MtError INVALID_ARGUMENT
+ */
+export function requireOutsideFolders(
+  directory: string,
+  roots: readonly string[] = [],
+  what = 'A backup with the cluster key',
+): void {
+  let existing = directory;
+  while (!existsSync(existing) && existing !== dirname(existing)) existing = dirname(existing);
+  for (let path = realpathSync.native(existing); ; path = dirname(path)) {
+    if (roots.includes(path) || existsSync(join(path, FOLDER_MARK))) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `${what} must not be written into ${path}, which is a synced or watched folder`,
+        `Choose a directory outside it, best on another disk.${roots.includes(path) ? '' : ` If it is no longer synced, delete its ${FOLDER_MARK}.`}`,
+      );
+    }
+    if (path === dirname(path)) return;
+  }
+}

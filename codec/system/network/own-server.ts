@@ -1,0 +1,25 @@
+// What a daemon needs to know about a server that its user runs on the same computer. It reads the server's files, because a daemon may
+// have been started before the server.
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { orNull } from '../../or-null.ts';
+import { ownServerDir, ownTrackerDir } from '../base/places.ts';
+
+const ROOM_SHARE = 1 / 10;
+const ROOM_BYTES_MAX = 5 * 2 ** 30;
+
+/** Whether `mt server`, or `mt trackerd` without arguments, has run here. */
+export function hasOwnTracker(env: NodeJS.ProcessEnv): boolean {
+  return existsSync(ownTrackerDir(env));
+}
+
+/** The bytes that a folder at this path leaves free for the tracker and for uploads; 0 unless `mt server` stores those on its disk. */
+export function serverRoomAt(path: string, capacityBytes: number, env: NodeJS.ProcessEnv): number {
+  const lastStart = join(ownServerDir(env), 'last-start.json');
+  if (!existsSync(lastStart)) return 0;
+  const gatewayDir = orNull(() => (JSON.parse(readFileSync(lastStart, 'utf8')) as { gateway_dir: string }).gateway_dir);
+  const isShared = [ownTrackerDir(env), gatewayDir].some(
+    (dir) => dir && orNull(() => statSync(dir).dev === statSync(path).dev),
+  );
+  return isShared ? Math.floor(Math.min(ROOM_BYTES_MAX, capacityBytes * ROOM_SHARE)) : 0;
+}

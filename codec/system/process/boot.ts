@@ -1,0 +1,43 @@
+// Identifies the current boot, so that a program can tell whether its unsynced writes may have been lost.
+
+import { execFileSync } from 'node:child_process';
+import { hash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { uptime } from 'node:os';
+import { SYSTEM } from '../base/kind.ts';
+import { systemProgram } from '../base/tools.ts';
+
+/** No computer boots twice within this time. */
+const BOOT_MS_MIN = 10_000;
+
+let known: Buffer | undefined;
+
+/** 16 bytes, the same until the next boot. */
+export function bootId(): Buffer {
+  known ??= readBootId();
+  return known;
+}
+
+function readBootId(): Buffer {
+  try {
+    const id = Buffer.from(
+      ask()
+        .toLowerCase()
+        .replaceAll(/[^0-9a-f]/g, ''),
+      'hex',
+    );
+    if (id.length === 16) return id;
+  } catch {
+    // Not available on this system.
+  }
+  // Fall back to the boot time. Setting the clock then only causes pieces to be hashed again.
+  const bootedAt = Math.round((Date.now() - uptime() * 1_000) / BOOT_MS_MIN);
+  return Buffer.from(hash('sha256', String(bootedAt), 'buffer').subarray(0, 16));
+}
+
+/** The system's boot id; '' on Windows, which has none. */
+function ask(): string {
+  if (SYSTEM === 'linux') return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8');
+  if (SYSTEM === 'windows') return '';
+  return execFileSync(systemProgram('sysctl'), ['-n', 'kern.bootsessionuuid'], { encoding: 'utf8', stdio: 'pipe' });
+}

@@ -1,0 +1,63 @@
+// Process information and scheduling priority. Where a system does not provide them, the answers are safe defaults.
+import { readFileSync, readlinkSync } from 'node:fs';
+import { getPriority, setPriority } from 'node:os';
+import { basename } from 'node:path';
+import { orNull } from '../../or-null.ts';
+import { SYSTEM } from '../base/kind.ts';
+
+/** A third of the normal CPU share under contention, and whole cores otherwise. */
+const NICENESS = 5;
+const NICENESS_MAX = 19;
+
+/** Whether this process runs and has `word` in its command line. Elsewhere than on Linux, whether it runs. */
+export function isRunning(pid: number, word: string): boolean {
+  try {
+    if (SYSTEM === 'linux') return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(word);
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+/** The systemd user service that a process runs in, without `.service`; null if there is none. */
+export function userUnitOf(pid: number): string | null {
+  const groups = orNull(() => readFileSync(`/proc/${pid}/cgroup`, 'utf8')) ?? '';
+  return /\/user@\d+\.service\/(?:.*\/)?([^/\n]+)\.service$/m.exec(groups)?.[1] ?? null;
+}
+
+/** The process's limit on open files: `Infinity` for none, null if unknown. */
+export function openFilesLimit(pid: number): number | null {
+  if (SYSTEM !== 'linux') return null;
+  const limits = orNull(() => readFileSync(`/proc/${pid}/limits`, 'utf8'));
+  if (limits === null) return null;
+  const soft = /^Max open files\s+(\S+)/m.exec(limits)?.[1] ?? 'unlimited';
+  return soft === 'unlimited' ? Number.POSITIVE_INFINITY : Number(soft);
+}
+
+/**
+ * True when stdin is no terminal, or this process is in the terminal's foreground. A background job that reads its terminal would be
+ * suspended.
+ */
+export function isForeground(): boolean {
+  if (!process.stdin.isTTY || SYSTEM !== 'linux') return true; // elsewhere we cannot know
+  try {
+    // proc(5), stat: after the name in parentheses come state, ppid, pgrp, session, tty_nr, tpgid.
+    const fields = readFileSync('/proc/self/stat', 'utf8')
+      .replace(/^.*\) /s, '')
+      .split(' ');
+    return fields[2] === fields[5];
+  } catch {
+    return true; // no /proc here
+  }
+}
+
+/** Lowers the calling worker thread's priority below the main thread's. On Linux, niceness is per thread. */
+export function yieldToMain(): void {
+  if (SYSTEM !== 'linux') return;
+  try {
+    const thread = Number(basename(readlinkSync('/proc/thread-self')));
+    setPriority(thread, Math.min(NICENESS_MAX, getPriority(thread) + NICENESS));
+  } catch {
+    // A container without /proc, or one that forbids it. The priority stays unchanged.
+  }
+}
