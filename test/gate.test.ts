@@ -167,8 +167,8 @@ test('a file that fails twice fails the run, and gets no third run', async () =>
 const NEVER_RERUN: Record<string, Record<string, string>> = {
   'three files of real programs': { 'e2e/a': FAILS_ONCE, 'e2e/b': FAILS_ONCE, 'e2e/c': FAILS_ONCE },
   'a unit test': { 'daemon/a': FAILS_ONCE },
-  'a simulator': { 'folder-sim/seeds': FAILS_ONCE },
-  'a soak': { 'soak/plant': FAILS_ONCE },
+  'a simulator': { 'sim/folder/seeds': FAILS_ONCE },
+  'a soak': { 'soak/cluster/plant': FAILS_ONCE },
   'an assertion of safety': { 'e2e/a': 'safety.is.not(run, 1);' },
   'a wait for safety': { 'e2e/a': `await forSafety((async () => { ${FAILS_ONCE} })());` },
   'an assertion of safety whose clean-up throws': { 'e2e/a': `try { safety.is(run, 2); } finally { ${FAILS_ONCE} }` },

@@ -14,7 +14,7 @@ export const PIECE_SIZE_SWARM_MAX = 1024 * 1024;
 /**
  * The target number of pieces. Each costs every peer a few messages, writes and jobs, whatever its size. But a swarm
  * exceeds its fluid bound by a few piece times, so pieces must not be too large. With a window of 3 (upload-window.ts),
- * 256 meets every bound of test/swarm-sim.
+ * 256 meets every bound of test/sim/swarm.
  */
 const PIECES_WANTED = 256;
 /** The limit for new manifests, which keeps them near 400 KB. Readers accept up to PIECE_COUNT_MAX. */

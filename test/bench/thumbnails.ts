@@ -1,11 +1,11 @@
 // The first screen of a directory of 12-megapixel photos on a phone, with an empty cache and no decoder running.
 import { writeFileSync } from 'node:fs';
+import { findBrowser, openBrowser } from '../cli/page/browser.ts';
 import { Folder } from '../harness/folders.ts';
 import type { Gateway } from '../harness/gateway.ts';
 import { decoderOf, startVips } from '../harness/pictures.ts';
 import { until } from '../harness/until.ts';
 import type { Daemon } from '../harness/world.ts';
-import { findBrowser, openBrowser } from '../web/browser.ts';
 import { peakMiB } from './transfer-scenarios.ts';
 
 const PHONE = { viewport: { width: 390, height: 780 }, ignoreHTTPSErrors: true };

@@ -2,10 +2,10 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
+import { findBrowser, openBrowser } from '../cli/page/browser.ts';
 import { type Gateway, uploadPath } from '../harness/gateway.ts';
 import { until } from '../harness/until.ts';
 import type { Daemon } from '../harness/world.ts';
-import { findBrowser, openBrowser } from '../web/browser.ts';
 import { median } from './side-by-side.ts';
 
 const AT_ONCE = 4;

@@ -2,9 +2,9 @@
 // linearizability checker. A command refused for want of a quorum is left out of it: if it happened all the same, the history shows it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError } from '../../codec/errors.ts';
-import { type GroupInput, type GroupOutput, groupsModel, type SimInput } from '../sim/groups-model.ts';
-import { checkLinearizable, type Operation } from '../sim/linearizability.ts';
-import { Prng } from '../sim/prng.ts';
+import { type GroupInput, type GroupOutput, groupsModel, type SimInput } from '../sim/cluster/groups-model.ts';
+import { checkLinearizable, type Operation } from '../sim/cluster/linearizability.ts';
+import { Prng } from '../sim/cluster/prng.ts';
 import type { Peer } from './world.ts';
 
 const THINK_MS = 25;

@@ -18,10 +18,10 @@ import {
 } from '../../codec/cluster/tracker-channel.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { decodeRows, encodeRows } from '../../codec/wire/byte-rows.ts';
-import { manifestOf, TestFolder } from '../state/folder.ts';
-import { releasedSnapshotOf } from '../state/released-form.ts';
-import { checkTree } from '../state/tree-invariants.ts';
-import { closeState, emptyState, restoreFrom, snapshotOf, World } from '../state/world.ts';
+import { manifestOf, TestFolder } from '../cluster/state/folder.ts';
+import { releasedSnapshotOf } from '../cluster/state/released-form.ts';
+import { checkTree } from '../cluster/state/tree-invariants.ts';
+import { closeState, emptyState, restoreFrom, snapshotOf, World } from '../cluster/state/world.ts';
 import type { Random } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';
 

@@ -5,13 +5,13 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
+import { findBrowser, openBrowser } from '../cli/page/browser.ts';
+import { visit } from '../cli/page/visit.ts';
 import { Gateway, linkTo } from '../harness/gateway.ts';
 import { startVips } from '../harness/pictures.ts';
 import { PROJECT } from '../harness/program.ts';
 import { until } from '../harness/until.ts';
 import { World } from '../harness/world.ts';
-import { findBrowser, openBrowser } from '../web/browser.ts';
-import { visit } from '../web/visit.ts';
 import { makeTeam, PHOTOS, REPORT } from './team.ts';
 
 const HEIGHT = 800;

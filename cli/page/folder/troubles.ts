@@ -1,5 +1,5 @@
 // Turns a folder's status into what the page says: each cause once, with its files and its remedy. It is pure.
-// The daemon reports troubles as text, so test/web/troubles.test.ts feeds this file the daemon's own messages.
+// The daemon reports troubles as text, so test/cli/page/folder/troubles.test.ts feeds this file the daemon's own messages.
 import type { FolderRow, Waiting } from '../../../codec/control/folder-api.ts';
 import { describeHold } from '../../../codec/control/hold-text.ts';
 import { TROUBLE_PATTERNS } from '../../../codec/control/trouble-patterns.ts';

@@ -5,9 +5,9 @@ import { findEntry, listDirectory } from '../../../cluster/state/queries/path-qu
 import { pagesIn } from '../../../codec/content/file-tree.ts';
 import { isBelow, pathOfFileName } from '../../../codec/group-path.ts';
 import { GroupTree } from '../../../daemon/reader/group-tree.ts';
+import { TestFolder } from '../../cluster/state/folder.ts';
+import { World } from '../../cluster/state/world.ts';
 import { fc } from '../../harness/fast-check.ts';
-import { TestFolder } from '../../state/folder.ts';
-import { World } from '../../state/world.ts';
 
 const test = suite('daemon/reader group tree');
 const { signal } = new AbortController();

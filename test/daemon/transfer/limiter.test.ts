@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Limiter } from '../../../daemon/transfer/limiter.ts';
 import { withClock } from '../../harness/mock-clock.ts';
-import { Prng } from '../../sim/prng.ts';
+import { Prng } from '../../sim/cluster/prng.ts';
 
 const KiB = 1024;
 const test = suite('limiter');

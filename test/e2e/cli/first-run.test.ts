@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { formatAddress } from '../../../codec/ids.ts';
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
+import { isAccessible } from '../../cli/page/visit.ts';
 import { Folder } from '../../harness/folders.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { inWorld } from '../../harness/world.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
-import { isAccessible } from '../../web/visit.ts';
 
 const test = suite('first run');
 const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findBrowser } from '../../cli/page/browser.ts';
+import { wavOf } from '../../cli/page/samples.ts';
+import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { type Content, Folder, Scene, settle } from '../../harness/folders.ts';
 import type { Program } from '../../harness/program.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { inWorld, type World } from '../../harness/world.ts';
-import { findBrowser } from '../../web/browser.ts';
-import { wavOf } from '../../web/samples.ts';
-import { isAccessible, visit } from '../../web/visit.ts';
 
 const test = suite('web folder');
 const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;

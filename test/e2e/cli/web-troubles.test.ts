@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findBrowser } from '../../cli/page/browser.ts';
+import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { Folder, Scene, settle } from '../../harness/folders.ts';
 import { Gateway } from '../../harness/gateway.ts';
 import { blackPng } from '../../harness/pictures.ts';
@@ -11,8 +13,6 @@ import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { inWorld } from '../../harness/world.ts';
-import { findBrowser } from '../../web/browser.ts';
-import { isAccessible, visit } from '../../web/visit.ts';
 
 const test = suite('web troubles');
 const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;

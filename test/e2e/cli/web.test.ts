@@ -3,13 +3,13 @@ import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findBrowser } from '../../cli/page/browser.ts';
+import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { sha1Of } from '../../harness/files.ts';
 import { inLab } from '../../harness/lab.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
-import { findBrowser } from '../../web/browser.ts';
-import { isAccessible, visit } from '../../web/visit.ts';
 
 const test = suite('web');
 const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import type { Page, Route } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
+import { isAccessible } from '../../cli/page/visit.ts';
 import { Scene, settle } from '../../harness/folders.ts';
 import { Gateway, linkTo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { inWorld } from '../../harness/world.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
-import { isAccessible } from '../../web/visit.ts';
 
 const test = suite('the account on a phone');
 const PHONE = { viewport: { width: 390, height: 780 }, ignoreHTTPSErrors: true, reducedMotion: 'reduce' } as const;

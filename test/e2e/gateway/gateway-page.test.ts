@@ -5,14 +5,14 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../../cli/doctor/checks.ts';
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
+import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { contentOf, expectEverywhere, type Folder, Scene, settle } from '../../harness/folders.ts';
 import { Gateway, LARGE, linkTo, MIB, runTool, whyNo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { World } from '../../harness/world.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
-import { isAccessible, visit } from '../../web/visit.ts';
 
 const test = suite('the pages of the gateway');
 const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : whyNo('unzip');

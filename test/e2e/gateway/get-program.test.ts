@@ -7,6 +7,8 @@ import * as assert from 'uvu/assert';
 import { decodeInvitation, isServerCode } from '../../../codec/auth/invitation.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
+import { isAccessible } from '../../cli/page/visit.ts';
 import { Folder } from '../../harness/folders.ts';
 import { Gateway } from '../../harness/gateway.ts';
 import {
@@ -23,8 +25,6 @@ import { type Computer, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { writePackages } from '../../harness/stand-in-packages.ts';
 import { until } from '../../harness/until.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
-import { isAccessible } from '../../web/visit.ts';
 
 const test = suite('getting the program');
 const PASSWORD = 'a long password';

@@ -13,6 +13,8 @@ import { isRunning } from '../../../codec/system/process/processes.ts';
 import { AT_ONCE } from '../../../daemon/gateway/http/limits.ts';
 import { convertHeic } from '../../../daemon/reader/heic.ts';
 import { Decoder } from '../../../daemon/reader/thumbnail-decoder.ts';
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
+import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { type Folder, Scene, settle } from '../../harness/folders.ts';
 import { Gateway, linkTo, type Visitor } from '../../harness/gateway.ts';
@@ -21,8 +23,6 @@ import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, World } from '../../harness/world.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
-import { isAccessible, visit } from '../../web/visit.ts';
 
 const test = suite('thumbnails');
 const noBrowser = findBrowser() === null ? 'there is no browser here (install chromium)' : null;

@@ -6,6 +6,8 @@ import type { Browser, Page, Route } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SPOOL_NAME } from '../../../codec/tracker/link-api.ts';
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
+import { isAccessible, type Visit, visit } from '../../cli/page/visit.ts';
 import { contentOf, Folder, Scene } from '../../harness/folders.ts';
 import { downloadPath, formOf, Gateway, linkTo, MIB, type Visitor } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
@@ -13,8 +15,6 @@ import { testOrSkip } from '../../harness/skip.ts';
 import { tus } from '../../harness/tus.ts';
 import { until } from '../../harness/until.ts';
 import { World } from '../../harness/world.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
-import { isAccessible, type Visit, visit } from '../../web/visit.ts';
 
 const test = suite('the upload queue');
 const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;

@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { LINUX_INSTALLER_NAME, PACKAGE_NAMES } from '../../../codec/http/packages.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import manifest from '../../../package.json' with { type: 'json' };
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
 import { Folder } from '../../harness/folders.ts';
 import { describe, resultOf } from '../../harness/mt.ts';
 import { PACKAGES } from '../../harness/packages.ts';
@@ -14,7 +15,6 @@ import { LAST_RELEASE, unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 import type { World } from '../../harness/world.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
 
 const NAME = `-plän "1" & 50%25 #?'.txt`;
 const read = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');

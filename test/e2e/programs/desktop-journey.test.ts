@@ -7,6 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LINUX_INSTALLER_NAME } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
 import { Desktop, desktopRefusal } from '../../harness/desktop.ts';
 import { whyNo } from '../../harness/gateway.ts';
 import { homesRefusal } from '../../harness/homes.ts';
@@ -25,7 +26,6 @@ import { safety } from '../../harness/safety.ts';
 import { type Computer, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
 
 const test = suite('from an invitation to a synced folder');
 const reason =

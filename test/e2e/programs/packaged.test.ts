@@ -20,6 +20,7 @@ import * as assert from 'uvu/assert';
 import { findTool } from '../../../codec/system/base/tools.ts';
 import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../../codec/system/packages/libraries.ts';
 import manifest from '../../../package.json' with { type: 'json' };
+import { findBrowser } from '../../cli/page/browser.ts';
 import { budget } from '../../harness/budget.ts';
 import { whyNoDebian, withEmptyDebian } from '../../harness/empty-debian.ts';
 import { makeFile, sha1Of } from '../../harness/files.ts';
@@ -31,7 +32,6 @@ import { ownMemoryMiB, SUPERVISOR_MIB_MAX } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { inWorld } from '../../harness/world.ts';
-import { findBrowser } from '../../web/browser.ts';
 import { installOverLastRelease } from './desktop-install.ts';
 
 const FILE_BYTES = 20_000_000;

@@ -21,6 +21,7 @@ import { hasMakensis, windowsIcon, windowsInstaller } from '../../../cli/packagi
 import { PACKAGE_INDEX_NAME, PACKAGE_NAMES } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import manifest from '../../../package.json' with { type: 'json' };
+import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
 import { Desktop, desktopRefusal } from '../../harness/desktop.ts';
 import { downloadProgram, enterWithCode, finishSetUp, openTab, saveScreenshot } from '../../harness/journey.ts';
 import { makePackages, PACKAGES } from '../../harness/packages.ts';
@@ -29,7 +30,6 @@ import { onLoopback, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { Windows, wineRefusal } from '../../harness/wine.ts';
-import { findBrowser, openBrowser } from '../../web/browser.ts';
 
 const test = suite('from an invitation to a synced folder on Windows');
 const reason =

@@ -1,0 +1,131 @@
+// The decisions behind the status icon: the state, the menu, when a standstill is announced, and when a daemon is restarted.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { drawArgb } from '../../../cli/desktop/icon/shapes.ts';
+import { viewOf } from '../../../cli/desktop/menu.ts';
+import { Restarts } from '../../../cli/desktop/restarts.ts';
+import { Standstills } from '../../../cli/desktop/standstills.ts';
+import { type Observation, summarize } from '../../../cli/desktop/status.ts';
+import type { FolderRow } from '../../../codec/control/folder-api.ts';
+import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
+
+const test = suite('desktop status');
+/** Times are in seconds here. */
+const [POLL, HOUR, DAY] = [10, 3_600, 86_400];
+
+function folder(status: FolderRow['status'], more: Partial<FolderRow> = {}): FolderRow {
+  const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0 };
+  const place = { group_id: 'lab', path: '/lab', mode: 'two-way' } as const;
+  return { ...place, ...counts, status, state: 'waiting', guard: true, held: null, troubles: [], notes: [], ...more };
+}
+const club = { group_id: 'club', path: '/club' };
+const troubled = (message: string): Partial<FolderRow> => ({
+  missing: 1,
+  troubles: [{ file: 'salaries.txt', message }],
+});
+const held = (deleted: number): Observation => [
+  folder('held', { held: { since: 1, deleted, overwritten: 0, added: 0, published: 0, revision: null } }),
+];
+const [good, busy, stuck, offline, paused] = (['up_to_date', 'syncing', 'attention', 'offline', 'paused'] as const).map(
+  (status) => [folder(status)],
+) as [Observation, Observation, Observation, Observation, Observation];
+
+type Phase = readonly [what: Observation | 'asleep' | 'shut down', seconds: number];
+
+/** The time of each notification. */
+function announcedIn(phases: readonly Phase[]): number[] {
+  let standstills = new Standstills();
+  let now = 0;
+  const times: number[] = [];
+  for (const [what, seconds] of phases) {
+    const end = now + seconds;
+    if (what === 'shut down') standstills = new Standstills(standstills.lasting);
+    else if (what !== 'asleep')
+      for (; now < end; now += POLL) times.push(...standstills.update(what, now * 1_000).map(() => now));
+    now = end;
+  }
+  return times;
+}
+
+// biome-ignore format: a table
+const STORIES: readonly (readonly [name: string, phases: readonly Phase[], announced: readonly number[]])[] = [
+  ['a stop is announced after a minute, then daily', [['not_running', 2 * DAY]], [60, DAY + 60]],
+  ['restarts within a minute are not announced', [['not_running', 60], [good, 10], ['not_running', 60]], []],
+  ['a hung daemon is one standstill, whatever the error', [['no_answer', 30], ['not_running', 100]], [60]],
+  ['a second stop is announced too', [['logged_out', 70], [good, 30], ['logged_out', 70]], [60, 160]],
+  ['a long sync is no standstill', [[busy, DAY + HOUR]], []],
+  ['files that nobody sends are announced after a day', [[[folder('syncing', troubled('offline'))], DAY + HOUR]], [DAY]],
+  ['two offline folders share a notification', [[[folder('offline'), folder('offline', club)], DAY + HOUR]], [DAY]],
+  ['one stuck folder does not hide the next', [[stuck, 100], [[folder('attention'), folder('attention', club)], 100]], [60, 160]],
+  ['edits beside a stuck file repeat nothing', [[stuck, 100], [busy, 20], [stuck, 100]], [60]],
+  ['a restart of the daemon repeats nothing', [[stuck, 100], ['not_running', 20], [stuck, 100]], [60]],
+  ['a trouble that returns is announced again', [[stuck, 90], [good, 10], [stuck, 100]], [60, 160]],
+  ['a growing hold is announced at once, then daily', [[held(100), 50], [held(200), DAY]], [0, DAY]],
+  ['a pause counts across a shutdown', [[paused, HOUR], ['shut down', 22 * HOUR], [paused, 2 * HOUR]], [DAY]],
+  ['a laptop that wakes up may reconnect first', [[offline, 20], ['asleep', 2 * DAY], [offline, 50], [good, 50]], []],
+  ['a clock that is set back delays nothing for long', [[stuck, 10], ['asleep', -DAY], [stuck, 100]], [70 - DAY]],
+];
+for (const [name, phases, announced] of STORIES) test(name, () => assert.equal(announcedIn(phases), announced));
+
+test('the most urgent folder decides the state', () => {
+  const order = ['attention', 'held', 'offline', 'paused', 'syncing', 'up_to_date'] as const;
+  for (const [at, state] of order.entries())
+    assert.is(
+      summarize(
+        order
+          .slice(at)
+          .map((status) => folder(status))
+          .reverse(),
+      ).state,
+      state,
+    );
+  assert.is(summarize([]).state, 'no_folder');
+});
+
+test('a text names the cause, and no file', () => {
+  for (const [message, text] of [
+    [MESSAGES.noSpace('lab'), 'lab: The disk is full'],
+    [`2 files are missing, such as salaries.txt. ${MESSAGES.noSpace('lab')}`, 'lab: The disk is full'],
+    [MESSAGES.documentOpen('~$salaries.txt'), 'lab: Some files do not sync'],
+  ]) {
+    const condition = summarize([folder('attention', troubled(message!))]);
+    assert.is(condition.text, text);
+    assert.not.match(JSON.stringify(condition), 'salaries');
+  }
+});
+
+test('an old answer is never shown as up to date, and an old warning stays', () => {
+  assert.equal(
+    [good, stuck].map((seen) => viewOf(seen, { isStale: true }).shape),
+    ['arrows', 'warning'],
+  );
+});
+
+test('the menu pauses what runs, and resumes what is paused', () => {
+  const watched = folder('syncing', { group_id: 'scans', mode: 'send' });
+  const actions = viewOf([folder('paused'), folder('syncing', club), watched]).menu.map((item) => item?.action);
+  assert.equal(actions.slice(-3), [
+    { kind: 'pause', groupIds: ['club'] },
+    { kind: 'resume', groupIds: ['lab'] },
+    { kind: 'quit' },
+  ]);
+});
+
+test('the states differ without colour', () => {
+  const observations: Observation[] = [good, busy, stuck, offline, paused, 'not_running', []];
+  const outlines = observations.map((seen) => {
+    const pixels = drawArgb(viewOf(seen).shape, 16);
+    return Array.from({ length: 256 }, (_, at) => pixels[at * 4]! > 128 && pixels[at * 4 + 2]! < 190).join();
+  });
+  assert.is(new Set(outlines).size, observations.length);
+});
+
+test('restarts slow down while the daemon fails, and are quick again once it has run', () => {
+  const restarts = new Restarts();
+  const attempts = (from: number, seconds: number): number[] =>
+    Array.from({ length: seconds / POLL }, (_, at) => at * POLL).filter((now) => restarts.take((from + now) * 1_000));
+  assert.equal(attempts(0, 2_000), [0, 10, 30, 70, 150, 310, 630, 1_230, 1_830]);
+  assert.equal(attempts(DAY, 40), [0, 10, 30]);
+});
+
+test.run();

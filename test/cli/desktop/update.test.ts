@@ -1,0 +1,52 @@
+// The daily check for a newer version, against a real HTTPS server.
+import { once } from 'node:events';
+import { mkdtempDisposableSync } from 'node:fs';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setDefaultCACertificates } from 'node:tls';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Ask } from '../../../cli/client/folders.ts';
+import { VERSION } from '../../../cli/client/version.ts';
+import { findUpdate } from '../../../cli/desktop/update.ts';
+import { makeServerCertificate } from '../../../codec/auth/identity.ts';
+import { STATUS } from '../page/daemon.ts';
+
+const test = suite('the update check');
+const HOUR_MS = 3_600_000;
+const indexOf = (version: string): string => JSON.stringify({ version, files: [] });
+
+test('offers only a newer version from a verified server, and asks once a day', async () => {
+  using state = mkdtempDisposableSync(join(tmpdir(), 'mt-update-'));
+  Object.assign(process.env, { XDG_STATE_HOME: state.path, https_proxy: '', HTTPS_PROXY: '' });
+  const pem = await makeServerCertificate('127.0.0.1', Date.now());
+  let body: string | null = indexOf('99.0.0');
+  await using server = createServer({ cert: pem, key: pem }, (_, response) =>
+    response.writeHead(body === null ? 404 : 200).end(body),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const ask = (async (method: string) => (method === 'status' ? STATUS : { url })) as Ask;
+
+  assert.is(await findUpdate(ask, 'socket', 0), null, 'the certificate is not trusted');
+  setDefaultCACertificates([pem]);
+  assert.equal(await findUpdate(ask, 'socket', HOUR_MS), { version: '99.0.0', url: `${url}/get/` });
+  const cases = [
+    { why: 'no check is due', hour: 24, body: indexOf('99.1.0'), expect: '99.0.0' },
+    { why: 'a day has passed', hour: 25, body: indexOf('99.1.0'), expect: '99.1.0' },
+    { why: 'the clock was set back', hour: 2, body: indexOf('99.2.0'), expect: '99.2.0' },
+    { why: 'the index is damaged', hour: 50, body: indexOf('100, so call us'), expect: '99.2.0' },
+    { why: 'the index is too long', hour: 51, body: indexOf('99.3.0').padEnd(100_000), expect: '99.2.0' },
+    { why: 'the packages were withdrawn', hour: 52, body: null, expect: undefined },
+    { why: 'it is this version', hour: 100, body: indexOf(VERSION), expect: undefined },
+    { why: 'a restored server has an older one', hour: 200, body: indexOf('0.5.9'), expect: undefined },
+  ];
+  for (const one of cases) {
+    body = one.body;
+    assert.is((await findUpdate(ask, 'socket', one.hour * HOUR_MS))?.version, one.expect, one.why);
+  }
+});
+
+test.run();

@@ -1,0 +1,26 @@
+// Previews of a local file that the group does not have.
+import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { servableOnDisk } from '../../../../cli/desktop/web/content.ts';
+
+const test = suite('cli/desktop/web content');
+
+test('a file that is overwritten while it is served gives none of its new bytes', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'mt-preview-'));
+  const [path, length] = [join(dir, 'f'), 2 ** 20];
+  writeFileSync(path, 'a'.repeat(length));
+  utimesSync(path, 1_000, 1_000);
+  let served = '';
+  const overwrite = async (bytes: Uint8Array) => {
+    served += Buffer.from(bytes).toString();
+    writeFileSync(path, 'b'.repeat(length));
+  };
+  const reading = (await servableOnDisk(path)).read({ first: 0, length }, overwrite, new AbortController().signal);
+  const error = await reading.catch((thrown) => thrown).finally(() => rmSync(dir, { recursive: true }));
+  assert.equal([error?.message, /^a+$/.test(served)], ['The file has changed', true]);
+});
+
+test.run();

@@ -1,0 +1,106 @@
+// Help and completion: every command stands alone, and the scripts that shells load are sound.
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { candidatesFor } from '../../../cli/help/candidates.ts';
+import { ALIASES, COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../../../cli/help/command-table.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { mt } from '../run-mt.ts';
+
+const test = suite('mt help and completion');
+const folder = mkdtempSync(join(tmpdir(), 'mt-help-'));
+test.after(() => rmSync(folder, { recursive: true, force: true }));
+
+test('every command says what it does, with an example and its errors', async () => {
+  for (const name of COMMAND_NAMES) {
+    const command = await loadCommand(name);
+    assert.ok(summaryOf(command.description).length > 5, name);
+    assert.ok(command.examples!.length > 0, name);
+    for (const [argument, { description }] of Object.entries(command.args))
+      assert.ok(description || argument === 'words');
+    for (const [flag, { description }] of Object.entries(command.flags)) assert.ok(description, `${name} --${flag}`);
+    for (const example of command.examples!) {
+      const line = typeof example === 'string' ? example : example.command;
+      assert.match(line, `mt ${name}`);
+    }
+  }
+});
+
+test('every command stands under one subject', async () => {
+  const tasks = await commandsByTask();
+  assert.equal(tasks.flatMap(({ commands }) => commands.map(([name]) => name)).toSorted(), COMMAND_NAMES);
+  for (const { title, commands } of tasks)
+    assert.is(new Set(commands.map(([, { subject }]) => subject)).size, 1, title);
+});
+
+test('aliases of the table are those that oclif knows', async () => {
+  for (const [alias, name] of Object.entries(ALIASES)) assert.ok((await loadCommand(name)).aliases.includes(alias));
+});
+
+test('mt help <command> and --help say the same, on stdout, without a daemon', async () => {
+  const [asked, flagged] = await Promise.all([
+    mt(['help', 'download_file']),
+    mt(['download_file', '--help', 'x', 'y']),
+  ]);
+  assert.is(asked.stdout, flagged.stdout);
+  assert.equal([asked.exit, asked.stderr], [0, '']);
+  for (const part of [
+    '$ mt download_file <group_id> <file_name> [destination_path] [flags]',
+    'EXIT STATUS',
+    'INTEGRITY',
+    '--force',
+  ]) {
+    assert.ok(asked.stdout.includes(part), part);
+  }
+  const mistyped = await mt(['help', 'dowload_file']);
+  assert.is(mistyped.exit, 2);
+  assert.match(mistyped.stderr, 'Did you mean: mt help download_file');
+  assert.match((await mt(['--version'])).stdout, /^mt \d+\.\d+\.\d+\n$/);
+});
+
+test('mt help lists the everyday commands, and mt help all every command', async () => {
+  const [bare, front, all] = await Promise.all([mt([]), mt(['help']), mt(['help', 'all'])]);
+  const listed = (text: string) => [...text.matchAll(/^ {2}([a-z_]+) {2,}\S/gm)].map((match) => match[1]);
+  assert.is(bare.stdout, front.stdout);
+  assert.equal(listed(front.stdout).slice(0, 4), ['join', 'sync', 'invite', 'web']);
+  assert.is(listed(front.stdout).length, 15);
+  for (const name of ['link', 'rewind', 'server']) assert.ok(listed(front.stdout).includes(name), name);
+  assert.match(front.stdout, 'mt help all');
+  const families = [...all.stdout.matchAll(/^ {2}([a-z_, ]+?) {2,}[A-Z]/gm)].map((match) => match[1]!.split(', '));
+  assert.equal(families.flat().toSorted(), COMMAND_NAMES);
+  assert.match(all.stdout, /^ {2}lock, unlock, list_locks /m);
+  assert.match(all.stdout, "Returns a group's files, or one directory, to an earlier moment\n");
+  assert.match(all.stdout, /SINGLE FILES.*\n {2}upload_file /);
+});
+
+test('a first word that begins like no group is completed as a path, where the group may be left out', async () => {
+  const lists = { groups: async () => ['lab'] };
+  assert.equal(await candidatesFor(['lock'], 'l', lists), { words: ['lab'], paths: false });
+  assert.equal(await candidatesFor(['lock'], 'pl', lists), { words: [], paths: true });
+  assert.equal(await candidatesFor(['remove_file'], 'pl', lists), { words: [], paths: false });
+});
+
+const SHELLS = ['bash', 'zsh', 'fish'];
+
+test('every shell gets a script; another is USAGE', async () => {
+  for (const shell of SHELLS) {
+    const { exit, stdout } = await mt(['completion', shell]);
+    assert.is(exit, 0);
+    for (const name of COMMAND_NAMES) assert.match(stdout, name);
+  }
+  assert.is((await mt(['completion', 'tcsh'])).exit, 2);
+});
+
+for (const shell of SHELLS) {
+  const missing = spawnSync(shell, ['-c', 'exit 0']).status === 0 ? null : `${shell} is not installed`;
+  testOrSkip(test, `${shell} parses its completion script`, missing, async () => {
+    writeFileSync(join(folder, shell), (await mt(['completion', shell])).stdout);
+    const parsed = spawnSync(shell, ['-n', join(folder, shell)], { encoding: 'utf8' });
+    assert.equal([parsed.status, parsed.stderr], [0, '']);
+  });
+}
+
+test.run();

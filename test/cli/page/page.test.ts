@@ -1,0 +1,424 @@
+// The page in a real browser, beside a daemon that a test plays: what a person sees when something is slow, refused, missing or very large.
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Browser, BrowserContext, Page } from 'playwright-core';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { MtError } from '../../../codec/errors.ts';
+import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
+import { safety } from '../../harness/safety.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
+import { type RecordedCall, refuses } from '../control-server.ts';
+import { findBrowser, openBrowser } from './browser.ts';
+import { annsDaemon, type File, file, STATUS } from './daemon.ts';
+import { type Scene, withPage } from './scene.ts';
+import { isAccessible } from './visit.ts';
+
+const test = suite('web page');
+const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;
+const home = mkdtempSync(join(tmpdir(), 'mt-home-'));
+let browser: Browser;
+test.before(async () => {
+  process.env.HOME = home;
+  mkdirSync(join(home, 'notes', '.hidden'), { recursive: true });
+  writeFileSync(join(home, 'notes', 'plan.txt'), 'the plan');
+  writeFileSync(join(home, 'notes', '.hidden', 'secret.txt'), 'a secret');
+  if (reason === null) browser = await openBrowser(findBrowser()!);
+});
+test.after(async () => {
+  await browser?.close();
+  rmSync(home, { recursive: true });
+});
+
+interface Visit extends Scene {
+  readonly tab: Page;
+  readonly context: BrowserContext;
+  /** What the page asked of the daemon. */
+  asked(method: string): RecordedCall['params'][];
+}
+
+/** Opens the group lab. */
+function inLab(files: readonly File[], handlers: Partial<Handlers<ControlApi>>, body: (visit: Visit) => Promise<void>) {
+  return () =>
+    withPage({ handlers: { ...annsDaemon(files), ...handlers } }, async (scene) => {
+      const context = await browser.newContext({ viewport: { width: 1280, height: 800 } });
+      try {
+        const tab = await context.newPage();
+        tab.setDefaultTimeout(60_000);
+        await tab.goto(scene.page.url);
+        await tab.getByRole('heading', { name: 'lab' }).waitFor();
+        const asked = (wanted: string) =>
+          scene.control.calls.filter(({ method }) => method === wanted).map(({ params }) => params);
+        await body({ ...scene, tab, context, asked });
+      } finally {
+        await context.close();
+      }
+    });
+}
+
+testOrSkip(
+  test,
+  'a bookmark, a new tab and a reload open the page; another browser needs the key',
+  reason,
+  inLab([file('a.txt')], {}, async ({ tab, context, key }) => {
+    await tab.getByText('a.txt').waitFor();
+    safety.not.ok(tab.url().includes(key), 'the address can be shown to others');
+    await tab.reload();
+    await tab.getByText('a.txt').waitFor();
+    const second = await context.newPage();
+    await second.goto(tab.url());
+    await second.getByText('a.txt').waitFor();
+    const stranger = await browser.newPage();
+    await stranger.goto(tab.url());
+    await stranger.getByText('This address is not complete').waitFor();
+    await stranger.close();
+  }),
+);
+
+testOrSkip(
+  test,
+  'an error is told in the dialog where it belongs, and the focus goes back',
+  reason,
+  inLab([], { create_group: refuses('GROUP_EXISTS', 'There is a group of this name') }, async ({ tab }) => {
+    await tab.getByRole('button', { name: 'New group' }).click();
+    const dialog = tab.getByRole('dialog');
+    await dialog.getByLabel('Name').fill('lab');
+    await dialog.getByRole('button', { name: 'Create' }).click();
+    await dialog.getByRole('status').getByText('There is a group of this name').waitFor();
+    await tab.keyboard.press('Escape');
+    await dialog.waitFor({ state: 'detached' });
+    safety.is(await tab.evaluate('document.activeElement.textContent'), 'New group');
+    assert.is(await tab.getByText('There is a group of this name').count(), 0);
+  }),
+);
+
+testOrSkip(
+  test,
+  'without a quorum the page says so, and shows what it does not know as unknown',
+  reason,
+  inLab(
+    [file('a.txt')],
+    {
+      status: () => ({ ...STATUS, tracker: { ...STATUS.tracker, leader: null } }),
+      list_seeders: refuses('NO_QUORUM', 'Too few trackers'),
+      list_members: refuses('NO_QUORUM', 'Too few trackers'),
+    },
+    async ({ tab }) => {
+      await tab.getByRole('alert').getByText('The server is not available').waitFor();
+      await tab.getByRole('button', { name: 'a.txt' }).first().click();
+      await tab.getByRole('button', { name: 'Details' }).click();
+      await tab.getByRole('region', { name: 'Details' }).getByText('cannot be shown right now').waitFor();
+      await tab.keyboard.press('Escape');
+      await tab.getByRole('link', { name: 'People' }).click();
+      await tab.getByText('cannot be shown right now').waitFor();
+    },
+  ),
+);
+
+testOrSkip(
+  test,
+  'coming back to the tab while an answer is on its way begins no second round of questions',
+  reason,
+  inLab([], {}, async ({ tab, asked }) => {
+    await tab.evaluate(`for (let i = 0; i < 20; i++) document.dispatchEvent(new Event('visibilitychange'))`);
+    const [before, beganAtMs] = [asked('status').length, performance.now()];
+    await tab.waitForTimeout(2_500);
+    const count = asked('status').length - before;
+    const seconds = (performance.now() - beganAtMs) / 1_000;
+    assert.ok(count <= 2 + seconds, `asked ${count} times in ${seconds} s`);
+  }),
+);
+
+testOrSkip(
+  test,
+  'a folder is shared after a question that tells how much is in it, and reading it can be stopped',
+  reason,
+  inLab([], { upload_file: () => new Promise(() => {}) }, async ({ tab, asked, control }) => {
+    await tab.getByRole('button', { name: 'Share', exact: true }).click();
+    await tab.getByRole('button', { name: 'notes' }).click();
+    await tab.getByRole('button', { name: 'plan.txt' }).waitFor();
+    await tab.getByRole('button', { name: 'Share this folder' }).click();
+    await tab.getByText('2 files (16 B)').waitFor();
+    await tab.getByRole('button', { name: 'Go back' }).click();
+    assert.is(asked('upload_file').length, 0);
+    await tab.getByRole('button', { name: 'Share this folder' }).click();
+    await tab.getByRole('button', { name: 'Share it' }).click();
+    await tab.getByRole('button', { name: 'Stop notes' }).click();
+    await until('the daemon heard that it was stopped', () => control.cancelled === 1);
+    assert.is(asked('upload_file')[0]!.path, join(home, 'notes'));
+    assert.is(await tab.locator('.notice-error').count(), 0);
+  }),
+);
+
+testOrSkip(
+  test,
+  'where a file of that name is, the person chooses: replace it, keep both, or save elsewhere',
+  reason,
+  inLab(
+    [file('report.pdf'), file('mine.txt', { path: '/home/ann/mine.txt' })],
+    {
+      download_file: ({ destination, force, group_id, file_name }) => {
+        if (!force && !destination.endsWith('(3).pdf')) throw new MtError('DESTINATION_EXISTS', 'It exists');
+        return { group_id, file_name, destination, size: 1, sha1: 'a', state: 'downloading', warning: null };
+      },
+    },
+    async ({ tab, asked }) => {
+      assert.is(await tab.getByRole('button', { name: 'Download mine.txt' }).count(), 0);
+      await tab.getByText('Here', { exact: true }).waitFor();
+      await tab.setViewportSize({ width: 390, height: 844 });
+      await isAccessible(tab);
+      const fetch = tab.getByRole('button', { name: 'Download report.pdf' });
+      await fetch.click();
+      await tab.getByRole('button', { name: 'Keep both' }).click();
+      await tab.getByText('Downloading report.pdf').waitFor();
+      assert.is(asked('download_file').at(-1)!.destination, join(home, 'Downloads', 'report (3).pdf'));
+      await fetch.click();
+      await tab.getByRole('button', { name: 'Replace it' }).click();
+      await until('it is replaced', () => asked('download_file').at(-1)!.force === true);
+      await tab.getByRole('button', { name: /^report.pdf/ }).click();
+      await tab.getByRole('button', { name: 'Save to' }).click();
+      await tab.getByLabel('Folder', { exact: true }).fill('~/no');
+      await tab.keyboard.press('Enter');
+      await tab.getByRole('button', { name: 'notes' }).click();
+      await tab.getByRole('button', { name: 'Save here' }).click();
+      await until('it goes there', () => asked('download_file').at(-1)!.destination === join(home, 'notes'));
+    },
+  ),
+);
+
+testOrSkip(
+  test,
+  'a folder that is dropped on the page is copied and shared; a refused one leaves nothing behind',
+  reason,
+  inLab(
+    [],
+    {
+      upload_file: ({ path, group_id }) => {
+        if (path.endsWith('plan.txt')) throw new MtError('FORBIDDEN', 'Not this one');
+        return { group_id, file_name: 'notes', size: 1, sha1: 'a', piece_count: 1, new_file: true };
+      },
+    },
+    async ({ tab, context, asked }) => {
+      const devtools = await context.newCDPSession(tab);
+      const drop = async (...files: string[]) => {
+        const data = { items: [], files, dragOperationsMask: 1 };
+        for (const type of ['dragEnter', 'dragOver', 'drop'] as const)
+          await devtools.send('Input.dispatchDragEvent', { type, x: 700, y: 400, data });
+      };
+      await tab.getByText('No files yet').waitFor();
+      await drop(join(home, 'notes'));
+      await tab.getByText('1 of 1 added').waitFor();
+      const copy = join(home, 'mini-torrent', 'lab', 'notes');
+      assert.is(asked('upload_file')[0]!.path, copy);
+      safety.is(readFileSync(join(copy, '.hidden', 'secret.txt'), 'utf8'), 'a secret');
+      await drop(join(home, 'notes', 'plan.txt'));
+      await tab.getByText('Not this one').waitFor();
+      const lies = () => readdirSync(join(home, 'mini-torrent'), { recursive: true }).map(String);
+      await until('the copy is gone', () => !lies().some((path) => path === join('lab', 'plan.txt')));
+      assert.equal(
+        lies().filter((path) => path.startsWith('.')),
+        [],
+      );
+      mkdirSync(join(home, 'empty'));
+      await drop(join(home, 'empty'));
+      await tab.getByText('empty has no files in it').waitFor();
+      await tab.getByRole('link', { name: 'This computer' }).click();
+      await drop(join(home, 'notes', 'plan.txt'));
+      await tab.getByRole('heading', { name: 'This computer' }).waitFor();
+    },
+  ),
+);
+
+const DOWNLOAD: Result<ControlApi, 'show_downloads'>['downloads'][number] = {
+  ...{ group_id: 'lab', file_name: 'film.mp4', state: 'paused', bytes_done: 5, size: 10, rate: 0, peers: 0 },
+  ...{
+    destination: '/film.mp4',
+    reason: 'Its disk is away. To begin anew: mt resume_download',
+    reason_code: 'PATH_NOT_FOUND',
+  },
+};
+
+let answerSlow = () => {};
+testOrSkip(
+  test,
+  'a second click is none; no sentence names a command; what newer trackers tell of is shown all the same',
+  reason,
+  inLab(
+    [file('film.mp4')],
+    {
+      create_group: () =>
+        new Promise((resolve) => {
+          answerSlow = () => resolve({});
+        }),
+      show_downloads: () => ({ downloads: [DOWNLOAD] }),
+      history: () => ({
+        events: [{ at: 1, type: 'put_to_rest' as 'joined', user_id: 'bob', file_name: 'a.txt', version: null }],
+        cursor: null,
+      }),
+    },
+    async ({ tab, asked }) => {
+      await tab.getByText('50% · Its disk is away.', { exact: true }).waitFor();
+      await tab.getByRole('link', { name: 'History' }).click();
+      await tab.getByText('bob put_to_rest a.txt').waitFor();
+      await tab.getByRole('button', { name: 'New group' }).click();
+      await tab.getByRole('dialog').getByLabel('Name').fill('zoo');
+      await tab.getByRole('button', { name: 'Create' }).dblclick();
+      await until('the daemon is asked', () => asked('create_group').length > 0);
+      answerSlow();
+      await tab.getByText('Created zoo.').waitFor();
+      assert.is(asked('create_group').length, 1);
+    },
+  ),
+);
+
+testOrSkip(
+  test,
+  'a name that cannot be one is told as it is typed, and a space behind it does not count',
+  reason,
+  () => {
+    const handlers: Partial<Handlers<ControlApi>> = {
+      ...annsDaemon([]),
+      status: () => ({ ...STATUS, user_id: null }),
+      create_user: () => ({}),
+      login: () => ({}),
+    };
+    return withPage({ handlers }, async ({ page, control }) => {
+      const tab = await browser.newPage();
+      await tab.goto(page.url);
+      await tab.getByRole('button', { name: 'Create an account' }).click();
+      await tab.getByLabel('Password').fill('a password');
+      const create = async (name: string) => {
+        await tab.getByLabel('Name').fill(name);
+        await tab.getByRole('button', { name: 'Create account' }).click();
+      };
+      await create('Ann Miller');
+      assert.is(await tab.locator('input:invalid').count(), 1);
+      await create('ann ');
+      await until('she is in', () => control.calls.some(({ method }) => method === 'login'));
+      const made = control.calls.filter(({ method }) => method === 'create_user');
+      assert.equal(
+        made.map(({ params }) => params.user_id),
+        ['ann'],
+      );
+      await tab.close();
+    });
+  },
+);
+
+testOrSkip(test, 'a code that is over leads to the login', reason, () => {
+  const handlers: Partial<Handlers<ControlApi>> = {
+    ...annsDaemon([]),
+    status: () => ({ ...STATUS, user_id: null }),
+    open_invitation: () => ({ user_id: 'ann', group_id: 'lab', is_over: true }),
+  };
+  return withPage({ handlers }, async ({ page }) => {
+    const tab = await browser.newPage();
+    await tab.goto(page.url);
+    await tab.getByRole('button', { name: 'I have an invitation code' }).click();
+    await tab.getByLabel('Invitation code').fill('mt1code');
+    await tab.getByRole('button', { name: 'Continue' }).click();
+    await tab.getByText('This invitation has expired or was used up').waitFor();
+    await tab.getByRole('button', { name: 'Log in' }).waitFor();
+    await tab.close();
+  });
+});
+
+testOrSkip(
+  test,
+  'no name turns the direction of writing, and the daemon is asked for the real one',
+  reason,
+  inLab(
+    [file('photo\u202egpj.exe')],
+    { download_file: refuses('NO_SEEDERS', 'Nobody has photo\u202egpj.exe') },
+    async ({ tab, asked }) => {
+      await tab.getByText('photo?gpj.exe').first().waitFor();
+      await tab
+        .getByRole('button', { name: /^Download/ })
+        .first()
+        .click();
+      await tab.getByText('Nobody has photo?gpj.exe').waitFor();
+      safety.not.match(await tab.content(), '\u202e');
+      assert.is(asked('download_file')[0]!.file_name, 'photo\u202egpj.exe');
+    },
+  ),
+);
+
+const MANY = Array.from({ length: 10_000 }, (_, index) => file(`picture ${index}.jpg`, { size: index }));
+
+testOrSkip(
+  test,
+  'a large directory is loaded one page at a time',
+  reason,
+  inLab(MANY, {}, async ({ tab }) => {
+    await tab.getByText('100 of 10000 items').waitFor();
+    await tab.getByRole('button', { name: 'Show more' }).click();
+    await tab.getByText('200 of 10000 items').waitFor();
+    // A directory of pictures opens as a grid. The list shows the same pages.
+    assert.is(await tab.locator('.grid > li').count(), 200);
+    await tab.getByRole('button', { name: 'List', exact: true }).click();
+    safety.is(await tab.locator('.row .by-name :is(a, button)').last().textContent(), 'picture 199.jpg');
+    await tab.getByLabel('Find a file').fill('777 PICTURE');
+    await tab.getByText('19 results').waitFor();
+  }),
+);
+
+const EVERYONE = 'Every member may edit, rename and remove files';
+let everyoneEdits = false;
+testOrSkip(
+  test,
+  'the owner lets every member change the files',
+  reason,
+  inLab(
+    [],
+    {
+      list_members: () => ({
+        members: [{ user_id: 'ann', owner: true, online: true }],
+        everyone_edits: everyoneEdits,
+      }),
+      allow_edits: ({ everyone }) => {
+        everyoneEdits = everyone;
+        return {};
+      },
+    },
+    async ({ tab, asked }) => {
+      await tab.getByRole('link', { name: 'People' }).click();
+      await tab.getByRole('checkbox', { name: EVERYONE, checked: false }).click();
+      await tab.getByRole('checkbox', { name: EVERYONE, checked: true }).waitFor();
+      assert.equal(
+        asked('allow_edits').map(({ everyone }) => everyone),
+        [true],
+      );
+      await isAccessible(tab);
+      if (process.env.SHOT) await tab.screenshot({ path: process.env.SHOT });
+    },
+  ),
+);
+
+const published = () => [file('bobs.txt', { publisher: 'bob' })];
+const asMember = {
+  list_groups: () => ({ groups: [{ group_id: 'lab', owner: 'bob', members: 2, standing: 'member' as const }] }),
+};
+for (const everyone_edits of [false, true]) {
+  testOrSkip(
+    test,
+    `a member ${everyone_edits ? 'removes' : 'cannot remove'} what others published`,
+    reason,
+    inLab(published(), { ...asMember, list_members: () => ({ members: [], everyone_edits }) }, async ({ tab }) => {
+      await tab.getByRole('link', { name: 'People' }).click();
+      await tab.getByText('Members', { exact: true }).waitFor();
+      assert.is(await tab.getByText(EVERYONE).count(), everyone_edits ? 1 : 0);
+      await tab.getByRole('link', { name: 'Files' }).click();
+      await tab.getByRole('button', { name: 'bobs.txt' }).first().click();
+      await tab.getByRole('button', { name: 'Details' }).click();
+      await tab.getByRole('dialog').getByText('SHA-1').waitFor();
+      const remove = tab.getByRole('dialog').getByRole('button', { name: 'Remove' });
+      if (everyone_edits) await remove.waitFor();
+      else assert.is(await remove.count(), 0);
+    }),
+  );
+}
+
+test.run();

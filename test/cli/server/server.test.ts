@@ -1,0 +1,131 @@
+// The decisions of `mt server` that need no process: its options, the backups and logs that it keeps, when it waits for the
+// network, and what it says.
+import { closeSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { listPorts } from '../../../cli/doctor/ports.ts';
+import { wrap } from '../../../cli/render/text.ts';
+import { backupName, DAY_MS, lastDailyAt, newestBackups, outdatedBackups } from '../../../cli/server/backup-names.ts';
+import { logFile, type ServerOptions, serverDir } from '../../../cli/server/files.ts';
+import { LOG_BYTES_MAX, openLog, rotateLog } from '../../../cli/server/log.ts';
+import { explainedFailure } from '../../../cli/server/messages.ts';
+import { hasMoved, lacksNetwork } from '../../../cli/server/network.ts';
+import { mergeOptions, typedOptions } from '../../../cli/server/options.ts';
+import { MtError } from '../../../codec/errors.ts';
+
+const test = suite('cli/server');
+const NOW_MS = Date.UTC(2027, 0, 20);
+const daily = (daysAgo: number, id = 'own') => backupName(id, 'daily', NOW_MS - daysAgo * DAY_MS);
+
+test('typed options override stored ones, and an option takes its dependents along', () => {
+  const stored = { domain: 'a.test', 'agree-tos': true, email: 'a@a.test', backup: '/b' } as const;
+  assert.equal(mergeOptions(stored, { backup: '/c' }, []), { ...stored, backup: '/c' });
+  assert.equal(mergeOptions(stored, {}, ['--domain']), { backup: '/b' });
+  assert.not.ok(mergeOptions(stored, { 'acme-directory': 'https://ca.test' }, [])['agree-tos']);
+  assert.throws(() => mergeOptions(stored, {}, ['bakup']), /not "bakup"/);
+});
+
+test('options are stored in one form, or refused by name', () => {
+  assert.equal(typedOptions({ domain: 'https://Files.Example.test/' }), { domain: 'files.example.test' });
+  assert.throws(() => typedOptions({ backup: ' ' }), /--backup is empty/);
+  for (const text of ['5353x', '0.0.0.0:0'])
+    assert.throws(() => typedOptions({ 'tracker-listen': text }), /--tracker-listen takes/);
+});
+
+test("a backup displaces only its own server's oldest of its kind, and what is unfinished", () => {
+  const change = (daysAgo: number) => backupName('own', 'change', NOW_MS - daysAgo * DAY_MS);
+  const days = [0, 1, 2, 3, 4, 5, 6, 7];
+  const unfinished = `${daily(3)}.unfinished`;
+  const names = [...days.map((day) => daily(day)), daily(30, 'other'), change(0), change(9), unfinished, 'notes.txt'];
+  assert.equal(outdatedBackups(names, 'own', daily(0)), [daily(7), unfinished]);
+  assert.equal(outdatedBackups(names, 'own', change(0)), [change(9), unfinished]);
+});
+
+test('a backup that is unfinished, of another server or dated in the future does not delay the next one', () => {
+  const names = [daily(-400), `${daily(0)}.unfinished`, daily(0, 'other'), daily(2)];
+  assert.is(lastDailyAt(names, 'own', NOW_MS), NOW_MS - 2 * DAY_MS);
+});
+
+test('the newest backup of each server is finished, and of either kind', () => {
+  const change = backupName('own', 'change', NOW_MS - DAY_MS / 2);
+  const names = [daily(3), daily(1), change, `${daily(0)}.unfinished`, daily(9, 'other'), 'notes.txt'];
+  assert.equal(newestBackups(names), [change, daily(9, 'other')]);
+});
+
+test('a start waits for the addresses that it needs, and for no others', () => {
+  const [lan, loopback] = ['https://192.0.2.1:8443', 'http://127.0.0.1:8443'];
+  const cases: [ServerOptions, string, string[], boolean][] = [
+    [{}, lan, ['127.0.0.1', 'fe80::1'], true],
+    [{}, lan, ['127.0.0.1', '192.0.2.9'], false],
+    [{}, loopback, ['127.0.0.1'], false],
+    [{ domain: 'a.test', listen: '[::]:443' }, 'https://a.test', [], false],
+    [{ 'tracker-listen': '192.0.2.1:5353' }, lan, ['192.0.2.9'], true],
+    [{ listen: '[2001:db8::1]:8443' }, 'https://[2001:db8::1]:8443', ['192.0.2.9'], true],
+    [{ listen: '[2001:db8::1]:8443' }, 'https://[2001:db8::1]:8443', ['2001:db8::1'], false],
+  ];
+  for (const [options, formerUrl, addresses, expected] of cases)
+    assert.is(lacksNetwork(options, formerUrl, addresses), expected, JSON.stringify([options, addresses]));
+});
+
+test('the gateway follows only an address that has replaced its own', () => {
+  const [own, bridge] = ['192.0.2.1', '172.17.0.1'];
+  const cases: [string, string[], boolean][] = [
+    [own, ['192.0.2.9', bridge], true],
+    [own, [own, '192.0.2.9'], false],
+    [own, [bridge], false],
+    [own, ['169.254.3.4', '2001:db8::1'], false],
+    ['127.0.0.1', ['127.0.0.1', '192.0.2.9'], true],
+  ];
+  for (const [host, now, expected] of cases)
+    assert.is(hasMoved(host, { before: [host, bridge], now }), expected, `${host} among ${now}`);
+});
+
+test("a failed start names the server's options, also those that were not typed now", () => {
+  const stored = { 'tracker-listen': '192.0.2.1:5353', cert: '/old/c.pem', backup: '/b' };
+  const adviceFor = (name: 'tracker' | 'gateway', error: MtError) =>
+    (explainedFailure(error, name, stored) as MtError).suggestion!;
+  assert.match(
+    adviceFor('gateway', new MtError('PATH_NOT_FOUND', '/old/c.pem cannot be read')),
+    /^Its stored options are --cert \/old\/c\.pem\. .*--unset/,
+  );
+  const lacking = new MtError('INVALID_ARGUMENT', 'No such address', 'Choose another address with --listen IP:PORT.');
+  assert.match(adviceFor('tracker', lacking), /^Choose another: --tracker-listen IP:PORT\. .*192\.0\.2\.1:5353\./);
+});
+
+test("the doctor names the server's own ports, and the one to which 443 is forwarded", () => {
+  const listeners = { daemon: '192.0.2.1:18000', trackers: ['127.0.0.1:5353'], gatewayUrl: 'https://a.test' };
+  const detailWith = (url: string, gateway_port: number) =>
+    listPorts({ ...listeners, server: { url, gateway_port } }).detail;
+  assert.match(detailWith('https://a.test', 8443), /port 5353 here .*a\.test:443, forwarded to port 8443 here/);
+  assert.match(detailWith('https://a.test', 443), 'a.test:443 (gateway)');
+  assert.not.match(detailWith('https://other.test', 8443), ' here');
+});
+
+test('a command for root can be copied from a narrow terminal', () => {
+  const command = 'sudo sysctl -w net.ipv4.ip_unprivileged_port_start=443 | sudo tee /etc/sysctl.d/mt.conf';
+  assert.equal(wrap(`To allow it, run: ${command}`, 12), ['To allow it,', 'run:', command]);
+  assert.equal(wrap(`    ${command}`, 12), [command]);
+});
+
+test('a log is bounded while its program keeps it open', () => {
+  const before = process.env.XDG_STATE_HOME;
+  const state = mkdtempSync(join(tmpdir(), 'mt-log-'));
+  process.env.XDG_STATE_HOME = state;
+  try {
+    mkdirSync(serverDir(), { recursive: true });
+    const fd = openLog('gateway')!;
+    writeSync(fd, Buffer.alloc(LOG_BYTES_MAX + 1));
+    rotateLog('gateway');
+    writeSync(fd, 'next');
+    closeSync(fd);
+    const { size, mode } = statSync(`${logFile('gateway')}.1`);
+    assert.equal([readFileSync(logFile('gateway'), 'utf8'), size, mode & 0o777], ['next', LOG_BYTES_MAX + 1, 0o600]);
+  } finally {
+    rmSync(state, { recursive: true });
+    process.env.XDG_STATE_HOME = before ?? '';
+  }
+});
+
+test.run();

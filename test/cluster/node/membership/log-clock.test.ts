@@ -1,0 +1,20 @@
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { LogClock } from '../../../../cluster/node/membership/log-clock.ts';
+import { MedianClock } from '../../../../cluster/node/membership/median-clock.ts';
+import { World } from '../../state/world.ts';
+
+const test = suite('cluster/log-clock');
+const DAY_MS = 86_400_000;
+
+test('days pass while nothing can be logged, and a wrong wall clock has no effect otherwise', () => {
+  const { state } = World.ofToday().people('ann');
+  const daysPassed = (isStalled: boolean, lastCommandDaysAgo: number) => {
+    state.now = Date.now() - lastCommandDaysAgo * DAY_MS;
+    const clock = new LogClock({ state, isStalled, watch: () => () => {} }, new MedianClock(async () => []));
+    return Math.floor((clock.elapsedMs - state.elapsed) / DAY_MS);
+  };
+  assert.equal([daysPassed(true, 4), daysPassed(true, -4), daysPassed(false, 4)], [4, 0, 0]);
+});
+
+test.run();

@@ -1,0 +1,61 @@
+// Who may meet at a relay: two keys, with the cluster's word for exactly them.
+import { generateKeyPairSync, type KeyObject, randomBytes } from 'node:crypto';
+import { PassThrough } from 'node:stream';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { fingerprintOf } from '../../../codec/auth/identity.ts';
+import {
+  openPass,
+  PASS_LIFE_MS,
+  proveFor,
+  readRelayFrame,
+  signPass,
+  writeRelayFrame,
+} from '../../../codec/auth/relay.ts';
+import { CLOCK_SKEW_MS } from '../../../codec/auth/ticket.ts';
+import { isMtError } from '../../../codec/errors.ts';
+
+const test = suite('relay');
+const key = () => generateKeyPairSync('ed25519').privateKey;
+const publicOf = (privateKey: KeyObject) => fingerprintOf(privateKey);
+const [cluster, ann, bob, eve] = [key(), key(), key(), key()];
+const nonce = Uint8Array.from(randomBytes(32));
+const pass = (clusterKey = cluster, expires_at = PASS_LIFE_MS) =>
+  signPass({ call: 'a'.repeat(32), user_id: 'bob', between: [publicOf(bob), publicOf(ann)], expires_at }, clusterKey);
+
+function refuses(why: string, open: () => unknown): void {
+  assert.throws(open, (error: unknown) => isMtError(error, 'FORBIDDEN'), why);
+}
+
+test('both of the two keys are let in, each as its own side; nobody else, no other pass, and no proof of yesterday', () => {
+  const open = (shown: ReturnType<typeof proveFor>, asked = nonce, nowMs = 0) =>
+    openPass(shown as never, asked, [cluster], nowMs);
+  assert.is(open(proveFor(pass(), nonce, bob)).side, 0);
+  assert.is(open(proveFor(pass(), nonce, ann)).side, 1);
+  refuses('another key', () => open(proveFor(pass(), nonce, eve)));
+  refuses('a stolen proof', () => open(proveFor(pass(), nonce, ann), Uint8Array.from(randomBytes(32))));
+  refuses('the key of one, the proof of another', () =>
+    open({ ...proveFor(pass(), nonce, eve), key: proveFor(pass(), nonce, ann).key }),
+  );
+  refuses('another cluster', () => open(proveFor(pass(eve), nonce, ann)));
+  refuses('too late', () => open(proveFor(pass(), nonce, ann), nonce, PASS_LIFE_MS + CLOCK_SKEW_MS + 1));
+  assert.is(
+    open(proveFor(pass(), nonce, ann), nonce, PASS_LIFE_MS + CLOCK_SKEW_MS).side,
+    1,
+    'by a clock that is a minute ahead',
+  );
+  refuses('noise', () => open({ ...proveFor(pass(), nonce, ann), pass: Uint8Array.from(randomBytes(100)) }));
+});
+
+test('a frame is read to its last byte and not further: what follows is not ours', async () => {
+  const stream = new PassThrough();
+  writeRelayFrame(stream, 'met', {});
+  stream.write('TLS');
+  await readRelayFrame(stream, 'met');
+  assert.is(String(stream.read()), 'TLS');
+  stream.write('not a frame of ours, but long enough to be one');
+  const error = await readRelayFrame(stream, 'challenge').catch((caught: unknown) => caught);
+  assert.ok(isMtError(error, 'PROTOCOL'));
+});
+
+test.run();

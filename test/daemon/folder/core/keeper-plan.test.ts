@@ -1,0 +1,166 @@
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { RETIRED_MS } from '../../../../codec/limits.ts';
+import { type Content, type KeepOptions, planKeep } from '../../../../daemon/folder/core/keeper-plan.ts';
+import { costOf, peakOf } from '../../../../daemon/folder/core/room.ts';
+import { budget } from '../../../harness/budget.ts';
+
+const MB = 1024 * 1024;
+const NOW_MS = 1_700_000_000_000;
+const DAY_MS = RETIRED_MS / 30;
+const ALL: KeepOptions = { roomBytes: null, copies: null, versions: 0 };
+
+const BLANK = { version: 1, sizeBytes: MB, treeBytes: 0, isCurrent: true, retiredAtMs: null, keepers: 0 };
+function file(fileName: string, more: Partial<Content> = {}): Content {
+  const seeders = more.seeders ?? more.copies ?? 1;
+  return { ...BLANK, fileName, copies: 1, seeders, keepersOnline: seeders, here: null, ...more };
+}
+/** An earlier version, or a version of a removed file. */
+function retired(fileName: string, days: number, more: Partial<Content> = {}): Content {
+  return file(fileName, { isCurrent: false, retiredAtMs: NOW_MS - days * DAY_MS, ...more });
+}
+
+function plan(contents: Content[], options: Partial<KeepOptions> = {}) {
+  const kept = contents.filter(({ here }) => here === 'kept');
+  const usedBytes = kept.reduce((sum, content) => sum + costOf(content), 0);
+  const found = planKeep({ contents, options: { ...ALL, ...options }, usedBytes, nowMs: NOW_MS, salt: 1 });
+  const named = ({ fileName, version }: Content) => (version === 1 ? fileName : `${fileName} ${version}`);
+  return {
+    fetch: found.fetch.map(named),
+    evict: found.evict.map(({ content, others }) => `${named(content)}: ${others}`),
+    cancel: found.cancel.map(named),
+    short: found.short,
+    sourceless: found.sourceless,
+  };
+}
+
+const NOTHING = { fetch: [], evict: [], cancel: [], short: 0, sourceless: 0 };
+const test = suite('keep plan');
+
+test('without a limit: everything that somebody can send, fewest copies first', () => {
+  const contents = [file('a', { copies: 3 }), file('b'), file('c', { seeders: 0 }), file('d', { copies: 2 })];
+  assert.equal(plan(contents), { ...NOTHING, fetch: ['b', 'd', 'a'], sourceless: 1 });
+  assert.equal(
+    plan([file('a', { here: 'kept' }), file('b', { here: 'pinned' }), file('c', { here: 'fetching' })]),
+    NOTHING,
+  );
+});
+
+test('an earlier version is not cancelled for a current version that does not fit', () => {
+  const newest = file('a', { version: 3, sizeBytes: 8 * MB });
+  const options = { roomBytes: 5 * MB };
+  assert.equal(plan([retired('a', 1), newest], options), { ...NOTHING, fetch: ['a'], short: 1 });
+  assert.equal(plan([retired('a', 1, { here: 'fetching' }), newest], options), { ...NOTHING, short: 1 });
+});
+
+test('two keepers begin with different files', () => {
+  const contents = Array.from({ length: 20 }, (_, i) => file(`file ${i}`));
+  const orders = [1, 2].map((salt) =>
+    planKeep({ contents, options: ALL, usedBytes: 0, nowMs: NOW_MS, salt }).fetch.map(({ fileName }) => fileName),
+  );
+  assert.not.equal(orders[0], orders[1]);
+  assert.equal(orders[0]!.toSorted(), orders[1]!.toSorted());
+});
+
+test('room: what fits, and no more; what is too large leaves it to the next', () => {
+  const contents = [file('a'), file('b'), file('c'), file('large', { sizeBytes: 9 * MB })];
+  const found = plan(contents, { roomBytes: 2 * MB });
+  assert.equal([found.fetch.length, found.short, found.evict], [2, 2, []]);
+});
+
+test('when room is short, removed files and earlier versions go first, the oldest first', () => {
+  const old = [retired('x', 5, { here: 'kept' }), retired('y', 9, { here: 'kept' }), retired('a', 1, { here: 'kept' })];
+  const contents = [...old, file('b', { here: 'kept', copies: 5 }), file('a', { version: 2 })];
+  assert.equal(plan(contents, { roomBytes: 4 * MB }), { ...NOTHING, fetch: ['a 2'], evict: ['y: 0'] });
+});
+
+test('then files that at least two others can send, only for what fewer have, and no more than needed', () => {
+  const held = [
+    file('one other', { here: 'kept', copies: 1 }),
+    file('three', { here: 'kept', copies: 3 }),
+    file('two', { here: 'kept', copies: 2 }),
+    file('two of five are on', { here: 'kept', copies: 5, seeders: 1 }),
+  ];
+  const room = { roomBytes: 4 * MB };
+  assert.equal(plan([...held, file('new')], room), { ...NOTHING, fetch: ['new'], evict: ['three: 2'] });
+  assert.equal(plan([...held, file('new', { copies: 3 })], room), { ...NOTHING, short: 1 });
+  assert.equal(plan([...held, file('new', { sizeBytes: 3 * MB })], room), { ...NOTHING, short: 1 });
+  const three = { ...room, copies: 3 };
+  assert.equal(plan([...held, file('new', { sizeBytes: 2 * MB })], three), { ...NOTHING, short: 1 }, 'three must stay');
+});
+
+test('a smaller room than what is taken: the last copies stay', () => {
+  const held = [file('last', { here: 'kept', copies: 0, seeders: 0 }), file('other', { here: 'kept' })];
+  const contents = [...held, file('two', { here: 'kept', copies: 2 }), retired('old', 3, { here: 'kept' })];
+  assert.equal(plan(contents, { roomBytes: 3 * MB }).evict, ['old: 0']);
+  assert.equal(plan(contents, { roomBytes: 2 * MB }).evict, ['old: 0', 'two: 2']);
+  assert.equal(plan(contents, { roomBytes: 1 }).evict, ['old: 0', 'two: 2', 'other: 1']);
+});
+
+test('copies that cannot be confirmed, such as downloads, make no room', () => {
+  const downloaded = { here: 'kept', copies: 3, keepersOnline: 0 } as const;
+  const held = [file('common', downloaded), retired('old', 3, { ...downloaded, inSnapshot: true })];
+  assert.equal(plan([...held, file('new')], { roomBytes: 2 * MB }), { ...NOTHING, short: 1 });
+  assert.equal(plan(held, { roomBytes: 1 }), NOTHING);
+});
+
+test('a smaller room while files come: those that most others have are not fetched any more', () => {
+  const coming = [file('two', { here: 'fetching', copies: 2 }), file('three', { here: 'fetching', copies: 3 })];
+  const contents = [file('kept', { here: 'kept' }), ...coming];
+  assert.equal(plan(contents, { roomBytes: 3 * MB }), NOTHING);
+  assert.equal(plan(contents, { roomBytes: 2 * MB }), { ...NOTHING, cancel: ['three'] });
+  assert.equal(plan(contents, { roomBytes: MB }), { ...NOTHING, cancel: ['three', 'two'] });
+});
+
+test('a smaller room takes no more than it must', () => {
+  const contents = [
+    file('small', { here: 'kept', copies: 3 }),
+    file('large', { here: 'kept', copies: 2, sizeBytes: 4 * MB }),
+  ];
+  assert.equal(plan(contents, { roomBytes: MB }).evict, ['large: 2']);
+});
+
+test('--copies: only what fewer others keep, also when they became enough meanwhile', () => {
+  const contents = [file('kept by two', { keepers: 2 }), file('kept by one', { keepers: 1 })];
+  assert.equal(plan(contents, { copies: 2 }), { ...NOTHING, fetch: ['kept by one'] });
+  const coming = contents.map((content) => ({ ...content, here: 'fetching' as const }));
+  assert.equal(plan(coming, { copies: 2 }), { ...NOTHING, cancel: ['kept by two'] });
+});
+
+test('what others removed or replaced stays for 30 days, and so many earlier versions for good', () => {
+  const old = [1, 2, 3].map((version) => retired('a', 40 - version, { version, here: 'kept' }));
+  const contents = [...old, file('a', { version: 4, here: 'kept' }), retired('gone', 29, { here: 'kept' })];
+  assert.equal(plan(contents), { ...NOTHING, evict: ['a: 0', 'a 2: 0', 'a 3: 0'] });
+  assert.equal(plan(contents, { versions: 2 }), { ...NOTHING, evict: ['a: 0'] });
+  const elsewhere = contents.map((content) => (content.isCurrent ? content : { ...content, here: null }));
+  assert.equal(
+    plan(elsewhere, { versions: 2 }).fetch,
+    ['gone', 'a 3', 'a 2'],
+    'the last copy of a removed file is saved',
+  );
+  assert.equal(plan([retired('gone', 2, { copies: 2 })]), NOTHING);
+});
+
+test('--copies: a download that enough other keepers have made unnecessary frees its room', () => {
+  const contents = [file('enough', { here: 'fetching', keepers: 2 }), file('thin')];
+  assert.equal(plan(contents, { copies: 2, roomBytes: MB }), { ...NOTHING, fetch: ['thin'], cancel: ['enough'] });
+});
+
+test('small files take whole blocks, a directory its size twice while it comes', () => {
+  assert.is(costOf({ sizeBytes: 10, treeBytes: 0 }), 4096);
+  assert.is(costOf({ sizeBytes: 1_000_000, treeBytes: 0 }), 1_000_000);
+  const directory = { sizeBytes: 100 * MB, treeBytes: 320 };
+  assert.is(peakOf(directory), costOf(directory) + directory.sizeBytes);
+  assert.equal(plan([file('tree', { ...directory })], { roomBytes: 150 * MB }), { ...NOTHING, short: 1 });
+});
+
+test('100,000 files are planned, also when none fits', () => {
+  const contents = Array.from({ length: 100_000 }, (_, i) => file(`f${i}`, { here: i % 2 ? 'kept' : null, copies: 2 }));
+  const before = process.cpuUsage();
+  const found = plan(contents, { roomBytes: 50_000 * MB });
+  assert.is(found.short, 50_000);
+  const { user } = process.cpuUsage(before);
+  budget('planning 100,000 files', user / 1_000, 5_000, 'CPU ms');
+});
+
+test.run();

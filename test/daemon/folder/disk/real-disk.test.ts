@@ -1,0 +1,158 @@
+// The folder's real disk: what the simulator's disk takes for granted.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Disk } from '../../../../daemon/folder/ports/disk.ts';
+import { testOrSkip } from '../../../harness/skip.ts';
+import { until } from '../../../harness/until.ts';
+
+const test = suite('real disk');
+
+/** The inodes that were flushed. */
+const flushed = new Set<number>();
+const events: string[] = [];
+let failure: Error | null = null;
+const { fsync, fsyncSync } = fs;
+Object.assign(fs, {
+  fsync(fd: number, done: fs.NoParamCallback) {
+    flushed.add(fs.fstatSync(fd).ino);
+    fsync(fd, (error) => done(failure ?? error));
+  },
+  fsyncSync(fd: number) {
+    flushed.add(fs.fstatSync(fd).ino);
+    fsyncSync(fd);
+  },
+});
+syncBuiltinESMExports();
+const { RealDisk } = await import('../../../../daemon/folder/disk/real-disk.ts');
+const { Watcher } = await import('../../../../daemon/folder/disk/watcher.ts');
+
+function onDisk(body: (disk: Disk, at: (path: string) => string) => Promise<void>): () => Promise<void> {
+  return async () => {
+    const parent = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'mt-disk-')));
+    const at = (path: string) => join(parent, 'root', path);
+    fs.mkdirSync(at('d'), { recursive: true });
+    fs.writeFileSync(at('d/f'), 'text');
+    const identity = { path: at(''), inode: fs.statSync(at(''), { bigint: true }).ino };
+    const watcher = new Watcher((path) => events.push(path));
+    const disk = new RealDisk(() => identity, watcher, null as never);
+    flushed.clear();
+    failure = null;
+    try {
+      await disk.open();
+      await body(disk, at);
+    } finally {
+      disk.release();
+      watcher.close();
+      fs.rmSync(parent, { recursive: true });
+    }
+  };
+}
+
+const isFlushed = (path: string) => flushed.has(fs.statSync(path).ino);
+
+test(
+  'files, directories, the marker and a copy in the archive are flushed',
+  onDisk(async (disk, at) => {
+    await disk.flush(['d/f'], ['', 'd']);
+    await disk.overwrite('marker', Buffer.from('1'));
+    disk.copy('d/f', 'copy');
+    assert.equal(
+      ['d/f', 'd', '', 'marker', 'copy'].filter((path) => !isFlushed(at(path))),
+      [],
+    );
+  }),
+);
+
+test(
+  'a flush that fails is an error, and names its file',
+  onDisk(async (disk) => {
+    failure = Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'fsync' });
+    const failed: unknown[] = [];
+    const listener = { onWhole() {}, onFailed: (stat: unknown) => failed.push(stat) };
+    assert.is(await disk.flush(['d/f'], ['d'], listener).catch((error) => error), failure);
+    assert.equal(failed, [disk.stat('d/f')]);
+  }),
+);
+
+test(
+  'nothing is read or changed through a link',
+  onDisk(async (disk, at) => {
+    fs.mkdirSync(at('../outside'));
+    fs.writeFileSync(at('../outside/f'), 'private');
+    fs.symlinkSync('../outside', at('directory'));
+    fs.symlinkSync('../outside/f', at('file'));
+    for (const path of ['directory/f', 'file']) {
+      assert.throws(() => disk.read(path));
+      assert.throws(() => disk.readHead(path, 4));
+      assert.throws(() => disk.copy(path, 'copy'));
+      assert.throws(() => disk.write(path, Buffer.from('new')));
+      assert.throws(() => disk.setMode(path, 0o400));
+    }
+    assert.throws(() => disk.unlink('directory/f'));
+    assert.throws(() => disk.rename('d/f', 'directory/f'));
+    assert.equal([fs.readFileSync(at('../outside/f'), 'utf8'), fs.existsSync(at('copy'))], ['private', false]);
+  }),
+);
+
+testOrSkip(
+  test,
+  "another program's handle is found under the file's new name",
+  process.platform === 'linux' ? null : 'only Linux shows open files',
+  onDisk(async (disk, at) => {
+    fs.writeFileSync(at('read'), 'text');
+    const handles = [fs.openSync(at('read'), 'r'), fs.openSync(at('d/f'), 'a')];
+    const program = spawn('sleep', ['60'], { stdio: [...handles, 'ignore'] });
+    for (const handle of handles) fs.closeSync(handle);
+    await once(program, 'spawn');
+    disk.rename('d/f', 'moved');
+    const found = ['read', 'moved'].map((path) => disk.openHandles()!.find(path)?.isWriting);
+    const writers = ['read', 'moved'].map((path) => disk.mayHaveWriter(path));
+    program.kill();
+    await once(program, 'close');
+    assert.equal([found, disk.openHandles()!.find('moved')], [[false, true], null]);
+    assert.equal([writers, disk.mayHaveWriter('moved')], [[false, true], false]);
+  }),
+);
+
+test(
+  'a renamed directory is not reached under its old name',
+  onDisk(async (disk, at) => {
+    fs.mkdirSync(at('.mt-kept'));
+    for (const [from, to] of [
+      ['d', 'e'],
+      ['e', '.mt-kept/e'],
+    ]) {
+      assert.ok(disk.stat(`${from}/f`));
+      disk.rename(from, to);
+      assert.equal([disk.stat(`${from}/f`), disk.stat(`${to}/f`)?.size], [null, 4]);
+    }
+  }),
+);
+
+testOrSkip(
+  test,
+  "a silent link causes no event, and hides none of the user's",
+  process.platform === 'linux' ? null : 'only inotify has one event for each change',
+  onDisk(async (disk, at) => {
+    disk.watch('');
+    for (const name of ['untouched', 'edited', 'deleted', 'replaced']) {
+      fs.writeFileSync(at(`d/${name}`), 'text');
+      disk.hardLink(`d/${name}`, name, true);
+      disk.unlink(`d/${name}`);
+    }
+    fs.appendFileSync(at('edited'), '!');
+    fs.rmSync(at('deleted'));
+    fs.renameSync(at('d/f'), at('replaced'));
+    fs.mkdirSync(at('last'));
+    await until('the last event has come', () => events.includes('last'));
+    assert.equal([...new Set(events)], ['edited', 'deleted', 'replaced', 'last']);
+  }),
+);
+
+test.run();

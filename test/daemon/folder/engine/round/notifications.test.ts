@@ -1,0 +1,36 @@
+// When the trackers' notifications reach a folder's engine.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Notifications } from '../../../../../daemon/folder/engine/round/notifications.ts';
+
+const test = suite('notifications');
+
+function paced() {
+  const [delivered, timers]: [number[], (() => void)[]] = [[], []];
+  const clock = { monotonicMs: () => 0, at: (_: number, run: () => void) => timers.push(run) };
+  const notifications = new Notifications(clock as never, (revision) => delivered.push(revision));
+  let revision = 0;
+  return {
+    add(count: number, isBusy: boolean): number[] {
+      for (let left = count; left > 0; left--) notifications.add(++revision, isBusy);
+      return delivered.splice(0);
+    },
+    endPeriod(): number[] {
+      for (const run of timers.splice(0)) run();
+      return delivered.splice(0);
+    },
+  };
+}
+
+test('a folder that keeps up gets each revision at once', () => {
+  assert.is(paced().add(50, false).length, 50);
+});
+
+test('a stream is delivered once in each period, until it slows down', () => {
+  const { add, endPeriod } = paced();
+  assert.equal([add(50, true), endPeriod()], [[1, 2, 3, 4, 5, 6], [50]]);
+  assert.equal([add(2, false), endPeriod()], [[], [52]]);
+  assert.equal([add(1, false), endPeriod()], [[53], []]);
+});
+
+test.run();

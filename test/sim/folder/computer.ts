@@ -1,0 +1,238 @@
+// One member's computer: a file system, a database that survives crashes, and the real engine in a process that may die at any step.
+import Database from 'better-sqlite3';
+import { Engine } from '../../../daemon/folder/engine/engine.ts';
+import { FolderDb } from '../../../daemon/folder/engine/store/folder-db.ts';
+import type { Clock } from '../../../daemon/folder/ports/clock.ts';
+import { DEFAULT_SETTINGS, type FolderRecord } from '../../../daemon/folder/rules/settings.ts';
+import { originalOf } from '../../../daemon/system/conflict-name.ts';
+import { tokenOf } from '../../cluster/state/world.ts';
+import { Prng } from '../cluster/prng.ts';
+import { FileSystem, type Node } from './file-system.ts';
+import { peersOf } from './peers.ts';
+import type { Sim } from './sim.ts';
+import { type Process, SimDisk } from './sim-disk.ts';
+
+const TICK_MS = 2_000;
+
+/** Migrating once is quicker than once for each computer. */
+const EMPTY_DATABASE = new FolderDb(new Database(':memory:')).sql.serialize();
+
+class Died extends Error {}
+
+interface Running {
+  engine: Engine;
+  disk: SimDisk;
+  isDead: boolean;
+  /** Continuations that wait for the scheduler. */
+  readonly gates: (() => void)[];
+  /** Watcher events that have not been delivered. */
+  readonly events: string[];
+  readonly timers: Set<{ atMs: number; run: () => void }>;
+  /** The notification of the trackers that has not been delivered. */
+  notice: { sources: boolean } | null;
+}
+
+export class Computer {
+  readonly name: string;
+  readonly fs: FileSystem;
+  running: Running | null = null;
+  /** As the daemon has stored it. */
+  record: FolderRecord;
+  isOnline = true;
+  isFrozen = false;
+  /** The process dies before this many further changes of the disk; 0: never. */
+  diesIn = 0;
+  /** Only a safety scan finds some change. */
+  hasLostEvents = false;
+  /** A command of its user is running. */
+  isCommanded = false;
+  /** Its user has set `--archive-limit` at some time. */
+  hasArchiveLimit = false;
+  /** For its next start. */
+  scanStepEntries: number | undefined;
+  /** How many small files it has asked its peers for. */
+  requestedCount = 0;
+  backup: Node | null = null;
+  /** The folder's root while its disk is not mounted. */
+  unplugged: Node | null = null;
+  readonly #sim: Sim;
+  /** A dead process keeps its own connection, so that it cannot disturb its successor. */
+  readonly #databases = [new Database(EMPTY_DATABASE)];
+
+  constructor(
+    sim: Sim,
+    name: string,
+    mode: FolderRecord['mode'],
+    disk: Pick<FileSystem, 'ignoresCase' | 'hasHardLinks'>,
+  ) {
+    this.#sim = sim;
+    this.name = name;
+    this.scanStepEntries = sim.scenario.scanStepEntries;
+    const place = { path: '/folder', inode: 1n, groupMadeAt: null };
+    this.record = { ...DEFAULT_SETTINGS, ...place, id: tokenOf(name), userId: name, groupId: 'g', mode };
+    this.fs = new FileSystem(() => sim.tick(), disk);
+    this.fs.onEvent = (directory, entry) => {
+      const { running } = this;
+      // A step that a limit refuses is tried again for ever, and each attempt advances the marker.
+      if (!entry.startsWith('.folder-')) sim.activity++;
+      if (running?.disk.isSilent) return;
+      for (const [path, node] of running?.disk.watched ?? []) {
+        if (node === directory) running!.events.push(path === '' ? entry : `${path}/${entry}`);
+      }
+    };
+  }
+
+  get engine(): Engine | undefined {
+    return this.running?.engine;
+  }
+
+  get database(): Database.Database {
+    return this.#databases.at(-1)!;
+  }
+
+  /** The engine's, which follows the group's moves. */
+  get selection(): FolderRecord['selection'] {
+    return (this.engine ?? this).record.selection;
+  }
+
+  /** The folder has no marker, and waits for its user. */
+  get isMissing(): boolean {
+    return this.engine?.view.failure?.code === 'PATH_NOT_FOUND';
+  }
+
+  /** When its next timer rings. */
+  get nextTimerMs(): number {
+    return Math.min(...[...((!this.isFrozen && this.running?.timers) || [])].map(({ atMs }) => atMs));
+  }
+
+  start(): void {
+    if (this.running) return;
+    const sim = this.#sim;
+    const running = { isDead: false, gates: [], events: [], timers: new Set(), notice: null } as unknown as Running;
+    const process: Process = {
+      step: (what) => {
+        if (what !== null && !running.isDead && this.diesIn > 0 && --this.diesIn === 0) this.kill();
+        if (running.isDead) throw new Died();
+        if (what !== null) sim.trace(`  ${this.name}: ${what}`);
+      },
+      gate: () => new Promise((resolve) => running.gates.push(resolve)),
+      onDestroyed: (node, whole) => sim.ledger.onDaemonDestroyed(this, node, whole),
+      onDirectoryChanged: (path) => {
+        sim.links.onDaemonChanged(this, path);
+        if (originalOf(path) !== null) sim.deletions.onConflictCopy(this, path);
+      },
+    };
+    const clock: Clock = {
+      ...{ wallMs: () => sim.nowMs, surelyMs: () => sim.nowMs, monotonicMs: () => sim.nowMs },
+      isSliceOver: () => sim.prng.chance(0.05),
+      pause: process.gate,
+      at: (atMs, run) => {
+        const timer = { atMs, run };
+        running.timers.add(timer);
+        return { cancel: () => running.timers.delete(timer) };
+      },
+    };
+    const error = ({ err }: { err: Error }) => running.isDead || sim.fail(`${this.name} failed: ${err.stack}`);
+    const warn = (_: unknown, message: string) => sim.trace(`  ${this.name}: ${message}`);
+    running.disk = new SimDisk(this.fs, process);
+    running.engine = new Engine(
+      { record: this.record, nested: [] },
+      {
+        ...{ database: this.#databases.at(-1)!, disk: running.disk, clock, computerName: this.name },
+        ...peersOf(sim, this, process),
+        trackers: sim.trackers.portFor(this, process),
+        log: { error, warn } as never,
+        // Sums of consecutive numbers would often equal a token from before a restore, which random ones all but never do.
+        newToken: () => new Prng(sim.newToken()).int(1, 2 ** 20 - 1),
+        guardWeight: sim.scenario.guardWeight,
+        scanStepEntries: this.scanStepEntries,
+        isHeldElsewhere: () => false,
+      },
+    );
+    const tick = () => {
+      clock.at(sim.nowMs + TICK_MS, tick);
+      running.engine.onTick();
+    };
+    clock.at(sim.nowMs + TICK_MS, tick);
+    this.running = running;
+    this.hasLostEvents = false;
+  }
+
+  /** As kill -9. */
+  kill(): void {
+    if (!this.running) return;
+    this.#sim.trace(`  ${this.name} dies`);
+    this.running.isDead = true;
+    Object.assign(this, { running: null, diesIn: 0, isFrozen: false, isCommanded: false });
+    const sql = this.#databases.at(-1)!;
+    if (sql.inTransaction) sql.exec('ROLLBACK');
+    this.#databases.push(new Database(sql.serialize()));
+  }
+
+  /** A new data directory beside the old folder. */
+  reinstall(): void {
+    this.kill();
+    this.#sim.trackers.endFolder(this);
+    this.#databases.push(new Database(':memory:'));
+    this.record = { ...this.record, id: tokenOf(`${this.name} ${this.#databases.length}`) };
+  }
+
+  /** Another directory takes the place of the folder. */
+  setRoot(root: Node): void {
+    this.fs.root = root;
+    this.fs.flushNames();
+    this.fs.handle = null;
+    this.running?.events.push('');
+    this.#sim.activity++;
+  }
+
+  close(): void {
+    if (this.running) this.running.isDead = true;
+    this.running = null;
+    for (const sql of this.#databases) sql.close();
+  }
+
+  /** Runs one command of the user at a time. It may fail, as when the folder is missing. @returns false if it cannot be given now. */
+  command(work: (engine: Engine) => Promise<unknown>): boolean {
+    const { running } = this;
+    if (!running || this.isCommanded) return false;
+    this.isCommanded = true;
+    const onError = (error: Error & { code?: string }) => {
+      if (running.isDead) return;
+      this.#sim.trace(`  ${this.name}: ${error.message}`);
+      if (error.code === 'INTERNAL') this.#sim.fail(`${this.name} failed: ${((error.cause ?? error) as Error).stack}`);
+    };
+    const onEnd = () => {
+      if (!running.isDead) this.isCommanded = false;
+    };
+    void work(running.engine).catch(onError).finally(onEnd);
+    return true;
+  }
+
+  /** As `mt sync` with flags. @param isNamed with the directory. */
+  configure(change: Partial<FolderRecord>, isNamed = false): boolean {
+    const record = { ...this.record, selection: this.selection, ...change };
+    return this.command(async (engine) => {
+      await engine.configure({ record, nested: [] }, isNamed);
+      if (this.engine === engine) this.record = record;
+    });
+  }
+
+  /** What the scheduler may do on this computer now. */
+  choices(): (() => void)[] {
+    const { running } = this;
+    if (!running || this.isFrozen) return [];
+    const { engine, gates, events, timers, notice } = running;
+    const choices = gates.map((_, index) => () => gates.splice(index, 1)[0]!());
+    if (events.length > 0) choices.push(() => events.splice(0).map((path) => engine.onDiskEvent(path, path === '')));
+    if (notice && this.isOnline) {
+      choices.push(() => {
+        running.notice = null;
+        engine.onTreeEvent({ ...notice, revision: this.#sim.trackers.revision });
+      });
+    }
+    const due = [...timers].filter(({ atMs }) => atMs <= this.#sim.nowMs);
+    if (due.length > 0) choices.push(() => due.map((timer) => timers.delete(timer) && timer.run()));
+    return choices;
+  }
+}

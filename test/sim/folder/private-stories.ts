@@ -1,0 +1,264 @@
+// Random stories in which .gitignore files, rules, renames and absences meet on one private file of Bob's. Ann is the admin.
+//
+//   node test/sim/folder/private-stories.ts --seeds 1000 [--start N]   from a random seed, or from N
+import { randomInt } from 'node:crypto';
+import { parseArgs } from 'node:util';
+import { isBelow, join, lastName, parentOf } from '../../../codec/group-path.ts';
+import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
+import { Prng } from '../cluster/prng.ts';
+import type { Node } from './file-system.ts';
+import { hashOf } from './ledger.ts';
+import { PrivateOracle, type Rule } from './private-oracle.ts';
+import { type Desk, type Script, scripted } from './script.ts';
+
+const STEPS = 14;
+const [NAME, SECRET, NEGATION] = ['.env', 'secret', '!.env'];
+
+/** @returns what it has done, or false if it does not apply now. */
+type Step = () => string | false;
+
+class Story {
+  readonly #script: Script;
+  readonly #prng: Prng;
+  readonly #oracle = new PrivateOracle();
+  readonly #told: string[] = [];
+  /** The one that has the file. It may be outside the folder. */
+  readonly #directory: Node;
+  readonly #usesGit: boolean;
+  #hasUsedLines = false;
+
+  constructor(script: Script, seed: number) {
+    this.#script = script;
+    this.#prng = new Prng(seed);
+    this.#directory = script.bob.computer.fs.find('p/d')!;
+    this.#usesGit = this.#prng.chance(0.6);
+    script.sim.prng = new Prng(seed);
+  }
+
+  async play(): Promise<void> {
+    const { sim, ann, bob } = this.#script;
+    const prng = this.#prng;
+    if (this.#usesGit) bob.write({ '.git/HEAD': 'main' });
+    sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+    await this.#take(() => (prng.chance(0.75) ? this.#writeLine(ann, true) : this.#addRule()));
+    await this.#take(() => this.#toggleFile());
+    const anybody = (): Desk => prng.pick([ann, bob]);
+    const steps: Step[] = [
+      ...Array(2).fill(() => this.#addRule()),
+      ...Array(2).fill(() => this.#removeRule()),
+      ...Array(3).fill(() => this.#writeLine(anybody(), prng.chance(0.4))),
+      ...Array(3).fill(() => this.#renameTop(anybody())),
+      () => this.#renameDirectory(),
+      () => this.#toggleSetting(prng.pick([NEGATION, GITIGNORE_DIRECTIVE])),
+      () => this.#toggleFile(),
+      () => this.#toggleAway(),
+      () => this.#toggleReadable(),
+      () => this.#toggleDaemon(),
+      () => prng.chance(0.5) && this.#confirm(),
+    ];
+    while (this.#told.length < STEPS && !this.#isPublished) await this.#take(prng.pick(steps));
+    if (!this.#isPublished) await this.#finish();
+  }
+
+  /** Every rule goes. The file must then be published, or be named until Bob confirms it. */
+  async #finish(): Promise<void> {
+    const { sim, bob } = this.#script;
+    bob.computer.diesIn = 0;
+    await this.#take(() => !bob.computer.engine && this.#toggleDaemon());
+    await this.#take(() => !this.#path && this.#toggleAway());
+    await this.#take(() => this.#directory.isUnreadable === true && this.#toggleReadable());
+    await this.#take(() => !this.#directory.children.has(NAME) && this.#toggleFile());
+    while (this.#rules.length > 0) await this.#take(() => this.#removeRule());
+    await this.#take(
+      () => sim.trackers.rules.includes(GITIGNORE_DIRECTIVE) && this.#toggleSetting(GITIGNORE_DIRECTIVE),
+    );
+    // Its directory may wait first.
+    for (let count = 0; !this.#isPublished; count++) {
+      if (count === 2 || !this.#hasUsedLines) this.#fail('invariant 5: the file does not sync');
+      if (bob.status().status !== 'attention') this.#fail('invariant 6: the file waits in silence');
+      await this.#take(() => this.#confirm());
+    }
+  }
+
+  async #take(step: Step): Promise<void> {
+    const { sim, bob } = this.#script;
+    const done = step();
+    if (!done) return;
+    this.#told.push(done);
+    sim.trace(done);
+    await sim.rest();
+    const { objection } = this.#oracle;
+    if (this.#isPublished && objection) this.#fail(`invariant 10: the file is published, but ${objection}`);
+    const isVisible = this.#path && this.#directory.children.has(NAME) && !this.#directory.isUnreadable;
+    if (!isVisible || !bob.computer.engine || this.#isPublished) return;
+    const lines = sim.trackers.rules.includes(GITIGNORE_DIRECTIVE) ? this.#lines : [];
+    this.#oracle.onSeen(`${this.#path}/${NAME}`, [...this.#rules, ...lines], sim.trackers.rules.includes(NEGATION));
+  }
+
+  #fail(violation: string): never {
+    throw new Error(`${violation}: ${this.#told.join('; ')}`);
+  }
+
+  get #isPublished(): boolean {
+    return this.#script.sim.trackers.received.has(hashOf(SECRET));
+  }
+
+  /** Of the file's directory; '' while that is outside the folder. */
+  get #path(): string {
+    return this.#script.bob.computer.fs.entries().find(([, node]) => node === this.#directory)?.[0] ?? '';
+  }
+
+  get #rules(): Rule[] {
+    const { sim, bob } = this.#script;
+    const group = sim.trackers.rules.filter((rule) => rule !== GITIGNORE_DIRECTIVE && rule !== NEGATION);
+    return [
+      ...bob.computer.record.localRules.map((pattern): Rule => ({ source: 'local', pattern })),
+      ...group.map((pattern): Rule => ({ source: 'group', pattern })),
+    ];
+  }
+
+  /** Those on Bob's disk. Each .gitignore has one. */
+  get #lines(): Rule[] {
+    return ['', `${parentOf(this.#path)}/`].flatMap((prefix): Rule[] => {
+      const pattern = this.#script.bob.computer.fs.find(`${prefix}.gitignore`)?.text;
+      return pattern ? [{ source: 'gitignore', pattern, prefix }] : [];
+    });
+  }
+
+  #topOf({ computer }: Desk): string {
+    return parentOf(computer.fs.entries().find(([path]) => lastName(path) === 'main')![0]);
+  }
+
+  /** One that matches the file or its directory, whose path this is. */
+  #patternFor(path: string): string {
+    const anywhere = path.replace(/[^/]+$/, '**');
+    return this.#prng.pick([NAME, NAME, `${path}/${NAME}`, `${anywhere}/${NAME}`, lastName(path), path]);
+  }
+
+  #addRule(): string | false {
+    const { sim, bob } = this.#script;
+    const [pattern, isLocal] = [this.#patternFor(this.#path), this.#prng.chance(0.4)];
+    if (!this.#path || this.#rules.some((rule) => rule.pattern === pattern)) return false;
+    if (!isLocal) sim.trackers.setRules([pattern], []);
+    else if (!bob.computer.configure({ localRules: [...bob.computer.record.localRules, pattern] })) return false;
+    return `add ${isLocal ? 'local' : 'group'} ${pattern}`;
+  }
+
+  #removeRule(): string | false {
+    const { sim, bob } = this.#script;
+    if (this.#rules.length === 0) return false;
+    const { source, pattern } = this.#prng.pick(this.#rules);
+    const localRules = bob.computer.record.localRules.filter((rule) => rule !== pattern);
+    if (source === 'group') sim.trackers.setRules([], [pattern]);
+    else if (!bob.computer.configure({ localRules })) return false;
+    this.#oracle.onLifted(source, pattern);
+    return `remove ${source} ${pattern}`;
+  }
+
+  #writeLine(desk: Desk, covers: boolean): string | false {
+    const { fs, name } = desk.computer;
+    const directory = this.#prng.pick(['', this.#topOf(desk)]);
+    const path = join(directory, '.gitignore');
+    const before = fs.find(path)?.text;
+    if (covers ? !this.#path : !before) return false;
+    const line = covers ? this.#patternFor(directory ? lastName(this.#path) : this.#path) : '';
+    if (covers || this.#prng.chance(0.5)) desk.write({ [path]: line });
+    else fs.remove(path);
+    this.#hasUsedLines = true;
+    const isOwn = desk === this.#script.bob;
+    if (isOwn && before && !this.#usesGit) this.#oracle.onLifted('gitignore');
+    return `${name} ${isOwn && this.#usesGit ? 'checks out' : 'writes'} ${path} "${line}"`;
+  }
+
+  #toggleSetting(rule: string): string {
+    const { trackers } = this.#script.sim;
+    const isOn = trackers.rules.includes(rule);
+    trackers.setRules(isOn ? [] : [rule], isOn ? [rule] : []);
+    if (rule === NEGATION && !isOn) this.#oracle.onNegatedByAdmin();
+    return `ann ${isOn ? 'removes' : 'adds'} ${rule}`;
+  }
+
+  #renameTop(desk: Desk): string | false {
+    const [from, to] = [this.#topOf(desk), this.#prng.pick(['p', 'q', 'r', 's'])];
+    if (desk.computer.fs.find(to)) return false;
+    desk.computer.fs.rename(from, to);
+    return `${desk.computer.name} renames ${from} to ${to}`;
+  }
+
+  #renameDirectory(): string | false {
+    const [from, to] = [this.#path, `${parentOf(this.#path)}/d${this.#told.length}`];
+    if (!from) return false;
+    this.#script.bob.computer.fs.rename(from, to);
+    this.#oracle.onDirectoryRenamedByUser();
+    return `bob renames ${from} to ${to}`;
+  }
+
+  #toggleFile(): string | false {
+    const { bob } = this.#script;
+    const [path, isThere] = [`${this.#path}/${NAME}`, this.#directory.children.has(NAME)];
+    if (!this.#path) return false;
+    if (isThere) bob.computer.fs.remove(path);
+    else bob.write({ [path]: SECRET });
+    return `bob ${isThere ? 'deletes' : 'writes'} ${path}`;
+  }
+
+  #toggleAway(): string {
+    const { bob } = this.#script;
+    const [from, to] = [this.#path, `${this.#topOf(bob)}/d${this.#told.length}`];
+    if (from) bob.computer.fs.remove(from);
+    else bob.computer.fs.add(to, this.#directory);
+    this.#oracle.onDirectoryRenamedByUser();
+    return from ? `bob moves ${from} out of the folder` : `bob moves it back as ${to}`;
+  }
+
+  #toggleReadable(): string | false {
+    if (!this.#path) return false;
+    const isUnreadable = !this.#directory.isUnreadable;
+    this.#script.bob.computer.fs.modify(this.#directory, { isUnreadable });
+    return `${this.#path} becomes ${isUnreadable ? 'unreadable' : 'readable'}`;
+  }
+
+  #toggleDaemon(): string {
+    const { computer } = this.#script.bob;
+    if (!computer.engine) {
+      computer.start();
+      return 'the daemon starts';
+    }
+    computer.diesIn = this.#prng.pick([0, 0, 1, 2, 4]);
+    if (computer.diesIn === 0) computer.kill();
+    return `the daemon dies in ${computer.diesIn} steps`;
+  }
+
+  /** Bob has decided only about what the answer names. */
+  #confirm(): string | false {
+    const file = `${this.#path}/${NAME}`;
+    const isTyped = this.#script.bob.computer.command(async (engine) => {
+      for (const { path } of await engine.confirmWaiting())
+        if (path === file || isBelow(file, path)) this.#oracle.onLifted('gitignore');
+    });
+    return isTyped && 'bob confirms';
+  }
+}
+
+export function storyOf(seed: number): () => Promise<void> {
+  return scripted({ 'p/main': 'main', 'p/d/f': 'f' }, (script) => new Story(script, seed).play());
+}
+
+if (import.meta.main) {
+  const text = { type: 'string' } as const;
+  const { values } = parseArgs({ options: { seeds: text, start: text, 'stop-at-first': { type: 'boolean' } } });
+  const [start, count] = [Number(values.start ?? randomInt(1e9)), Number(values.seeds ?? 1_000)];
+  let [passed, failed] = [0, 0];
+  console.log(`--seeds ${count} --start ${start}`);
+  for (let seed = start; seed < start + count && !(failed > 0 && values['stop-at-first']); seed++) {
+    try {
+      await storyOf(seed)();
+      passed++;
+    } catch (error) {
+      failed++;
+      console.log(`seed ${seed} FAILED: ${(error as Error).message}`);
+    }
+  }
+  console.log(`${passed} passed, ${failed} failed`);
+  process.exitCode = failed > 0 ? 1 : 0;
+}

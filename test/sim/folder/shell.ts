@@ -1,0 +1,31 @@
+// Scripted cases describe a user's actions and a folder's content as short texts.
+import { parentOf } from '../../../codec/group-path.ts';
+import type { Desk } from './script.ts';
+import { IGNORED_NAME } from './users.ts';
+
+/** Runs shell-like commands: `mv a b`, `mkdir a`, `rm a`, and `put a`, whose text is its path. Parents are created. */
+export function sh(desk: Desk, commands: string): void {
+  const { fs } = desk.computer;
+  const mkdir = (path: string) => {
+    if (path === '' || fs.find(path)) return;
+    mkdir(parentOf(path));
+    fs.add(path, fs.newNode('directory', ''));
+  };
+  for (const command of commands.split('; ')) {
+    const [verb, path, to] = command.split(' ') as [string, string, string?];
+    mkdir(parentOf(to ?? path));
+    if (verb === 'mv') fs.rename(path, to!);
+    else if (verb === 'mkdir') mkdir(path);
+    else if (verb === 'rm') fs.remove(path);
+    else desk.write({ [path]: `${desk.computer.name} ${path}` });
+  }
+  fs.flushNames();
+}
+
+/** Files, and empty directories with a closing slash. */
+export function listing(desk: Desk): string {
+  const paths = Object.keys(desk.content());
+  const leaves = paths.filter((path) => !paths.some((other) => other.startsWith(`${path}/`)));
+  const shown = leaves.map((path) => (desk.computer.fs.find(path)!.kind === 'directory' ? `${path}/` : path));
+  return shown.sort().join(' ').replaceAll(IGNORED_NAME, '#');
+}

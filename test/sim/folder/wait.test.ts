@@ -1,0 +1,77 @@
+// When `mt wait` and `mt free` answer, and what they say, with the real engine in the simulated world.
+import { mock } from 'node:test';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { MtError } from '../../../codec/errors.ts';
+import { waitForFolders } from '../../../daemon/folder/service/wait.ts';
+import { Freeing } from '../../../daemon/space/free.ts';
+import { scripted } from './script.ts';
+
+const test = suite('wait');
+test.after.each(() => mock.restoreAll());
+
+test(
+  'a timeout during a request to the trackers still names the offline computer',
+  scripted({ plan: 'first' }, async ({ sim, ann, bob }) => {
+    bob.computer.kill();
+    ann.write({ plan: 'second' });
+    await sim.rest();
+    const timeout = new AbortController();
+    mock.method(AbortSignal, 'timeout', () => timeout.signal);
+    let count = 0;
+    const listDevices = async () => {
+      if (++count === 5) timeout.abort();
+      if (timeout.signal.aborted) throw new MtError('CANCELLED', 'The request was cancelled');
+      const answer = sim.trackers.devices('ann');
+      return { ...answer, devices: answer.devices.map((one) => ({ ...one, online: one.is_caller === true })) };
+    };
+    const request = { userId: null, everyone: true, timeoutMs: 1, signal: new AbortController().signal, listDevices };
+    const outcome = waitForFolders([ann.computer.engine!], request).catch((error) => error);
+    for (let round = 0; round < 10; round++) {
+      await sim.drain();
+      sim.nowMs += 1_000;
+    }
+    const { code, message, suggestion } = await outcome;
+    assert.is(code, 'TIMEOUT');
+    assert.match(message, /behind: bob.*offline/);
+    assert.match(suggestion, '--forget');
+  }),
+);
+
+const LEFT_OUT = { 'a selection': { selection: { only: [], skip: ['plan'] } }, 'a rule': { localRules: ['plan'] } };
+for (const [what, settings] of Object.entries(LEFT_OUT)) {
+  test(
+    `a computer no longer reports the revision when the end of ${what} leaves it without a file`,
+    scripted({}, async ({ sim, ann, bob }) => {
+      const applied = () => sim.trackers.devices('ann').devices.find(({ user_id }) => user_id === 'bob')!.applied;
+      await bob.configure(settings);
+      ann.write({ plan: 'first' });
+      await sim.rest();
+      assert.is(applied(), sim.trackers.revision);
+      ann.computer.kill();
+      await bob.configure({ selection: { only: [], skip: [] }, localRules: [] });
+      assert.is(applied(), 0);
+      await sim.settle();
+      assert.is(applied(), sim.trackers.revision);
+    }),
+  );
+}
+
+test(
+  'mt free answers only when the emptied directories are gone, however slow the rounds are',
+  scripted({ 'data/plan': 'text', 'data/sub/notes': 'more' }, async ({ sim, bob }) => {
+    let nowMs = 0;
+    mock.method(performance, 'now', () => (nowMs += 60_000));
+    const waiting = { signal: new AbortController().signal, timeoutMs: Infinity, trackerError: () => null };
+    const freeing = new Freeing(bob.computer.engine!, ['data'], waiting);
+    bob.computer.configure({ selection: { only: [], skip: ['data'] } });
+    const atAnswer = bob.computer.engine!.letLeave(['data']).then(async () => {
+      await freeing.untilDecided();
+      return bob.content();
+    });
+    await sim.rest();
+    assert.equal(await atAnswer, {});
+  }),
+);
+
+test.run();
