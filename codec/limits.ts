@@ -7,10 +7,10 @@ const MiB = 1024 * KiB;
  * The protocol versions this build speaks; each conversation's hello carries them. 1: release 0.1.0, which refuses whatever it does not
  * know. 2: error codes, fields and values that only a newer program knows are ignored (codec/wire/lenient.ts). 3: long lists are packed
  * (codec/wire/columns.ts). 4: groups are trees (codec/tracker/tree-rpc.ts), so a file name may stand for a long or hidden path.
- * 5: the requests and fields of release 0.4.0. 6: those of release 0.5.0. 7: those of release 0.6.0.
+ * 5: the requests and fields of release 0.4.0. 6: those of release 0.5.0. 7: those of release 0.6.0. 8: those of release 0.7.0.
  */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 7;
+export const PROTOCOL_VERSION_MAX = 8;
 /** A program of an earlier protocol version would drop `team` and create an ordinary group. */
 export const TEAMS_SINCE = 4;
 /** The first protocol version whose daemons know long and hidden paths. */

@@ -33,7 +33,7 @@ import { ignoreChangeEntries } from './tree-rpc.ts';
  * The newest rules of the log that this program knows. A cluster follows rules N once every member knows them (cluster/node/membership/upgrade.ts),
  * so that no tracker meets an entry that it cannot apply. The first new command after a release raises it; later ones share the number.
  */
-export const RULES_VERSION = 6;
+export const RULES_VERSION = 7;
 
 export const ofGroup = { group_id: idSchema };
 export const ofMember = { group_id: idSchema, user_id: idSchema };
