@@ -30,7 +30,7 @@ const addon: Plugin = {
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /\.node$/ }, ({ path }) => ({ path, namespace: 'addon' }));
     onLoad({ filter: /./, namespace: 'addon' }, () => ({
-      contents: `module.exports = require(${JSON.stringify(join(ROOT, 'cli/packaging/inside/addon.ts'))}).loadAddon();`,
+      contents: `module.exports = require(${JSON.stringify(join(ROOT, 'codec/system/process/addons.ts'))}).loadEmbedded('sqlite');`,
       resolveDir: ROOT,
     }));
   },

@@ -6,12 +6,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip, gzipSync } from 'node:zlib';
+import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../codec/system/base/libraries.ts';
 import {
   applicationEntry,
   DEBIAN_EXECUTABLE as EXECUTABLE,
   INSTALL_AND_OPEN,
 } from '../../codec/system/desktop/menu-formats.ts';
-import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../codec/system/packages/libraries.ts';
 import { ar, type Entry, tar } from './archives.ts';
 import { MAINTAINER_SCRIPTS, MANUAL_PAGE } from './debian-scripts.ts';
 

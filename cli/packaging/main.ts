@@ -13,7 +13,6 @@ import {
   type PackageIndex,
 } from '../../codec/http/packages.ts';
 import { LAUNCHER_NAME } from '../../codec/system/desktop/menu-formats.ts';
-import { FFI_ADDON } from '../../codec/system/process/addons.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { type Entry, tar, zip } from './archives.ts';
 import { bundlePrograms, keepCompiled } from './bundles.ts';
@@ -70,7 +69,7 @@ async function packLinux(target: Target, node: string, folder: string): Promise<
 
 async function packWindows(target: Target, node: string, folder: string): Promise<void> {
   const icon = await windowsIcon();
-  const assets = new Map<string, Buffer>([[FFI_ADDON.asset, fetchFfiAddon(folder)]]);
+  const assets = new Map<string, Buffer>();
   if (hasMakensis()) assets.set(LAUNCHER_NAME, windowsLauncher(icon, folder));
   const executable = windowsExecutable(readFileSync(node), blobFor(target, assets, folder), icon);
   const path = saveExecutable(target, executable);
@@ -86,7 +85,8 @@ async function packMac({ processor, addon }: Target, node: string): Promise<void
 /** @param more the assets of this platform alone. */
 function blobFor(target: Target, more: ReadonlyMap<string, Buffer>, folder: string): Buffer {
   const assets = new Map([...programs, ...more]);
-  assets.set('better-sqlite3.node', readFileSync(join(ROOT, 'node_modules/better-sqlite3/prebuilds', target.addon)));
+  assets.set('sqlite.node', readFileSync(join(ROOT, 'node_modules/better-sqlite3/prebuilds', target.addon)));
+  assets.set('koffi.node', fetchFfiAddon(target, folder));
   assets.set('licences.txt', Buffer.from(licences));
   return makeBlob(assets, folder);
 }

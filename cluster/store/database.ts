@@ -5,10 +5,10 @@ import assert from 'node:assert';
 import { closeSync, openSync, readSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { MtError } from '../../codec/errors.ts';
+import { explainOldSystem } from '../../codec/system/base/libraries.ts';
 import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { mayBeRemote } from '../../codec/system/files/disks.ts';
 import { FULL_SYNC } from '../../codec/system/files/durable.ts';
-import { explainOldSystem } from '../../codec/system/packages/libraries.ts';
 import { StateDamageError } from '../state/storage/database.ts';
 import { isDiskFull } from './disk-full.ts';
 

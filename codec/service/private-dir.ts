@@ -2,8 +2,8 @@
 // the process is killed. Both daemons keep their data in such a directory.
 import { closeSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
+import { explainOldSystem } from '../system/base/libraries.ts';
 import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../system/files/private.ts';
-import { explainOldSystem } from '../system/packages/libraries.ts';
 
 /**
  * Creates the directory (0700) and these files (0600) if needed, and takes the lock.

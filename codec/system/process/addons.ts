@@ -1,33 +1,79 @@
-// Loads native addons, which the single executable must first write to a file.
-import { hash } from 'node:crypto';
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+// Loads native addons. Native code can only be loaded from a file, so the single executable first writes its addons to files that nobody
+// else can modify or replace.
+import { hash, randomUUID } from 'node:crypto';
+import { closeSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getRawAsset } from 'node:sea';
 import type * as Koffi from 'koffi';
 import { orNull } from '../../or-null.ts';
+import { SYSTEM } from '../base/kind.ts';
+import { explainOldSystem } from '../base/libraries.ts';
 import { IS_SINGLE } from '../base/own-files.ts';
 import { stateDir } from '../base/places.ts';
+import { CAN_HOLD, rootOf } from '../files/open-files.ts';
 import { makePrivateDirectory } from '../files/private.ts';
 
-/** Koffi's addon for Windows. npm installs this optional dependency on no other system. */
-export const FFI_ADDON = {
-  package: '@koromix/koffi-win32-x64',
-  path: 'win32_x64/koffi.node',
-  asset: 'koffi.node',
-} as const;
+/** The single executable has each as the asset `NAME.node`. */
+const EMBEDDED = ['sqlite', 'koffi'] as const;
+type Embedded = (typeof EMBEDDED)[number];
 
-/** Koffi, which calls the functions of Windows. @throws if it is not installed. */
+/** Koffi's addon for a platform. Each is an optional dependency, which npm installs only on that platform. */
+export function ffiAddonOf(system: 'linux' | 'windows', processor: string): { package: string; path: string } {
+  const platform = system === 'windows' ? 'win32' : 'linux';
+  return { package: `@koromix/koffi-${platform}-${processor}`, path: `${platform}_${processor}/koffi.node` };
+}
+
+/** Koffi, which calls the system's functions. @throws if it is not installed, as on macOS. */
 export function loadFfi(): typeof Koffi {
-  if (IS_SINGLE) return openAddon(storeAddon('koffi', Buffer.from(getRawAsset(FFI_ADDON.asset)))) as typeof Koffi;
-  return createRequire(join(import.meta.dirname, '/'))(`${FFI_ADDON.package}/${FFI_ADDON.path}`);
+  if (IS_SINGLE) return loadEmbedded('koffi') as typeof Koffi;
+  const require = createRequire(join(import.meta.dirname, '/'));
+  // The script of a Linux package chooses between its addons for glibc and musl.
+  if (SYSTEM !== 'windows') return require(ffiAddonOf('linux', process.arch).package);
+  const addon = ffiAddonOf('windows', 'x64');
+  return require(`${addon.package}/${addon.path}`);
+}
+
+/** Loads an addon of the single executable. @throws the system's last error, if code cannot be loaded from any of the directories. */
+export function loadEmbedded(name: Embedded): unknown {
+  const code = Buffer.from(getRawAsset(`${name}.node`));
+  if (SYSTEM === 'windows') return openAddon(storeAddon(name, code));
+  let refusal: unknown;
+  // Any of them may be mounted noexec.
+  for (const folder of [tmpdir(), process.env.XDG_RUNTIME_DIR, stateDir(process.env)]) {
+    try {
+      if (folder) return loadUnnamed(name, code, folder);
+    } catch (error) {
+      if (explainOldSystem(error)) throw error; // the same in every directory
+      refusal = error;
+    }
+  }
+  throw refusal;
+}
+
+/** The file is unlinked before it is loaded, so nobody can replace it and nothing is left behind. */
+function loadUnnamed(name: Embedded, code: Buffer, folder: string): unknown {
+  const path = join(folder, `mt-${randomUUID()}.node`);
+  const fd = openSync(path, 'wx', 0o600);
+  try {
+    writeFileSync(fd, code);
+    if (!CAN_HOLD) return openAddon(path);
+    rmSync(path);
+    // dlopen returns the library that it has loaded under the same path before, and descriptors are reused. So each addon has its own
+    // number of leading slashes.
+    return openAddon('/'.repeat(EMBEDDED.indexOf(name)) + rootOf(fd, path));
+  } finally {
+    closeSync(fd);
+    rmSync(path, { force: true });
+  }
 }
 
 /**
  * Windows cannot delete a loaded library, so the file stays in the user's profile and is compared before each use.
  * @returns its path.
  */
-export function storeAddon(name: string, code: Buffer): string {
+function storeAddon(name: Embedded, code: Buffer): string {
   const folder = join(stateDir(process.env), 'code');
   makePrivateDirectory(folder);
   const path = join(folder, `${name}-${hash('sha256', code).slice(0, 16)}.node`);
@@ -38,7 +84,7 @@ export function storeAddon(name: string, code: Buffer): string {
   return path;
 }
 
-export function openAddon(path: string): unknown {
+function openAddon(path: string): unknown {
   const module = { exports: {} };
   process.dlopen(module, path);
   return module.exports;

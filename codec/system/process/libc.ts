@@ -1,0 +1,31 @@
+// Linux's C library, for the system calls that Node lacks. Every caller needs a way to work without it.
+import { orNull } from '../../or-null.ts';
+import { loadFfi } from './addons.ts';
+
+/** A `void *` takes a Buffer or null. */
+type CType = 'int' | 'long' | 'void *';
+
+export interface Libc {
+  /** Declares a function. A variadic one, such as `fcntl` or `syscall`, is declared with the arguments that it is called with. */
+  func(name: string, result: 'int' | 'long', parameters: readonly CType[]): (...values: unknown[]) => number;
+  /** Of this thread's last call. */
+  errno(): number;
+}
+
+let loaded: Libc | null | undefined;
+
+/** @returns null on other systems, and where Koffi's addon is not installed or cannot be loaded. */
+export function loadLibc(): Libc | null {
+  if (loaded === undefined) loaded = process.platform === 'linux' ? orNull(load) : null;
+  return loaded;
+}
+
+function load(): Libc {
+  const ffi = loadFfi();
+  // musl answers to this name too.
+  const library = ffi.load('libc.so.6');
+  return {
+    func: (name, result, parameters) => library.func(name, result, [...parameters]),
+    errno: () => ffi.errno(),
+  };
+}
