@@ -2,6 +2,8 @@
 // gateway's routes and metrics. It only runs the programs, so it works for any release.
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { readRecoveryFile } from '../../cli/server/offsite/variables.ts';
+import { cheapenResticKey } from '../harness/cheap-restic-key.ts';
 import { Folder } from '../harness/folders.ts';
 import { basic, Gateway, linkTo } from '../harness/gateway.ts';
 import { describe, parseError, resultOf } from '../harness/mt.ts';
@@ -182,6 +184,7 @@ async function teams(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> 
     'wait team --for bob',
     'sync team',
     'status',
+    'desktop status',
     'list_members team',
     'list_files team',
     'show_shares',
@@ -324,6 +327,7 @@ async function server(surface: Surface): Promise<void> {
   try {
     await run(old, 'start', '--tracker-listen', `${host}:5900`, '--listen', `${host}:8900`);
     await run(old, 'status');
+    if (surface.commands.has('offsite')) await offsite(surface, old, next);
     await run(old, 'backup', next.path('lab.backup'));
     await run(old, 'stop');
     await run(next, 'restore', 'lab.backup');
@@ -331,6 +335,25 @@ async function server(surface: Surface): Promise<void> {
   } finally {
     await old.die();
   }
+}
+
+/** What release 0.6.0 added to the server. */
+async function offsite(surface: Surface, server: Computer, other: Computer): Promise<void> {
+  const run = async (computer: Computer, action: string, ...words: string[]) =>
+    surface.note(`mt offsite ${action}`, await computer.ok('offsite', action, ...words));
+  for (const command of ['create_user', 'login']) await server.ok(command, 'ann', 'pw');
+  await server.ok('create_group', 'lab', '--team');
+  makeTree(server.path('Team'), { 'plan.txt': 'plan' });
+  await server.ok('sync', 'lab', 'Team');
+  const [repository, recovery] = [server.path('Offsite'), server.path('lab.recovery')];
+  await run(server, 'start', repository, '--recovery', recovery);
+  await run(server, 'run');
+  cheapenResticKey(repository, readRecoveryFile(recovery).RESTIC_PASSWORD!);
+  for (const action of ['status', 'list', 'check']) await run(server, action);
+  await run(other, 'restore', recovery, 'back', '--files-only');
+  await run(server, 'forget', '--before', '7d', '--yes');
+  await run(server, 'stop');
+  surface.visited.add('offsite');
 }
 
 async function endings(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> {

@@ -1,14 +1,16 @@
 // What a release has stored for `mt server` opens whole: its options, its three programs' data, and its backups.
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findTool } from '../../../codec/system/base/tools.ts';
 import { serverDataAddresses, serverDataOf } from '../../fixtures/folder-data.ts';
 import { basic } from '../../harness/gateway.ts';
 import { releasesSince } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { restoreWorldAtItsDate } from '../../harness/saved-world.ts';
 import { Computer, onLoopback } from '../../harness/server.ts';
+import { testOrSkip } from '../../harness/skip.ts';
 import { inWorld } from '../../harness/world.ts';
 
 const test = suite('server upgrade');
@@ -53,6 +55,47 @@ for (const release of releasesSince('0.5.0'))
           assert.match(await next.text('link', 'lab', '--json'), link.link_id);
           safety.equal(await filesOf(next), ['Photos/cat.txt', 'plan.txt']);
           safety.is((await asApp('Photos/cat.txt')).status, 401, 'a restore ends app passwords');
+        } catch (error) {
+          console.error(server.logs(), next.logs());
+          throw error;
+        } finally {
+          for (const computer of [server, next]) await computer.die();
+        }
+      },
+      { trackerCount: 1, addresses: serverDataAddresses(release) },
+    ),
+  );
+
+for (const release of releasesSince('0.6.0'))
+  testOrSkip(
+    test,
+    `${release}: its off-site copy is continued, and brings back the server`,
+    findTool('restic') ? null : 'restic is not installed',
+    inWorld(
+      async (world) => {
+        const [server, next] = [new Computer(world, 'server'), new Computer(world, 'next')];
+        for (const computer of [server, next]) onLoopback(computer, world);
+        restoreWorldAtItsDate(serverDataOf(release), world);
+        const recovery = server.path('lab.recovery');
+        const address = `RESTIC_REPOSITORY='${server.path('Offsite')}'`;
+        writeFileSync(recovery, readFileSync(recovery, 'utf8').replace(/RESTIC_REPOSITORY=.*/, address));
+        const copies = async () => (await server.ok<{ copies: { copy_id: string }[] }>('offsite', 'list')).copies;
+        try {
+          await server.ok('server', 'start');
+          safety.is((await server.ok('offsite')).state, 'complete');
+          const [released] = await copies();
+          safety.is((await server.ok('offsite', 'run')).state, 'complete');
+          safety.equal((await copies()).slice(1), [released]);
+          await server.ok('server', 'stop');
+
+          const restored = await next.ok('offsite', 'restore', recovery, 'back', '--copy', released!.copy_id);
+          safety.is(restored.missing, 0);
+          await next.ok('server', 'start', '--backup', 'Backups');
+          await next.ok('login', 'ann', 'pw-ann');
+          await next.ok('sync', 'lab', 'back/lab');
+          await next.ok('wait', 'lab');
+          safety.equal(await filesOf(next), ['Photos/cat.txt', 'plan.txt']);
+          safety.is(await next.text('cat', 'lab', 'Photos/cat.txt'), 'meow');
         } catch (error) {
           console.error(server.logs(), next.logs());
           throw error;
