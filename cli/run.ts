@@ -4,8 +4,7 @@
 import { CLIError } from '@oclif/core/errors';
 import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
 import { VERSION } from './client/version.ts';
-import { commandNamed, loadCommand } from './help/command-table.ts';
-import type { Line } from './help/near-names.ts';
+import { commandNamed, type Line, resolveLine } from './help/command-table.ts';
 import { oclifConfig } from './help/oclif-config.ts';
 import { unknownCommand } from './help/unknown-command.ts';
 import { usageError } from './help/usage-error.ts';
@@ -38,28 +37,30 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
   const [first, ...rest] = words;
   if (first === undefined || first === 'help' || HELP_FLAGS.includes(first)) {
     const { printHelp } = await import('./help/help.ts');
-    await printHelp(first === undefined ? undefined : rest.find((word) => !word.startsWith('-')));
+    await printHelp(rest.filter((word) => !word.startsWith('-')));
     return 0;
   }
   if (first === '--version' || first === '-v') {
     process.stdout.write(`mt ${VERSION}\n`);
     return 0;
   }
-  const name = commandNamed(first);
-  if (!name) throw unknownCommand(first);
-  if (HELP_FLAGS.some((flag) => hasFlag(rest, flag))) {
+  const typed = commandNamed(first);
+  if (!typed) throw unknownCommand(first);
+  const wantsHelp = HELP_FLAGS.some((flag) => hasFlag(rest, flag));
+  const line = await resolveLine(typed, rest, { usesDefault: !wantsHelp });
+  const { name, command, argv } = line;
+  if (wantsHelp) {
     const { printHelp } = await import('./help/help.ts');
-    await printHelp(name);
+    await printHelp(name.split(' '));
     return 0;
   }
-  const command = await loadCommand(name);
-  const instance = new command(rest, oclifConfig());
+  const instance = new command([...argv], oclifConfig());
   instance.signal = signal;
   try {
     await instance.execute();
     return instance.exitNumber;
   } catch (error) {
-    if (error instanceof CLIError) throw usageError(error, name, command);
+    if (error instanceof CLIError) throw await usageError(error, line);
     throw isMtError(error) && instance.socket !== null
       ? await withNearName(error, { name, command, argv: instance.argv }, instance.socket)
       : error;

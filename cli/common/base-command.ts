@@ -47,8 +47,15 @@ export interface MtCommandClass {
   aliases: string[];
   subject: Subject;
   hidden: boolean;
+  actions: readonly string[];
+  defaultAction: string | undefined;
   /** The error codes specific to this command. The help adds the common ones. */
   errors: readonly ErrorCode[];
+}
+
+export interface ParsedLine<T extends MtCommandClass> {
+  args: Interfaces.InferredArgs<T['args']>;
+  flags: Interfaces.InferredFlags<T['flags']> & BaseFlags;
 }
 
 const DEFAULT_TIMEOUT_SECONDS = '10';
@@ -81,6 +88,10 @@ export abstract class BaseCommand extends Command {
   static override hidden = false;
   static subject: Subject;
   static errors: readonly ErrorCode[] = [];
+  /** Of a `ParentCommand`: the files in its directory, in the order of the help. */
+  static actions: readonly string[] = [];
+  /** The action of a line that names none. */
+  static defaultAction: string | undefined;
 
   /** The exit number of a run without an error. The shell passes on that of its last line. */
   exitNumber = 0;
@@ -106,12 +117,7 @@ export abstract class BaseCommand extends Command {
   }
 
   /** Parses this command's own arguments and flags, and keeps the common ones. An omitted `groupArg` is added to `argv`. */
-  protected async parseLine<T extends MtCommandClass>(
-    command: T,
-  ): Promise<{
-    args: Interfaces.InferredArgs<T['args']>;
-    flags: Interfaces.InferredFlags<T['flags']> & BaseFlags;
-  }> {
+  protected async parseLine<T extends MtCommandClass>(command: T): Promise<ParsedLine<T>> {
     if (Object.values(command.args)[0] === groupArg) await this.#supplyGroup(command);
     return (await this.#parse(command, command.args)) as never;
   }

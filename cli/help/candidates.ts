@@ -7,7 +7,8 @@ import { escapeBidi } from '../../codec/text/bidi.ts';
 import type { MtCommandClass } from '../common/base-command.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { GROUP_PATH_ARGUMENTS, groupArg, positionalsOf } from '../input/arguments.ts';
-import { COMMAND_NAMES, commandNamed, loadCommand } from './command-table.ts';
+import { visible } from '../input/definitions.ts';
+import { COMMAND_NAMES, commandNamed, flagsOfActions, loadCommand, resolveLine } from './command-table.ts';
 
 /** The daemon's lists. Each is empty if it is unavailable, or nobody is logged in. */
 export interface Lists {
@@ -27,7 +28,15 @@ export interface Candidates {
 }
 
 /** Arguments that are paths. */
-const PATHS: ReadonlySet<string> = new Set(['path', 'destination_path', 'new_path', 'directory', 'tracker_info_file']);
+const PATHS: ReadonlySet<string> = new Set([
+  'path',
+  'destination_path',
+  'new_path',
+  'directory',
+  'tracker_info_file',
+  'file',
+  'recovery_file',
+]);
 const NONE: Candidates = { words: [], paths: false };
 
 /**
@@ -36,13 +45,14 @@ const NONE: Candidates = { words: [], paths: false };
  */
 export async function candidatesFor(before: readonly string[], current: string, lists: Lists): Promise<Candidates> {
   if (before.length === 0) return startingWith(current, [...COMMAND_NAMES, 'help']);
-  if (before[0] === 'help') return startingWith(current, [...COMMAND_NAMES, 'all']);
-  const name = commandNamed(before[0]!);
-  if (!name) return NONE;
-  const command = await loadCommand(name);
-  if (current.startsWith('-') && !before.includes('--')) return startingWith(current, flagsOf(command));
-  const given = positionals(before.slice(1), command);
-  const argument = Object.keys(command.args)[given.length];
+  if (before[0] === 'help') return startingWith(current, await helpTopics(before.slice(1)));
+  const typed = commandNamed(before[0]!);
+  if (!typed) return NONE;
+  const { name, command, argv } = await resolveLine(typed, before.slice(1), { usesDefault: false });
+  if (current.startsWith('-') && !before.includes('--')) return startingWith(current, await flagsOf(name));
+  if (command.actions.length > 0) return argv.length === 0 ? startingWith(current, command.actions) : NONE;
+  const given = positionals(argv, command);
+  const argument = Object.keys(visible(command.args))[given.length];
   if (argument === undefined) return NONE;
   if (PATHS.has(argument)) return { words: [], paths: true };
   const found = startingWith(current, await valuesOf(name, argument, given, lists));
@@ -52,8 +62,20 @@ export async function candidatesFor(before: readonly string[], current: string, 
   return mayBePath && current !== '' && found.words.length === 0 ? { words: [], paths: true } : found;
 }
 
-export function flagsOf(command: MtCommandClass): string[] {
-  return [...Object.keys({ ...command.flags, ...BaseCommand.baseFlags }), 'help'].map((flag) => `--${flag}`);
+async function helpTopics([word, ...more]: readonly string[]): Promise<readonly string[]> {
+  if (word === undefined) return [...COMMAND_NAMES, 'all', 'peerd', 'trackerd'];
+  const name = commandNamed(word);
+  return name && more.length === 0 ? (await loadCommand(name)).actions : [];
+}
+
+/** A parent has the flags of all its actions, since they may stand before the action. */
+export async function flagsOf(name: string): Promise<string[]> {
+  const flags = {
+    ...visible((await loadCommand(name)).flags),
+    ...(await flagsOfActions(name)),
+    ...BaseCommand.baseFlags,
+  };
+  return [...Object.keys(flags), 'help'].map((flag) => `--${flag}`);
 }
 
 /** The words that are neither flags nor the values of flags. */

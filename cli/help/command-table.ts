@@ -1,8 +1,13 @@
 // Every command is a file in commands/, named as one types it. Running, help, manual, completion and suggestions all read this list, so
-// a new file is a new command. Loading is lazy: a run pays for one command only.
+// a new file is a new command. An action is a file in its parent's directory, and its name has both words: `server start`.
+// Loading is lazy: a run pays for one command only.
+
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { MtCommandClass, Subject } from '../common/base-command.ts';
+import type { Interfaces } from '@oclif/core';
+import { BaseCommand, type MtCommandClass, type Subject } from '../common/base-command.ts';
+import { positionalIndexes } from '../input/arguments.ts';
+import { visible } from '../input/definitions.ts';
 
 /** The command files, which esbuild.config.ts writes into the bundle. When run from source, the directory is read. */
 declare const COMMAND_FILES: readonly string[] | undefined;
@@ -10,6 +15,7 @@ declare const COMMAND_FILES: readonly string[] | undefined;
 export const COMMAND_NAMES: readonly string[] = (
   typeof COMMAND_FILES === 'undefined' ? readdirSync(join(import.meta.dirname, '..', 'commands')) : COMMAND_FILES
 )
+  .filter((file) => file.endsWith('.ts'))
   .map((file) => file.replace(/\.ts$/, ''))
   .sort();
 
@@ -130,7 +136,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
 
 export interface Task {
   readonly title: string;
-  readonly commands: readonly (readonly [name: string, command: MtCommandClass])[];
+  readonly commands: readonly Named[];
   readonly lines: readonly { readonly names: readonly string[]; readonly summary: string }[];
 }
 
@@ -141,9 +147,83 @@ export function commandNamed(word: string): string | undefined {
 }
 
 export async function loadCommand(name: string): Promise<MtCommandClass> {
-  const module = (await import(`../commands/${name}.ts`)) as { default: MtCommandClass & { id: string } };
+  const module = (await import(`../commands/${name.replace(' ', '/')}.ts`)) as {
+    default: MtCommandClass & { id: string };
+  };
   module.default.id = name;
   return module.default;
+}
+
+export type Named = readonly [name: string, command: MtCommandClass];
+
+/** The actions of a command; none for most. */
+export async function loadActions(name: string): Promise<Named[]> {
+  const names = (await loadCommand(name)).actions.map((action) => `${name} ${action}`);
+  return Promise.all(names.map(async (one) => [one, await loadCommand(one)] as const));
+}
+
+/** Every command, followed by its actions. */
+export async function loadAll(): Promise<Named[]> {
+  const all = COMMAND_NAMES.map(async (name) => [
+    [name, await loadCommand(name)] as const,
+    ...(await loadActions(name)),
+  ]);
+  return (await Promise.all(all)).flat();
+}
+
+/** A command or action, and the words that are its own. */
+export interface Line {
+  readonly name: string;
+  readonly command: MtCommandClass;
+  readonly argv: readonly string[];
+}
+
+/**
+ * Chooses the action, if the command has actions. Flags may stand before it.
+ * @returns the parent if no action is chosen, with only the word that stands in the action's place.
+ */
+export async function resolveLine(
+  name: string,
+  words: readonly string[],
+  { usesDefault }: { usesDefault: boolean },
+): Promise<Line> {
+  const command = await loadCommand(name);
+  if (command.actions.length === 0) return { name, command, argv: words };
+  // Only the actions know which of their flags take a value, and the usual line needs just one of them loaded.
+  const flags = words[0]?.startsWith('-') ? await flagsOfActions(name) : {};
+  const [at] = positionalIndexes(words, { ...flags, ...BaseCommand.baseFlags });
+  const action = at === undefined ? (usesDefault ? command.defaultAction : undefined) : words[at];
+  if (action === undefined || !command.actions.includes(action))
+    return { name, command, argv: action === undefined ? [] : [action] };
+  const argv = at === undefined ? words : words.toSpliced(at, 1);
+  return { name: `${name} ${action}`, command: await loadCommand(`${name} ${action}`), argv };
+}
+
+/** The flags that some action of the command shows. */
+export async function flagsOfActions(name: string): Promise<Interfaces.FlagInput> {
+  return Object.assign({}, ...(await loadActions(name)).map(([, { flags }]) => visible(flags)));
+}
+
+/** What follows a command's name on its usage line, before the optional flags. */
+export function usageOf({ actions, defaultAction, args, flags }: MtCommandClass): string[] {
+  if (actions.length > 0) return [defaultAction ? '[action]' : '<action>'];
+  const words = Object.entries(visible(args)).map(([name, { required, multiple }]) => {
+    const word = multiple ? `${name}...` : name;
+    return required ? `<${word}>` : `[${word}]`;
+  });
+  const needed = Object.entries(flags).flatMap(([name, flag]) =>
+    flag.required && flag.type === 'option' ? `--${name} ${flag.helpValue}` : [],
+  );
+  return [...words, ...needed];
+}
+
+/** Each action's word, with its summary. */
+export async function actionSummaries(name: string): Promise<[action: string, summary: string][]> {
+  const { actions, defaultAction } = await loadCommand(name);
+  return (await loadActions(name)).map(([, { description }], at) => [
+    actions[at]!,
+    summaryOf(description) + (actions[at] === defaultAction ? ' (the default)' : ''),
+  ]);
 }
 
 /** All commands as the help lists them. */

@@ -1,6 +1,7 @@
 // `mt help` (the everyday commands), `mt help all` (every command, by task) and `mt help <command>` (oclif's command help with a
 // section of exit numbers). Loaded only when help is asked for.
 
+import { spawnSync } from 'node:child_process';
 import type { Interfaces } from '@oclif/core';
 import type { Command } from '@oclif/core/command';
 import { CommandHelp } from '@oclif/core/help';
@@ -8,9 +9,19 @@ import type { ErrorCode } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
 import { byExit } from '../common/error-sets.ts';
+import { unknownAction } from '../common/parent-command.ts';
 import { columnsOf, print } from '../render/screen.ts';
 import { wrap } from '../render/text.ts';
-import { commandNamed, commandsByTask, EVERYDAY_COMMANDS, loadCommand, summaryOf } from './command-table.ts';
+import { mtArguments } from '../server/run-mt.ts';
+import {
+  actionSummaries,
+  commandNamed,
+  commandsByTask,
+  EVERYDAY_COMMANDS,
+  loadCommand,
+  summaryOf,
+  usageOf,
+} from './command-table.ts';
 import { errorHelp, isErrorCode } from './error-guide.ts';
 import { oclifConfig } from './oclif-config.ts';
 import { unknownCommand } from './unknown-command.ts';
@@ -24,11 +35,13 @@ const OPTIONS: Interfaces.HelpOptions = {
 };
 
 class MtCommandHelp extends CommandHelp {
-  readonly #errors: MtCommandClass['errors'];
+  readonly #class: MtCommandClass;
+  readonly #actions: [string, string][];
 
-  constructor(command: Command.Loadable, config: Interfaces.Config, errors: MtCommandClass['errors']) {
-    super(command, config, OPTIONS);
-    this.#errors = errors;
+  constructor(loadable: Command.Loadable, command: MtCommandClass, actions: [string, string][]) {
+    super(loadable, oclifConfig(), OPTIONS);
+    this.#class = command;
+    this.#actions = actions;
   }
 
   protected override arg(arg: Command.Arg.Any): string {
@@ -41,48 +54,69 @@ class MtCommandHelp extends CommandHelp {
   }
 
   protected override defaultUsage(): string {
-    return `${super.defaultUsage()} [flags]`;
+    return [this.command.id, ...usageOf(this.#class), '[flags]'].join(' ');
   }
 
   protected override sections(): ReturnType<CommandHelp['sections']> {
     const standard = super.sections();
     const ordered = SECTIONS.map((header) => standard.find((section) => section.header === header)!);
+    if (this.#actions.length > 0)
+      return ordered.toSpliced(2, 0, { header: 'ACTIONS', generate: (_, header) => [{ header, body: this.#actions }] });
     return [...ordered, { header: 'EXIT STATUS', generate: (_, header) => [{ header, body: this.#exits() }] }];
   }
 
   #exits(): [string, string][] {
     return [
       ['0', 'done'],
-      ...byExit(this.#errors).map(([exit, codes]): [string, string] => [`${exit}`, codes.join(', ')]),
+      ...byExit(this.#class.errors).map(([exit, codes]): [string, string] => [`${exit}`, codes.join(', ')]),
     ];
   }
 }
 
 /**
- * Prints to stdout: a list of commands, everything about one, or what an error code means.
+ * Prints to stdout: a list of commands, everything about a command, an action or a daemon, or what an error code means.
  * @throws MtError USAGE when there is no such command
  */
-export async function printHelp(word: string | undefined): Promise<void> {
+export async function printHelp([word, action]: readonly string[]): Promise<void> {
   if (word === undefined || word === 'all') {
     print(process.stdout, await (word === 'all' ? allCommands() : frontPage()));
     return;
   }
+  const program = /^(?:mt-)?(peerd|trackerd)$/.exec(word)?.[1];
+  if (program) return printProgramHelp(action === undefined ? [program] : [program, action]);
   const name = commandNamed(word);
   if (!name && isErrorCode(word.toUpperCase())) {
     print(process.stdout, errorHelp(word.toUpperCase() as ErrorCode));
     return;
   }
   if (!name) throw unknownCommand(word, 'help ');
+  const { actions } = await loadCommand(name);
+  if (actions.length === 0 || action === undefined) return printCommandHelp(name);
+  if (!actions.includes(action)) throw unknownAction(`help ${name}`, actions, action);
+  return printCommandHelp(`${name} ${action}`);
+}
+
+/** The daemons are bundles of their own, so each prints its help itself. */
+function printProgramHelp(words: readonly string[]): void {
+  spawnSync(process.execPath, mtArguments([...words, '--help']), {
+    stdio: ['ignore', 'inherit', 'inherit'],
+    windowsHide: true,
+  });
+}
+
+async function printCommandHelp(name: string): Promise<void> {
   const command = await loadCommand(name);
+  const actions = await actionSummaries(name);
   const loadable = {
     id: name,
     description: command.description,
     aliases: command.aliases,
     args: named(command.args),
-    flags: named({ ...command.flags, ...BaseCommand.baseFlags }),
+    flags: actions.length > 0 ? {} : named({ ...command.flags, ...BaseCommand.baseFlags }),
     examples: command.examples,
   } as unknown as Command.Loadable;
-  process.stdout.write(`${new MtCommandHelp(loadable, oclifConfig(), command.errors).generate()}\n`);
+  process.stdout.write(`${new MtCommandHelp(loadable, command, actions).generate()}\n`);
+  if (actions.length > 0) print(process.stdout, `\nOne action, with its flags: mt help ${name} <action>`);
 }
 
 /** oclif's help reads the name from each definition, which only its manifest puts there. */
@@ -109,7 +143,7 @@ async function allCommands(): Promise<string> {
     ...lines.flatMap(({ names, summary }) => row(names.join(', '), summary)),
     '',
   ]);
-  return listing([...lines, 'The daemon and the tracker: mt peerd --help, mt trackerd --help']);
+  return listing([...lines, 'The daemon and the tracker: mt help peerd, mt help trackerd']);
 }
 
 function listing(body: readonly string[]): string {

@@ -27,12 +27,15 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   upload_file: ['upload', 'share', 'add', 'publish', 'send', 'push', 'seed', 'share_file', 'add_file'],
   sync: ['synchronize', 'folder', 'team_folder'],
   cat: ['read', 'print', 'head', 'tail', 'less'],
-  mount: ['drive', 'webdav', 'umount', 'unmount'],
+  mount: ['drive', 'webdav'],
   pin: ['select', 'hydrate', 'offline'],
   free: ['unpin', 'evict', 'deselect', 'dehydrate'],
   unsync: ['stop_sync', 'unsynchronize'],
   wait: ['await', 'flush', 'wait_for'],
-  ignore: ['exclude', 'gitignore', 'unignore'],
+  ignore: ['exclude', 'gitignore'],
+  'ignore --remove': ['unignore'],
+  'link --revoke': ['unlink', 'revoke_link'],
+  revoke_invitation: ['uninvite', 'revoke_invite'],
   watch: ['auto', 'watch_directory'],
   keep: ['mirror', 'replicate', 'backup', 'store', 'hoard'],
   unkeep: ['stop_keeping', 'unmirror'],
@@ -58,10 +61,24 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   daemon: ['service', 'peerd'],
   'daemon start': ['start', 'restart', 'run', 'serve'],
   'daemon stop': ['stop', 'halt', 'shutdown'],
+  'desktop install': ['install'],
+  'desktop uninstall': ['uninstall'],
   shell: ['prompt', 'repl', 'interactive', 'console'],
 };
 
 /** Each word with the command that it means. */
 export const LIKELY_WORDS: ReadonlyMap<string, string> = new Map(
   Object.entries(MEANT).flatMap(([command, words]) => words.map((word): [string, string] => [word, command])),
+);
+
+/** Verbs of one meaning, and how the commands with that meaning begin: `create_snapshot` is `snapshot`. */
+const VERBS: readonly (readonly [typed: string, beginnings: readonly string[]])[] = [
+  ['create make new add take', ['create_', 'add_', '']],
+  ['remove delete del rm drop revoke', ['remove_', 'revoke_']],
+  ['list show ls', ['list_', 'show_']],
+  ['recover undelete revert', ['restore_']],
+];
+
+export const LIKELY_VERBS: ReadonlyMap<string, readonly string[]> = new Map(
+  VERBS.flatMap(([typed, beginnings]) => typed.split(' ').map((verb) => [verb, beginnings] as const)),
 );

@@ -1,5 +1,6 @@
 // Suggests the name that was probably meant when a group, file or user does not exist. The names come from the lists that completion
 // uses.
+
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { type ErrorCode, MtError } from '../../codec/errors.ts';
 import type { MtCommandClass } from '../common/base-command.ts';
@@ -8,6 +9,7 @@ import { didYouMean } from '../input/did-you-mean.ts';
 import { foldersAround, workingDirectory } from '../input/group-paths.ts';
 import { quoted } from '../render/quoted.ts';
 import { candidatesFor, type Lists, positionals } from './candidates.ts';
+import type { Line } from './command-table.ts';
 
 /** Which argument each error is about. */
 const ARGUMENT_OF: Partial<Record<ErrorCode, string>> = {
@@ -21,13 +23,6 @@ const ARGUMENT_OF: Partial<Record<ErrorCode, string>> = {
 
 /** Flags that only change the output. */
 const FOR_READERS: ReadonlySet<string> = new Set(['--json', '--quiet', '--full', '--no-input']);
-
-/** What was typed: `argv` comes after the command. */
-export interface Line {
-  readonly name: string;
-  readonly command: MtCommandClass;
-  readonly argv: readonly string[];
-}
 
 /**
  * @returns the same error, with a corrected command line if a similar name exists. Only errors about a name query the

@@ -59,11 +59,16 @@ export const GROUP_PATH_ARGUMENTS: ReadonlySet<string> = new Set(['file_name', '
 
 /** The words that are neither flags nor the values of flags. */
 export function positionalsOf(words: readonly string[], flags: Interfaces.FlagInput): string[] {
-  const found: string[] = [];
+  return positionalIndexes(words, flags).map((at) => words[at]!);
+}
+
+/** Where those words are. */
+export function positionalIndexes(words: readonly string[], flags: Interfaces.FlagInput): number[] {
+  const found: number[] = [];
   for (let at = 0; at < words.length; at++) {
     const word = words[at]!;
-    if (word === '--') return [...found, ...words.slice(at + 1)];
-    if (!word.startsWith('-')) found.push(word);
+    if (word === '--') return [...found, ...[...words.keys()].slice(at + 1)];
+    if (!word.startsWith('-')) found.push(at);
     else if (flags[word.replace(/^--/, '')]?.type === 'option') at++;
   }
   return found;

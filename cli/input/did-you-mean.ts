@@ -48,6 +48,24 @@ export function didYouMean(word: string, candidates: Iterable<string>): string |
   return best ?? (longer.length === 1 ? longer[0] : undefined);
 }
 
+/**
+ * Like `didYouMean`, for the names of commands and actions. Their meaning is in the verb, so that may have only one
+ * mistake: `delete_group` is near `create_group`, and `unlink` is near `link`.
+ */
+export function nearestCommandWord(word: string, candidates: readonly string[]): string | undefined {
+  const typed = plain(word);
+  const hasVerbOf = (candidate: string): boolean => {
+    const verb = candidate.split('_')[0]!;
+    // The underscore may be missing or mistyped.
+    const lengths = typed.includes('_') ? [typed.indexOf('_')] : [verb.length - 1, verb.length, verb.length + 1];
+    return lengths.some((length) => editDistance(typed.slice(0, length), verb) <= 1);
+  };
+  return didYouMean(
+    word,
+    candidates.filter((candidate) => candidate.startsWith(typed) || hasVerbOf(candidate)),
+  );
+}
+
 function plain(word: string): string {
   return word.toLowerCase().replaceAll('-', '_').slice(0, LETTERS_MAX);
 }

@@ -1,11 +1,13 @@
-// Manual pages, made from the definitions that `mt help` reads: mt(1), one a command, mt-errors(7); and those of the two daemons from
+// Manual pages, made from the definitions that `mt help` reads: mt(1), one for each command and action, mt-errors(7); and those of the two daemons from
 // their own --help. Text in, roff out (groff_man(7)): no file is touched here.
+
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
 import { byExit } from '../common/error-sets.ts';
-import { COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../help/command-table.ts';
+import { actionSummaries, commandsByTask, loadAll, summaryOf, usageOf } from '../help/command-table.ts';
 import { ERROR_GUIDE } from '../help/error-guide.ts';
+import { visible } from '../input/definitions.ts';
 
 export interface Page {
   /** Such as mt-login.1. */
@@ -15,8 +17,6 @@ export interface Page {
 
 interface Definition {
   readonly description?: string | undefined;
-  readonly required?: boolean | undefined;
-  readonly hidden?: boolean | undefined;
   readonly char?: string | undefined;
   readonly type?: string;
   readonly helpValue?: string | undefined;
@@ -25,7 +25,7 @@ interface Definition {
 
 /** Every page of `mt`. */
 export async function mtPages(): Promise<Page[]> {
-  const commands = await Promise.all(COMMAND_NAMES.map(async (name) => commandPage(name, await loadCommand(name))));
+  const commands = await Promise.all((await loadAll()).map(([name, command]) => commandPage(name, command)));
   return [await frontPage(), ...commands, errorsPage()];
 }
 
@@ -43,19 +43,22 @@ export function programPage(name: string, summary: string, help: string): Page {
 
 async function commandPage(name: string, command: MtCommandClass): Promise<Page> {
   const { description = '', args, flags, examples = [], errors } = command;
-  const own = Object.entries(args as Record<string, Definition>).filter(([, { hidden }]) => !hidden);
-  const usage = own.map(([arg, { required }]) => (required ? `<${arg}>` : `[${arg}]`));
+  const own = Object.entries(visible(args));
+  const actions = await actionSummaries(name);
   const parts = [
-    section('SYNOPSIS', `.B mt ${roff(name)}\n${roff([...usage, '[flags]'].join(' '))}`),
+    section('SYNOPSIS', `.B mt ${roff(name)}\n${roff([...usageOf(command), '[flags]'].join(' '))}`),
     section('DESCRIPTION', paragraphs(description)),
   ];
+  if (actions.length > 0) parts.push(section('ACTIONS', actions.map((action) => tagged(...action)).join('\n')));
   if (own.length > 0)
     parts.push(section('ARGUMENTS', own.map(([arg, d]) => tagged(`<${arg}>`, d.description)).join('\n')));
-  parts.push(section('FLAGS', flagList({ ...flags, ...BaseCommand.baseFlags } as Record<string, Definition>)));
+  parts.push(section('FLAGS', flagList({ ...visible(flags), ...BaseCommand.baseFlags } as Record<string, Definition>)));
   parts.push(section('EXAMPLES', examples.map(exampleText).join('\n.PP\n')));
-  parts.push(section('EXIT STATUS', exitList(errors)));
-  parts.push(section('SEE ALSO', seeAlso(['mt(1)', 'mt-peerd(1)', 'mt-errors(7)'])));
-  return page(`mt-${name}`, 1, summaryOf(description), parts);
+  if (actions.length === 0) parts.push(section('EXIT STATUS', exitList(errors)));
+  const title = `mt-${name.replace(' ', '-')}`;
+  const family = [`mt-${name.split(' ')[0]}(1)`, ...actions.map(([action]) => `${title}-${action}(1)`)];
+  parts.push(section('SEE ALSO', seeAlso([...family, 'mt(1)', 'mt-peerd(1)', 'mt-errors(7)'], `${title}(1)`)));
+  return page(title, 1, summaryOf(description), parts);
 }
 
 async function frontPage(): Promise<Page> {

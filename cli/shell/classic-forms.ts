@@ -1,7 +1,7 @@
 // The classic forms of `mt shell`: a trailing `q` ends any command, and `upload_file <group_id> <file_name> <size>` shares that file.
 
 import { positionals } from '../help/candidates.ts';
-import { commandNamed, loadCommand } from '../help/command-table.ts';
+import { commandNamed, resolveLine } from '../help/command-table.ts';
 
 /** The same line in the form that `mt` takes. */
 export async function fromClassicForm(typed: readonly string[], isQuotedAtEnd = false): Promise<readonly string[]> {
@@ -19,9 +19,10 @@ export async function withoutTrailingQ(words: readonly string[]): Promise<readon
   const shorter = words.slice(0, -1);
   const name = commandNamed(words[0]!);
   if (!name) return shorter;
-  const command = await loadCommand(name);
-  const at = positionals(shorter.slice(1), command).length;
-  const isFlagValue = positionals(words.slice(1), command).length === at;
+  const { command, argv } = await resolveLine(name, words.slice(1), { usesDefault: false });
+  if (command.actions.length > 0) return argv[0] === 'q' ? shorter : words;
+  const at = positionals(argv.slice(0, -1), command).length;
+  const isFlagValue = positionals(argv, command).length === at;
   const [argument, definition] = Object.entries(command.args)[at] ?? [];
   return isFlagValue || definition?.required || argument === 'password' ? words : shorter;
 }

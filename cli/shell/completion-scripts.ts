@@ -1,32 +1,21 @@
 // Writes the completion scripts for bash, zsh and fish. Commands and flags are part of the script. For groups, files and users it runs
 // `mt completion` again.
 
-import type { MtCommandClass } from '../common/base-command.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { flagsOf } from '../help/candidates.ts';
-import { COMMAND_NAMES, loadCommand, summaryOf } from '../help/command-table.ts';
+import { COMMAND_NAMES, loadAll, summaryOf } from '../help/command-table.ts';
+import { visible } from '../input/definitions.ts';
 
-interface Entry {
-  name: string;
-  summary: string;
-  command: MtCommandClass;
-}
-
-async function entries(): Promise<Entry[]> {
-  return Promise.all(
-    COMMAND_NAMES.map(async (name) => {
-      const command = await loadCommand(name);
-      return { name, summary: summaryOf(command.description), command };
-    }),
-  );
-}
-
-function flagCases(all: readonly Entry[]): string {
-  return all.map(({ name, command }) => `      ${name}) flags='${flagsOf(command).join(' ')}' ;;`).join('\n');
+/** The branches of a `case` on the first two words. An action's comes before its parent's, which matches any second word. */
+async function flagCases(): Promise<string> {
+  const cases = (await loadAll()).toReversed().map(async ([name]) => {
+    const pattern = name.includes(' ') ? `'${name}'` : `'${name} '*`;
+    return `      ${pattern}) flags='${(await flagsOf(name)).join(' ')}' ;;`;
+  });
+  return (await Promise.all(cases)).join('\n');
 }
 
 async function bash(): Promise<string> {
-  const all = await entries();
   return `# bash completion for mt. In ~/.bashrc: eval "$(mt completion bash)"
 _mt() {
   local cur=\${COMP_WORDS[COMP_CWORD]} flags='' line typed="\${COMP_WORDS[*]:0:COMP_CWORD+1}"
@@ -35,8 +24,8 @@ _mt() {
   if ((COMP_CWORD == 1)); then
     COMPREPLY=($(compgen -W '${[...COMMAND_NAMES, 'help'].join(' ')}' -- "$cur"))
   elif [[ $cur == -* && $typed != *' -- '* ]]; then
-    case \${COMP_WORDS[1]} in
-${flagCases(all)}
+    case "\${COMP_WORDS[1]} \${COMP_WORDS[2]}" in
+${await flagCases()}
     esac
     COMPREPLY=($(compgen -W "$flags" -- "$cur"))
   else
@@ -54,8 +43,10 @@ complete -F _mt mt
 }
 
 async function zsh(): Promise<string> {
-  const all = await entries();
-  const described = all.map(({ name, summary }) => `    ${single(`${name}:${summary}`)}`).join('\n');
+  const commands = (await loadAll()).filter(([name]) => COMMAND_NAMES.includes(name));
+  const described = commands
+    .map(([name, { description }]) => `    ${single(`${name}:${summaryOf(description)}`)}`)
+    .join('\n');
   return `#compdef mt
 # zsh completion for mt. In ~/.zshrc, after compinit: eval "$(mt completion zsh)"
 _mt() {
@@ -67,8 +58,8 @@ ${described}
   if ((CURRENT == 2)); then
     _describe command commands
   elif [[ $words[CURRENT] == -* ]] && ((\${words[(i)--]} >= CURRENT)); then
-    case $words[2] in
-${flagCases(all)}
+    case "$words[2] $words[3]" in
+${await flagCases()}
     esac
     compadd -- \${=flags}
   else
@@ -98,17 +89,21 @@ async function fish(): Promise<string> {
     '    end',
     '  end',
     'end',
+    // An action may have the name of a command, so the command must be the first word.
+    'function __mt_is',
+    '  set -l typed (commandline -opc)',
+    '  test "$typed[2]" = $argv[1]; and contains -- $argv[-1] $typed',
+    'end',
     'complete -c mt -f',
     "complete -c mt -n 'not __fish_use_subcommand' -a '(__mt_candidates)'",
   ];
-  for (const { name, summary, command } of await entries()) {
-    lines.push(`complete -c mt -n __fish_use_subcommand -a ${name} -d ${single(summary)}`);
-    const own: Record<string, { type: string; description?: string }> = command.flags;
+  for (const [name, command] of await loadAll()) {
+    if (COMMAND_NAMES.includes(name))
+      lines.push(`complete -c mt -n __fish_use_subcommand -a ${name} -d ${single(summaryOf(command.description))}`);
+    const own: Record<string, { type: string; description?: string }> = visible(command.flags);
     for (const [flag, { type, description }] of Object.entries(own)) {
       const value = type === 'option' ? ' -r' : '';
-      lines.push(
-        `complete -c mt -n '__fish_seen_subcommand_from ${name}' -l ${flag}${value} -d ${single(description ?? '')}`,
-      );
+      lines.push(`complete -c mt -n '__mt_is ${name}' -l ${flag}${value} -d ${single(description ?? '')}`);
     }
   }
   const common: Record<string, { type: string; description?: string }> = BaseCommand.baseFlags;

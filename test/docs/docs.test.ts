@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BaseCommand } from '../../cli/common/base-command.ts';
-import { commandNamed, loadCommand } from '../../cli/help/command-table.ts';
+import { commandNamed, flagsOfActions, resolveLine } from '../../cli/help/command-table.ts';
 import { PROJECT } from '../harness/program.ts';
 import { generatedPages } from './generated.ts';
 
@@ -64,7 +64,10 @@ test('every command and flag of mt that a page names exists', async () => {
       const [word, ...rest] = line.split(' ');
       if (['help', 'peerd', 'trackerd'].includes(word!)) continue;
       const name = commandNamed(word!);
-      const flags = name ? { ...(await loadCommand(name)).flags, ...BaseCommand.baseFlags } : {};
+      const action = name && (await resolveLine(name, rest, { usesDefault: false }));
+      const flags = action
+        ? { ...action.command.flags, ...(await flagsOfActions(action.name)), ...BaseCommand.baseFlags }
+        : {};
       const isKnown = (flag: string): boolean => flag in flags || flag.replace(/^no-/, '') in flags;
       if (!name || rest.some((each) => /^--\w/.test(each) && !isKnown(each.slice(2))))
         unknown.push(`${page}: mt ${line}`);

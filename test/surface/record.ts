@@ -47,8 +47,9 @@ class Surface {
 
   async readHelp(who: Daemon): Promise<void> {
     const script = (await who.mt('completion', 'bash')).stdout;
-    for (const [, name, flags] of script.matchAll(/^ +(\w+)\) flags='(.*)'/gm)) {
-      this.commands.add(name!);
+    // Until 0.6.0 the patterns have no quotes, and there are none for actions.
+    for (const [, name, flags] of script.matchAll(/^ +'?(\w+(?: \w+)?)(?:'| '\*)?\) flags='(.*)'/gm)) {
+      this.commands.add(name!.split(' ')[0]!);
       for (const flag of ['', ...flags!.split(' ')]) this.lines.add(`mt ${name} ${flag}`.trim());
     }
     for (const name of ALIASES) if ((await who.mt(name, '--help')).code === 0) this.lines.add(`mt ${name}`);

@@ -87,6 +87,12 @@ export async function endPage(page: Place): Promise<void> {
   await post(page, '/close');
 }
 
+/** Ends the page that `mt daemon start` has started, if there is one. */
+export async function endPageOfDaemon(socket: string): Promise<void> {
+  const kept = readKept(socket);
+  if (kept?.withDaemon) await endPage(kept);
+}
+
 /** An address that opens a running page once, without its key (launch-tokens.ts). @returns null when there is none. */
 export async function launchUrlOf(page: Place): Promise<string | null> {
   const answer = v.safeParse(launchSchema, await post(page, '/link'));

@@ -1,4 +1,5 @@
 // Help and completion: every command stands alone, and the scripts that shells load are sound.
+
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,7 +7,15 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { candidatesFor } from '../../../cli/help/candidates.ts';
-import { ALIASES, COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../../../cli/help/command-table.ts';
+import {
+  ALIASES,
+  COMMAND_NAMES,
+  commandsByTask,
+  loadAll,
+  loadCommand,
+  summaryOf,
+} from '../../../cli/help/command-table.ts';
+import { visible } from '../../../cli/input/definitions.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { mt } from '../run-mt.ts';
 
@@ -15,13 +24,13 @@ const folder = mkdtempSync(join(tmpdir(), 'mt-help-'));
 test.after(() => rmSync(folder, { recursive: true, force: true }));
 
 test('every command says what it does, with an example and its errors', async () => {
-  for (const name of COMMAND_NAMES) {
-    const command = await loadCommand(name);
+  for (const [name, command] of await loadAll()) {
     assert.ok(summaryOf(command.description).length > 5, name);
     assert.ok(command.examples!.length > 0, name);
     for (const [argument, { description }] of Object.entries(command.args))
       assert.ok(description || argument === 'words');
-    for (const [flag, { description }] of Object.entries(command.flags)) assert.ok(description, `${name} --${flag}`);
+    for (const [flag, { description }] of Object.entries(visible(command.flags)))
+      assert.ok(description, `${name} --${flag}`);
     for (const example of command.examples!) {
       const line = typeof example === 'string' ? example : example.command;
       assert.match(line, `mt ${name}`);

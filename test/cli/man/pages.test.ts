@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { COMMAND_NAMES } from '../../../cli/help/command-table.ts';
+import { COMMAND_NAMES, loadAll } from '../../../cli/help/command-table.ts';
 import { ERROR_GUIDE } from '../../../cli/help/error-guide.ts';
 import { mtPages, programPage } from '../../../cli/man/pages.ts';
 import { type ErrorCode, EXIT_OF } from '../../../codec/errors.ts';
@@ -20,10 +20,12 @@ for (const name of ['peerd', 'trackerd'] as const) {
   pages.push(programPage(`mt-${name}`, 'a daemon', stdout));
   test(`mt ${name} --help fits 80 columns`, () => assert.equal(stdout.match(/^.{81,}/gm), null));
 }
+const all = await loadAll();
+const fileOf = (name: string): string => `mt-${name.replace(' ', '-')}.1`;
 const codes = Object.keys(EXIT_OF) as ErrorCode[];
 
 test('a page for every command, the three programs and the errors; package.json installs them all', () => {
-  const commands = COMMAND_NAMES.map((name) => `mt-${name}.1`);
+  const commands = all.map(([name]) => fileOf(name));
   const wanted = [...commands, 'mt.1', 'mt-errors.7', 'mt-peerd.1', 'mt-trackerd.1'].sort();
   assert.equal(pages.map(({ file }) => file).sort(), wanted);
   const { man } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8')) as { man: string[] };
@@ -35,9 +37,16 @@ test('a page for every command, the three programs and the errors; package.json 
 });
 
 test('each command page stands alone', () => {
-  for (const name of COMMAND_NAMES) {
-    const { text } = pages.find(({ file }) => file === `mt-${name}.1`)!;
-    for (const title of ['NAME', 'SYNOPSIS', 'DESCRIPTION', 'FLAGS', 'EXAMPLES', 'EXIT STATUS']) {
+  for (const [name, { actions }] of all) {
+    const { text } = pages.find(({ file }) => file === fileOf(name))!;
+    for (const title of [
+      'NAME',
+      'SYNOPSIS',
+      'DESCRIPTION',
+      'FLAGS',
+      'EXAMPLES',
+      actions.length > 0 ? 'ACTIONS' : 'EXIT STATUS',
+    ]) {
       assert.match(text, new RegExp(`^\\.SH "?${title}"?\n\\S`, 'm'), `${name}: ${title}`);
     }
     assert.match(text, `$ mt ${name}`);

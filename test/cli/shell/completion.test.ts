@@ -64,6 +64,9 @@ testOrSkip(test, 'bash', missing('bash'), async () => {
   };
   assert.is(await complete('list_g'), 'list_groups|');
   assert.is(await complete('limits', '--d'), '--down|');
+  assert.is(await complete('server', '--dom'), '--domain|');
+  assert.is(await complete('server', 'status', '--dom'), '|');
+  await offers(() => complete('server', 'ba'), 'backup|');
   await offers(() => complete('list_files', ''), 'laboratory|');
   await offers(() => complete('list_seeders', 'laboratory', 'a'), 'a\\ b|');
   await offers(() => complete('list_seeders', 'laboratory', 'a\\ '), 'a\\ b|');
@@ -96,6 +99,8 @@ testOrSkip(test, 'fish', missing('fish'), async () => {
   assert.is(commands.length, 1);
   assert.match(commands[0]!, /^list_groups\t\w/);
   assert.match((await complete('mt limits --d')).join(), '--down');
+  assert.match((await complete('mt server start --dom')).join(), '--domain');
+  assert.equal(await complete('mt server status --dom'), []);
   await offers(() => complete('mt list_files lab'), 'laboratory');
   await offers(() => complete('mt list_seeders laboratory i'), "it's");
   await offers(() => complete('mt list_seeders laboratory my\\ n'), 'my notes $1.txt');
@@ -138,6 +143,7 @@ async function completes(shell: string, typed: string, completed: string): Promi
 testOrSkip(test, 'zsh', missing('zsh') ?? missing('script'), async () => {
   await completes('zsh', 'mt list_gr', 'mt list_groups ');
   await completes('zsh', 'mt limits --do', 'mt limits --down');
+  await completes('zsh', 'mt daemon stop --a', 'mt daemon stop --at-login');
   await completes('zsh', 'mt list_files lab', 'mt list_files laboratory');
   await completes('zsh', 'mt list_seeders laboratory a', 'mt list_seeders laboratory a\\ b');
   await completes('zsh', 'mt get laboratory my\\ n', 'mt get laboratory my\\ notes\\ \\$1.txt');

@@ -1,0 +1,131 @@
+import { existsSync } from 'node:fs';
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
+import { MtError, nullOn, toMtError } from '../../../codec/errors.ts';
+import { isInLoginUnit } from '../../../codec/system/desktop/session.ts';
+import { ControlClient } from '../../client/control-client.ts';
+import { startDaemon } from '../../client/daemon-process.ts';
+import { socketPath } from '../../client/socket-path.ts';
+import { startAtLogin } from '../../common/at-login.ts';
+import { BaseCommand } from '../../common/base-command.ts';
+import { DAEMON_ERRORS } from '../../common/error-sets.ts';
+
+export default class DaemonStart extends BaseCommand {
+  static override description = `Starts the daemon in the background.
+
+It returns as soon as the daemon is ready. Without arguments, it starts the daemon as it was started last.`;
+  static override examples = [
+    'mt daemon start trackers.txt',
+    { description: 'From then on:', command: 'mt daemon start' },
+    { description: 'Now, and whenever you log in:', command: 'mt daemon start --at-login' },
+    { description: 'With the page of mt web, always at the same address:', command: 'mt daemon start --web' },
+    { description: 'With everything in a file:', command: 'mt daemon start --config ~/peerd.toml' },
+  ];
+  static override args = {
+    address: Args.string({
+      ignoreStdin: true,
+      description: 'The address to listen on, as ip:port (default: any)',
+    }),
+    tracker_info_file: Args.string({
+      ignoreStdin: true,
+      description: 'The file with the addresses of the trackers',
+    }),
+  };
+  static override flags = {
+    'at-login': Flags.boolean({
+      description: 'Start it whenever you log in, too',
+    }),
+    config: Flags.string({ description: 'The configuration file of mt-peerd', helpValue: 'FILE' }),
+    wait: Flags.boolean({
+      description: 'Stay until the daemon ends, and fail if it crashed, as launchd needs',
+    }),
+    'data-dir': Flags.string({ description: 'The data directory of the daemon', helpValue: 'DIR' }),
+    'map-port': Flags.boolean({
+      description:
+        'Ask the router to pass the port for other members on to this computer (from then on; --no-map-port ends that)',
+      allowNo: true,
+    }),
+    web: Flags.boolean({
+      description:
+        'Run the page of mt web, the status icon and the notifications too (from then on; --no-web ends that)',
+      allowNo: true,
+    }),
+  };
+  static override errors = [
+    ...DAEMON_ERRORS,
+    'INVALID_TRACKER_INFO',
+    'UNTRUSTED_CLUSTER',
+    'PERMISSION',
+    'ADDRESS_IN_USE',
+    'DATA_DIR_LOCKED',
+    'TIMEOUT',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(DaemonStart);
+    const socket = socketPath(flags.socket, process.env);
+    const running = (await this.ask('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
+    const options = Object.entries({ config: flags.config, 'data-dir': flags['data-dir'], socket: flags.socket });
+    const mapPort = flags['map-port'] === undefined ? [] : [flags['map-port'] ? '--map-port' : '--no-map-port'];
+    const named = options.flatMap(([k, v]) => (v ? [`--${k}`, v] : []));
+    const words = [args.address, args.tracker_info_file, ...named, ...mapPort];
+    const started =
+      running === null
+        ? await startDaemon(words.filter((word) => word !== undefined)).catch((error) =>
+            this.#leaveToPage(socket, error),
+          )
+        : { pid: running, socket, text: `mini-torrent is already running (process ${running}).` };
+    if (started === null) return;
+    if (running !== null && mapPort.length > 0)
+      this.warning(`${mapPort[0]} counts from the next start on: mt daemon stop, then mt daemon start ${mapPort[0]}`);
+    const page = await this.#startPage(started.socket ?? socket, flags.web);
+    const lines = [started.text, ...(page === null ? [] : [`The page is always there: ${page}`])];
+    if (flags['at-login']) lines.push(await this.#startAtLogin(started.socket ?? socket));
+    const more = { ...(page !== null && { page }), ...(flags['at-login'] && { at_login: true }) };
+    this.done({ pid: started.pid, socket: started.socket, ...more }, lines.join('\n'));
+    if (flags.wait) await this.#waitForEnd(started.socket ?? socket);
+  }
+
+  /**
+   * At login nobody sees the error of a start. So the page starts all the same, and announces the standstill.
+   * @throws `error`, except in the systemd unit, whose failure would end the page.
+   */
+  async #leaveToPage(socket: string, error: unknown): Promise<null> {
+    const page = process.stderr.isTTY ? null : await this.#startPage(socket, undefined).catch(() => null);
+    if (page === null || !isInLoginUnit()) throw error;
+    this.warning(`${toMtError(error).message}. The page's process tries again.`);
+    return null;
+  }
+
+  /** A daemon that stops cleanly removes its socket before it closes its connections. */
+  async #waitForEnd(socket: string): Promise<void> {
+    const client = await ControlClient.open(socket, { signal: this.signal, timeoutMs: this.timeoutMs });
+    await client.untilClosed(this.signal).finally(() => client.close());
+    if (!existsSync(socket)) return;
+    throw new MtError(
+      'DAEMON_UNREACHABLE',
+      'The daemon ended without being stopped',
+      'See why in peerd.log in its data directory.',
+    );
+  }
+
+  /** @param socket the running daemon's, which a configuration file may have changed. */
+  async #startAtLogin(socket: string): Promise<string> {
+    const options = { signal: this.signal, timeoutMs: this.timeoutMs };
+    const client = await ControlClient.open(socket, options);
+    const { text, warning } = startAtLogin(await client.call('status', {}, options).finally(() => client.close()));
+    if (warning) this.warning(warning);
+    return text;
+  }
+
+  /** @param wanted undefined keeps the last choice. @returns the page's address, or null if none is wanted. */
+  async #startPage(socket: string, wanted: boolean | undefined): Promise<string | null> {
+    const { decline, endPageOfDaemon, readKept, startWithDaemon } = await import('../../desktop/address/always.ts');
+    if (wanted ?? readKept(socket)?.withDaemon) return startWithDaemon(socket);
+    if (wanted === false) {
+      await endPageOfDaemon(socket);
+      decline(socket);
+    }
+    return null;
+  }
+}

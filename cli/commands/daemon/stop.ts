@@ -1,0 +1,50 @@
+import * as Flags from '@oclif/core/flags';
+import { isMtError, nullOn } from '../../../codec/errors.ts';
+import { endOldDaemon } from '../../client/daemon-process.ts';
+import { socketPath } from '../../client/socket-path.ts';
+import { startsAtLogin, stopAtLogin } from '../../common/at-login.ts';
+import { BaseCommand } from '../../common/base-command.ts';
+import { DAEMON_ERRORS } from '../../common/error-sets.ts';
+import { ignoredArgs, ignoredFlags } from '../../input/definitions.ts';
+import { askSupervisor } from '../../server/socket.ts';
+import DaemonStart from './start.ts';
+
+export default class DaemonStop extends BaseCommand {
+  static override description = 'Stops the daemon cleanly. Running downloads continue at the next start.';
+  static override examples = [
+    'mt daemon stop',
+    { description: 'And no longer start it at login:', command: 'mt daemon stop --at-login' },
+  ];
+  static override args = ignoredArgs(DaemonStart.args);
+  static override flags = {
+    ...ignoredFlags(DaemonStart.flags),
+    'at-login': Flags.boolean({ description: 'No longer start it when you log in' }),
+  };
+  static override errors = [...DAEMON_ERRORS, 'PERMISSION', 'TIMEOUT'] as const;
+
+  override async run(): Promise<void> {
+    const { flags } = await this.parseLine(DaemonStop);
+    const socket = socketPath(flags.socket, process.env);
+    const pid = (await this.ask('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
+    const isForGood = flags['at-login'];
+    const atLogin = isForGood ? `\n${stopAtLogin(socket)}` : '';
+    await (await import('../../desktop/address/always.ts')).endPageOfDaemon(socket);
+    const isServers = pid !== null && (await askSupervisor().catch(nullOn()))?.programs.some((one) => one.pid === pid);
+    if (pid !== null) await this.#endProcess(pid);
+    if (isServers) this.note('The server starts it again. To stop it with the tracker and the gateway: mt server stop');
+    const text =
+      pid === null
+        ? `mini-torrent is not running (no daemon answers at ${socket}).`
+        : `Stopped mini-torrent (process ${pid}).`;
+    this.done({ stopped: pid, ...(isForGood && { at_login: startsAtLogin(socket) }) }, `${text}${atLogin}`);
+  }
+
+  async #endProcess(pid: number): Promise<void> {
+    try {
+      await this.stopDaemon();
+    } catch (error) {
+      if (!isMtError(error, 'PROTOCOL')) throw error;
+      await endOldDaemon(pid, this.timeoutMs);
+    }
+  }
+}

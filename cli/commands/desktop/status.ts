@@ -1,0 +1,19 @@
+import { BaseCommand } from '../../common/base-command.ts';
+
+export default class DesktopStatus extends BaseCommand {
+  static override description = `Says whether this computer syncs, as the status icon does.
+
+It exits with 0 in every state, so that a status bar can run it.`;
+  static override examples = [
+    'mt desktop status',
+    { description: 'For a status bar:', command: 'mt desktop status --json' },
+  ];
+  static override errors = [] as const;
+
+  override async run(): Promise<void> {
+    await this.parseLine(DesktopStatus);
+    const { reportStatus } = await import('../../desktop/report.ts');
+    const report = await reportStatus(this.ask.bind(this), this.socket!);
+    this.answerWhole(report, report.text);
+  }
+}

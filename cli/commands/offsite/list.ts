@@ -1,0 +1,61 @@
+import * as Flags from '@oclif/core/flags';
+import { OffsiteCommand } from '../../common/offsite-command.ts';
+import { table } from '../../render/table.ts';
+import { formatSize, formatTime } from '../../render/units.ts';
+import { readCatalog, shortId } from '../../server/offsite/copies.ts';
+import { requireSettings, resticOf } from '../../server/offsite/record.ts';
+import { Restic } from '../../server/offsite/restic.ts';
+import { readRecoveryFile } from '../../server/offsite/variables.ts';
+
+export default class OffsiteList extends OffsiteCommand {
+  static override description = 'Lists the copies in the repository.';
+  static override examples = [
+    'mt offsite list',
+    { description: 'On another computer:', command: 'mt offsite list --recovery lab.recovery' },
+  ];
+  static override flags = {
+    recovery: Flags.string({ description: "The recovery file (default: this server's repository)", helpValue: 'FILE' }),
+  };
+  static override errors = [
+    'INVALID_ARGUMENT',
+    'DAEMON_UNREACHABLE',
+    'BAD_CREDENTIALS',
+    'PATH_NOT_FOUND',
+    'TIMEOUT',
+    'INTEGRITY',
+    'DISK_FULL',
+    'PERMISSION',
+    'NEEDS_ATTENTION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const {
+      flags: { recovery },
+    } = await this.parseLine(OffsiteList);
+    const { signal } = this;
+    const restic =
+      recovery === undefined
+        ? resticOf(requireSettings(), signal)
+        : new Restic({ variables: readRecoveryFile(this.absolutePath(recovery)), signal });
+    const copies = (await readCatalog(restic)).copies.map(({ id, at, complete, files, size }) => ({
+      copy_id: shortId({ id }),
+      at,
+      complete,
+      files,
+      size,
+    }));
+    const rows = copies.map(({ copy_id, at, complete, files, size }) => [
+      copy_id,
+      formatTime(at),
+      complete ? 'yes' : 'no',
+      String(files),
+      formatSize(size),
+    ]);
+    this.answer(
+      { copies },
+      () =>
+        table(['COPY', 'TIME', 'COMPLETE', { right: 'FILES' }, { right: 'SIZE' }], rows) ||
+        'The repository has no copy yet.',
+    );
+  }
+}

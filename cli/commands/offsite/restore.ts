@@ -1,0 +1,58 @@
+import { resolve } from 'node:path';
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
+import { EXIT_OF } from '../../../codec/errors.ts';
+import { unanswered } from '../../client/unanswered.ts';
+import { OffsiteCommand } from '../../common/offsite-command.ts';
+import { columnsOf } from '../../render/screen.ts';
+import { restoredText, restoreOffsite } from '../../server/offsite/restore.ts';
+
+export default class OffsiteRestore extends OffsiteCommand {
+  static override description = `Brings back the server and its folders, on a new computer.
+
+It needs only the recovery file and the repository. The exit number is 9 if files are missing.`;
+  static override examples = ['mt offsite restore lab.recovery /srv/team'];
+  static override args = {
+    recovery_file: Args.string({
+      required: true,
+      ignoreStdin: true,
+      description: 'The file that mt offsite start wrote',
+    }),
+    directory: Args.string({
+      required: true,
+      ignoreStdin: true,
+      description: 'A new or empty directory for the folders',
+    }),
+  };
+  static override flags = {
+    copy: Flags.string({ description: 'This copy, not the newest', helpValue: 'ID' }),
+    'files-only': Flags.boolean({ description: 'Only the folders, not the server' }),
+  };
+  static override errors = [
+    'INVALID_ARGUMENT',
+    'BAD_CREDENTIALS',
+    'PATH_NOT_FOUND',
+    'TIMEOUT',
+    'INTEGRITY',
+    'DISK_FULL',
+    'PERMISSION',
+    'NEEDS_ATTENTION',
+    'DESTINATION_EXISTS',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OffsiteRestore);
+    const status = await this.ask('status', {}).catch(unanswered);
+    const restored = await restoreOffsite({
+      ...this.caller,
+      recoveryFile: this.absolutePath(args.recovery_file),
+      directory: resolve(this.absolutePath(args.directory)),
+      copyId: flags.copy,
+      isFilesOnly: flags['files-only'],
+      daemon: status && { ...status, folders: await this.folders() },
+      warn: (sentence) => this.warning(sentence),
+    });
+    if (restored.missing > 0) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
+    this.answerWhole(restored, restoredText(restored, columnsOf(process.stdout)));
+  }
+}

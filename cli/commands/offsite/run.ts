@@ -1,0 +1,36 @@
+import { EXIT_OF } from '../../../codec/errors.ts';
+import { OffsiteCommand } from '../../common/offsite-command.ts';
+import { hasFlag } from '../../input/arguments.ts';
+import { runOffsite } from '../../server/offsite/run.ts';
+import { statusText } from '../../server/offsite/status.ts';
+
+/** A file on a closed laptop delays a copy by at most this. */
+const WAIT_MS_MAX = 600_000;
+
+export default class OffsiteRun extends OffsiteCommand {
+  static override description = `Makes a copy now.
+
+It first waits for the folders for up to 10 minutes, or for --timeout. The exit number is 9 if the copy lacks files.`;
+  static override examples = ['mt offsite run'];
+  static override errors = [
+    'DAEMON_UNREACHABLE',
+    'DAEMON_VERSION',
+    'BAD_CREDENTIALS',
+    'PATH_NOT_FOUND',
+    'TIMEOUT',
+    'INTEGRITY',
+    'DISK_FULL',
+    'PERMISSION',
+    'NEEDS_ATTENTION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    await this.parseLine(OffsiteRun);
+    await this.requireServer();
+    const waitMsMax = hasFlag(this.argv, '--timeout') ? this.timeoutMs : WAIT_MS_MAX;
+    const status = await runOffsite({ ...this.caller, ask: this.ask.bind(this), waitMsMax });
+    if (status.state === 'complete') return this.done(status, statusText(status));
+    this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
+    this.answer(status, () => statusText(status));
+  }
+}

@@ -1,0 +1,36 @@
+import * as Args from '@oclif/core/args';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
+import { NO_AT_LOGIN, ServerCommand } from '../../common/server-command.ts';
+import { backUpServer } from '../../server/backup.ts';
+
+export default class ServerBackup extends ServerCommand {
+  static override description = `Writes one file from which a lost server can be replaced.
+
+It has the accounts, groups and names of files, and no file's content. It contains the cluster key, so keep it secret.`;
+  static override examples = ['mt server backup lab.backup'];
+  static override args = {
+    file: Args.string({ required: true, ignoreStdin: true, description: 'The backup to write' }),
+  };
+  static override flags = NO_AT_LOGIN;
+  static override errors = [
+    'INVALID_ARGUMENT',
+    'DAEMON_UNREACHABLE',
+    'PATH_NOT_FOUND',
+    'TIMEOUT',
+    'INTEGRITY',
+    'DISK_FULL',
+    'PERMISSION',
+    'DESTINATION_EXISTS',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args } = await this.parseLine(ServerBackup);
+    const made = await backUpServer(this.absolutePath(args.file), await this.daemon(), this.signal);
+    const lines = [
+      `Wrote and verified ${made.file}. It has the accounts, groups and names of files, and no file's content.`,
+      'It contains the cluster key. Keep it secret, and on another computer.',
+      `To replace a lost server: mt server restore ${shellWord(args.file)}`,
+    ];
+    this.done(made, lines.join('\n'));
+  }
+}

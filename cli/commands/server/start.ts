@@ -1,0 +1,174 @@
+import * as Flags from '@oclif/core/flags';
+import type { Registration } from '../../../codec/cluster/admin-api.ts';
+import { termsQuestion } from '../../../codec/control/acme.ts';
+import { EXIT_OF, isMtError, MtError } from '../../../codec/errors.ts';
+import { PackageDirectory, requireIntact } from '../../../codec/system/packages/package-directory.ts';
+import { ownCluster, shouldMove } from '../../client/joining.ts';
+import { unanswered } from '../../client/unanswered.ts';
+import { askYesOrNo } from '../../common/at-login.ts';
+import { ServerCommand } from '../../common/server-command.ts';
+import { askLine } from '../../input/passwords.ts';
+import {
+  AT_BOOT,
+  separateEntries,
+  serverStartsAtLogin,
+  startServerAtLogin,
+  stopServerAtLogin,
+} from '../../server/at-login.ts';
+import { markBackupDirectory } from '../../server/backup-marker.ts';
+import { currentStatus } from '../../server/current-status.ts';
+import { areStored, readDocument, type ServerOptions, storedOptions } from '../../server/files.ts';
+import { launchInBackground, launchInForeground } from '../../server/launch.ts';
+import { WAITING_FOR_NETWORK, waitsForNetwork } from '../../server/network.ts';
+import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../../server/options.ts';
+import { packageWarnings } from '../../server/packages.ts';
+import { isFounding, requestRegistration, setRegistration } from '../../server/registration.ts';
+import { alreadyRunning } from '../../server/socket.ts';
+import { type ProgramStatus, sentenceOf } from '../../server/status.ts';
+
+/** `typedOptions` reads them by the table, so they need no types. */
+const OPTION_FLAGS: Record<never, never> = Object.fromEntries(
+  Object.entries(SERVER_OPTIONS).map(([name, option]) => {
+    if (option.kind === 'switch') return [name, Flags.boolean({ description: option.description })];
+    const common = { description: option.description, helpValue: option.value };
+    const isList = name === 'trust-proxy';
+    return [name, isList ? Flags.string({ ...common, multiple: true, multipleNonGreedy: true }) : Flags.string(common)];
+  }),
+);
+
+export default class ServerStart extends ServerCommand {
+  static override description = `Starts the tracker, your daemon and the gateway, and restarts a program that ends.
+
+It returns when all three are ready. The first start founds a cluster; mt join follows. Options are stored, so a start without options repeats them.`;
+  static override examples = [
+    { description: 'For the local network:', command: 'mt server start' },
+    {
+      description: "With a certificate from Let's Encrypt, and backups:",
+      command: 'mt server start --domain files.example.org --registration invited --backup /mnt/backup',
+    },
+  ];
+  static override flags = {
+    foreground: Flags.boolean({ description: 'Stay, and log to stderr, as a container or a service needs' }),
+    'at-login': Flags.boolean({
+      description: 'Start it whenever you log in, too; --no-at-login ends that',
+      allowNo: true,
+    }),
+    registration: Flags.option({
+      description: 'Who may create an account: anybody, or only the invited. The cluster remembers it',
+      options: ['open', 'invited'] as const,
+    })(),
+    ...OPTION_FLAGS,
+    unset: Flags.string({
+      description: 'Forget this stored option',
+      helpValue: 'OPTION',
+      multiple: true,
+      multipleNonGreedy: true,
+    }),
+  };
+  static override errors = [
+    'INVALID_ARGUMENT',
+    'DAEMON_UNREACHABLE',
+    'UNTRUSTED_CLUSTER',
+    'PATH_NOT_FOUND',
+    'TIMEOUT',
+    'INTEGRITY',
+    'ADDRESS_IN_USE',
+    'DATA_DIR_LOCKED',
+    'DISK_FULL',
+    'PERMISSION',
+    'NEEDS_ATTENTION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { flags } = await this.parseLine(ServerStart);
+    const { foreground, registration, unset = [], 'at-login': atLogin } = flags;
+    const typed = typedOptions({ ...flags });
+    const stored = storedOptions();
+    const merged = mergeOptions(stored ?? {}, typed, unset);
+    const running = await currentStatus();
+    if (running) {
+      if ((atLogin === undefined && (!registration || foreground)) || !areStored(merged)) throw alreadyRunning(running);
+      const lines = [`The server is already running (process ${running.pid}).`];
+      if (registration) lines.push(await setRegistration(registration, this.signal));
+      if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));
+      return this.done((await currentStatus()) ?? running, lines.join('\n'));
+    }
+    // A container or a service repeats its options at every boot.
+    if (typeof typed.packages === 'string' && !(foreground && typed.packages === stored?.packages))
+      await requireIntact(new PackageDirectory(typed.packages));
+    const options = await this.#withAgreement(merged);
+    const isFirst = readDocument('last-start') === null;
+    // A container or a script repeats its options at every boot, also when the disk is not mounted.
+    if (typeof typed.backup === 'string' && (typed.backup !== stored?.backup || isFirst))
+      markBackupDirectory(typed.backup, await this.folderPaths());
+    if (stored === null && separateEntries().includes('gateway'))
+      this.warning(
+        'The options of mt gateway --at-login are not taken over. If it had any, give them to mt server start.',
+      );
+    await this.#chooseRegistration(registration);
+    if (foreground) {
+      if (atLogin !== undefined) this.note(this.#setAtLogin(atLogin));
+      this.exitNumber = await launchInForeground(options, this.globals.json);
+      return;
+    }
+    if (waitsForNetwork(options)) this.note(WAITING_FOR_NETWORK);
+    const { status, text } = await launchInBackground(options, this.signal);
+    const isBroken = ({ name, state }: ProgramStatus): boolean =>
+      state === 'failed' || (name === 'tracker' && state !== 'running');
+    if (status.programs.some(isBroken)) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
+    const warnings = [...status.warnings, ...(await packageWarnings())];
+    this.done({ ...status, warnings }, text);
+    for (const { message } of warnings) this.warning(message);
+    await this.#warnOfDaemon();
+    // The server runs, so nothing here makes the command fail.
+    await this.#chooseAtLogin(atLogin, isFirst).catch((error: unknown) => {
+      if (!isMtError(error)) throw error;
+      this.warning(`It will not start at login. ${sentenceOf(error)}`);
+    });
+  }
+
+  async #withAgreement(options: ServerOptions): Promise<ServerOptions> {
+    if (options.domain === undefined || options['agree-tos']) return options;
+    const question = termsQuestion((options['acme-directory'] as string | undefined) ?? null);
+    if (!this.canAsk || this.globals.json)
+      throw new MtError('USAGE', `--domain needs an answer: ${question}`, 'If you do, add: --agree-tos');
+    if (/^y(es)?$/i.test(await askLine(`${question} (y/n)`, undefined, this.signal)))
+      return { ...options, 'agree-tos': true };
+    throw new MtError('INTERRUPTED', 'The server was not started', 'Without --domain, it signs its own certificate.');
+  }
+
+  /** A container may have a terminal that nobody watches, so its first process asks nothing. */
+  async #chooseRegistration(typed: Registration | undefined): Promise<void> {
+    let chosen = typed;
+    if (!chosen && isFounding() && this.canAsk && process.stdout.isTTY && !this.globals.json && process.pid !== 1)
+      chosen = (await askYesOrNo('Should new accounts need an invitation? [Y/n]', this.signal)) ? 'invited' : 'open';
+    if (chosen && !requestRegistration(chosen)) this.warning('The disk is full, so --registration was not applied.');
+  }
+
+  async #chooseAtLogin(wanted: boolean | undefined, isFirst: boolean): Promise<void> {
+    const { json, quiet } = this.globals;
+    if (wanted !== undefined) return this.note(this.#setAtLogin(wanted));
+    if (serverStartsAtLogin()) return;
+    const mayAsk = isFirst && this.canAsk && process.stdout.isTTY && !json && !quiet;
+    if (mayAsk) this.note(`\nThe server can start whenever you log in. ${AT_BOOT}`);
+    const isWanted = mayAsk && (await askYesOrNo('Start it whenever you log in? [Y/n]', this.signal));
+    this.note(
+      isWanted ? this.#setAtLogin(true) : 'To start it again after a reboot by itself: mt server start --at-login',
+    );
+  }
+
+  #setAtLogin(isWanted: boolean): string {
+    if (!isWanted) return stopServerAtLogin();
+    const { text, warning } = startServerAtLogin();
+    if (warning) this.warning(warning);
+    return text;
+  }
+
+  async #warnOfDaemon(): Promise<void> {
+    const [daemon, cluster] = await Promise.all([this.ask('status', {}).catch(unanswered), ownCluster(process.env)]);
+    if (!daemon || !cluster || !shouldMove({ ...daemon, can_move: !daemon.can_move }, cluster)) return;
+    this.warning(
+      "Your daemon belongs to other trackers than this server's, so mt's commands do not reach this server. Run the server as another user, or invite from another computer.",
+    );
+  }
+}

@@ -1,0 +1,66 @@
+import { EXIT_OF, MtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { BaseCommand } from '../../common/base-command.ts';
+import { NO_AT_LOGIN } from '../../common/server-command.ts';
+import { facts } from '../../render/table.ts';
+import { formatTime, plural } from '../../render/units.ts';
+import { serverStartsAtLogin } from '../../server/at-login.ts';
+import { currentStatus, furtherWarnings } from '../../server/current-status.ts';
+import { readDocument, serverDir, storedOptions } from '../../server/files.ts';
+import { fullFolderWarnings } from '../../server/full-folders.ts';
+import { flagsOf } from '../../server/messages.ts';
+import { packageWarnings } from '../../server/packages.ts';
+import { type ProgramStatus, type ServerStatus, sentenceOf } from '../../server/status.ts';
+
+export default class ShowServerStatus extends BaseCommand {
+  static override description = `Shows the server's address, programs, backups and warnings.
+
+The exit number is 9 if a program has failed and is not restarted.`;
+  static override examples = ['mt server status'];
+  static override flags = NO_AT_LOGIN;
+  static override errors = ['DAEMON_UNREACHABLE', 'TIMEOUT', 'PERMISSION', 'NEEDS_ATTENTION'] as const;
+
+  override async run(): Promise<void> {
+    await this.parseLine(ShowServerStatus);
+    const status = await currentStatus();
+    if (status === null) {
+      const failure = readDocument('failure');
+      const why = failure ? `. Its last start failed: ${sentenceOf(failure)}` : '';
+      throw new MtError('DAEMON_UNREACHABLE', `No server is running${why}`, 'Start it with: mt server start');
+    }
+    const hasFailed = status.programs.some(({ state }) => state === 'failed');
+    if (hasFailed) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
+    const shown = {
+      ...status,
+      warnings: [
+        ...status.warnings,
+        ...(await packageWarnings()),
+        ...(await fullFolderWarnings(status, () => this.client(), this.signal)),
+      ],
+    };
+    this.answer(
+      shown,
+      () => `${statusText(shown)}${hasFailed ? '\nOnce it is repaired: mt server stop, then mt server start' : ''}`,
+    );
+  }
+}
+
+function statusText(status: ServerStatus): string {
+  const { url, pid, programs, last_backup_at, backup_dir } = status;
+  const line = ({ state, pid, restarts, message, version }: ProgramStatus): string =>
+    [state, version && `version ${version}`, pid && `process ${pid}`, restarts && plural(restarts, 'restart')]
+      .filter(Boolean)
+      .join(', ') + (message ? `. ${message}` : '');
+  const last = last_backup_at === null ? 'none yet' : formatTime(last_backup_at);
+  const schedule = backup_dir === null ? 'not automatic without --backup DIR' : `daily into ${backup_dir}`;
+  const options = flagsOf(orNull(storedOptions) ?? {}).map(({ text }) => text);
+  return facts([
+    ['server', `${url ?? 'starting'}, process ${pid}`],
+    ...programs.map((program) => [program.name, line(program)] as const),
+    ['backup', `${last}; ${schedule}`],
+    ['options', options.join(' ') || 'none'],
+    ['at login', serverStartsAtLogin() ? 'starts' : 'does not start (mt server start --at-login)'],
+    ['logs', `${serverDir()}, or stderr with --foreground`],
+    ...furtherWarnings(status).map(({ message }) => ['warning', message] as const),
+  ]);
+}

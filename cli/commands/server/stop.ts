@@ -1,0 +1,37 @@
+import * as Flags from '@oclif/core/flags';
+import { BaseCommand } from '../../common/base-command.ts';
+import { stopServerAtLogin } from '../../server/at-login.ts';
+import { readDocument } from '../../server/files.ts';
+import { askSupervisor } from '../../server/socket.ts';
+import { PROGRAM_NAMES } from '../../server/status.ts';
+import { stopUnit } from '../../server/systemd.ts';
+
+export default class ServerStop extends BaseCommand {
+  static override description = 'Stops the tracker, your daemon and the gateway.';
+  static override examples = [
+    'mt server stop',
+    { description: 'And no longer start it at login:', command: 'mt server stop --at-login' },
+  ];
+  static override flags = {
+    'at-login': Flags.boolean({ description: 'No longer start it when you log in', allowNo: true }),
+  };
+  static override errors = ['TIMEOUT', 'PERMISSION'] as const;
+
+  override async run(): Promise<void> {
+    const { flags } = await this.parseLine(ServerStop);
+    const atLogin = flags['at-login'] !== undefined ? `\n${stopServerAtLogin()}` : '';
+    const before = await askSupervisor('stop');
+    stopUnit();
+    const stopped = { state: 'stopped', pid: null, message: null, version: null } as const;
+    const programs = PROGRAM_NAMES.map((name, at) => ({
+      name,
+      restarts: before?.programs[at]?.restarts ?? 0,
+      ...stopped,
+    }));
+    const last_backup_at = readDocument('last-backup')?.at ?? null;
+    this.done(
+      { url: before?.url ?? null, pid: null, programs, warnings: [], last_backup_at, stopped: before?.pid ?? null },
+      `${before ? `Stopped the server (process ${before.pid}).` : 'No server is running.'}${atLogin}`,
+    );
+  }
+}

@@ -1,0 +1,40 @@
+import { MtError } from '../../codec/errors.ts';
+import { VERSION } from '../client/version.ts';
+import { readDocument } from '../server/files.ts';
+import type { Caller } from '../server/offsite/lock.ts';
+import { ownSeries } from '../server/offsite/record.ts';
+import { askSupervisor } from '../server/socket.ts';
+import { RESTART } from '../server/status.ts';
+import { BaseCommand, type MtCommandClass, type ParsedLine } from './base-command.ts';
+
+/** What the actions of `mt offsite` share. */
+export abstract class OffsiteCommand extends BaseCommand {
+  protected override async parseLine<T extends MtCommandClass>(command: T): Promise<ParsedLine<T>> {
+    const line = await super.parseLine(command);
+    // The copy is of the server's own daemon.
+    this.globals.socket ??= readDocument('options')?.socket as string | undefined;
+    return line;
+  }
+
+  protected get caller(): Caller {
+    return { signal: this.signal, note: (sentence) => this.note(sentence) };
+  }
+
+  /** @throws MtError unless a supervisor runs that makes copies. That of 0.5.0, which reports no version, makes none. */
+  protected async requireServer(): Promise<void> {
+    ownSeries();
+    const status = await askSupervisor();
+    if (status === null)
+      throw new MtError(
+        'DAEMON_UNREACHABLE',
+        'No server is running, so no copies are made',
+        'Start it with: mt server start',
+      );
+    if (!status.version)
+      throw new MtError(
+        'DAEMON_VERSION',
+        `mt has version ${VERSION}, but the server still runs an older one`,
+        `Run ${RESTART}`,
+      );
+  }
+}

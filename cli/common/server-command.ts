@@ -1,0 +1,20 @@
+import * as Flags from '@oclif/core/flags';
+import { unanswered } from '../client/unanswered.ts';
+import type { DaemonFacts } from '../server/backup.ts';
+import { BaseCommand } from './base-command.ts';
+
+/** Released actions that have no `--at-login` accept its negation, and ignore it. */
+export const NO_AT_LOGIN = { 'no-at-login': Flags.boolean({ hidden: true }) };
+
+/** What the actions of `mt server` ask the daemon. */
+export abstract class ServerCommand extends BaseCommand {
+  protected async folderPaths(): Promise<string[]> {
+    return (await this.daemon())?.folders.map(({ path }) => path) ?? [];
+  }
+
+  /** @returns null if none answers. */
+  protected async daemon(): Promise<DaemonFacts | null> {
+    const status = await this.ask('status', {}).catch(unanswered);
+    return status && { ...status, folders: (await this.folders().catch(unanswered)) ?? [] };
+  }
+}
