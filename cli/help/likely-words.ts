@@ -19,7 +19,7 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   list_groups: ['groups', 'show_groups', 'list', 'dir', 'll'],
   list_members: ['members', 'users', 'list_users', 'show_members', 'people'],
   list_requests: ['requests', 'pending', 'show_requests'],
-  accept_request: ['accept', 'approve', 'allow', 'add_member'],
+  accept_request: ['accept', 'approve', 'allow'],
   reject_request: ['reject', 'deny', 'decline', 'refuse'],
   remove_member: ['kick', 'ban', 'expel', 'delete_member'],
   transfer_ownership: ['transfer', 'chown', 'set_owner'],

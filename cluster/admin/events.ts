@@ -61,7 +61,7 @@ function print({ row, applied }: Replayed, nowMs: number, { since, user, group, 
   for (const [n, fields] of events.entries()) {
     const by = applied?.byEvent?.get(applied.events[n]!) ?? applied?.by ?? null;
     if (user !== undefined && by !== user && fields.user_id !== user) continue;
-    if (group !== undefined && fields.group_id !== group) continue;
+    if (group !== undefined && ![fields.group_id, fields.group_ids].flat().includes(group)) continue;
     const { type, ...rest } = fields;
     const line = json
       ? JSON.stringify({ index: row.log_index, n, at, by, type, ...rest })

@@ -14,6 +14,7 @@ import { passTime } from './model/clock.ts';
 import { noManifests } from './model/manifests.ts';
 import type { State } from './model/state.ts';
 import { accountRules } from './rules/accounts/accounts.ts';
+import { displayNameRules } from './rules/accounts/display-names.ts';
 import { invitationRules } from './rules/accounts/invitations.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
@@ -31,6 +32,7 @@ import { editRules } from './rules/gateway/edits.ts';
 import { followLinkTargets } from './rules/gateway/link-targets.ts';
 import { endForfeitedLinks, linkRules } from './rules/gateway/links.ts';
 import { spoolRules } from './rules/gateway/spools.ts';
+import { additionRules } from './rules/groups/additions.ts';
 import { computerRules } from './rules/groups/computers.ts';
 import { groupRules } from './rules/groups/groups.ts';
 import { rememberEvents } from './rules/groups/history.ts';
@@ -42,6 +44,8 @@ import { enforceHistoryQuotas } from './tree/expiry.ts';
 const RULES: Rules = {
   ...accountRules,
   ...groupRules,
+  ...additionRules,
+  ...displayNameRules,
   ...computerRules,
   ...fileRules,
   ...commitRules,

@@ -6,6 +6,7 @@ import { folderModeSchema, folderStateSchema } from '../../codec/tracker/tree-rp
 import { AppPassword } from './model/app-passwords.ts';
 import { Client, FAILURE_KINDS, Failures, StoredReply } from './model/caller-records.ts';
 import { oldGroupNumber } from './model/directories.ts';
+import { DisplayName } from './model/display-names.ts';
 import {
   GATEWAY_SESSION_KINDS,
   GatewayKeys,
@@ -158,10 +159,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.member,
-    ['text', 'text', 'count', 'flag', 'flag'],
-    (found, [, group, user, joined, isReader, isAdmin]) => {
+    ['text', 'text', 'count', 'flag', 'flag', 'text', 'count', 'flag'],
+    (found, [, group, user, joined, isReader, isAdmin, by, at, isTrusted]) => {
       const role = isAdmin ? 'admin' : isReader ? 'reader' : 'member';
-      return added(new Member(found.group(group), found.user(user), joined, role), (one) => found.state.addMember(one));
+      const member = new Member(found.group(group), found.user(user), joined, role);
+      if (by !== undefined) member.added = { by, at, isTrusted };
+      return added(member, (one) => found.state.addMember(one));
     },
     3,
   ),
@@ -203,10 +206,11 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.invitation,
-    ['text', 'text', 'text', 'text', 'count', 'count', 'flag', 'count'],
-    (found, [, id, maker, group, secretHash, usesLeft, endsAt, isForReader = false, expiresAt = 0]) => {
+    ['text', 'text', 'text', 'text', 'count', 'count', 'flag', 'count', 'text'],
+    (found, [, id, maker, group, secretHash, usesLeft, endsAt, isForReader = false, expiresAt = 0, further = '']) => {
       const into = group === '' ? null : found.group(group);
       const invitation = new Invitation(id, found.user(maker), into, secretHash, usesLeft, endsAt);
+      if (further !== '') invitation.furtherGroups = further.split(' ').map((one) => found.group(one));
       return added(Object.assign(invitation, { isForReader, expiresAt }), (one) => found.state.addInvitation(one));
     },
     6,
@@ -347,6 +351,11 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(TABLE.gatewayKeys, ['text'], ({ state }, [, keys]) =>
     added(new GatewayKeys(keys === '' ? [] : keys.split(' ')), (one) => state.gateway.setKeys(one)),
   ),
+  loader(TABLE.displayName, ['text', 'text', 'text'], (found, [, kind, id, name]) => {
+    if (kind !== 'user' && kind !== 'group' && kind !== 'server') throw damaged('a display name of an unknown kind');
+    const of = kind === 'server' ? ({ kind } as const) : ({ kind, id: found[kind](id).id } as const);
+    return added(new DisplayName(of, name), (one) => found.state.displayNames.add(one));
+  }),
   loader(TABLE.day, ['count', 'count'], ({ state }, [, index, elapsed]) =>
     added(new Day(index, elapsed), (one) => addDay(state, one)),
   ),

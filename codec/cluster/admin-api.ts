@@ -5,6 +5,7 @@ import * as v from 'valibot';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, passwordSchema } from '../ids.ts';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
 import { gatewayUrlSchema } from '../tracker/link-api.ts';
+import { addingEntries, namingEntries, optionalName } from '../tracker/people-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
 
@@ -88,11 +89,20 @@ export const adminApi = {
         files: countSchema,
         metadata_bytes: countSchema,
         last_seen: v.nullable(countSchema),
+        display_name: optionalName,
       }),
     ),
   }),
   groups: listing({
-    groups: v.array(v.strictObject({ group_id: idSchema, owner: idSchema, members: countSchema, files: countSchema })),
+    groups: v.array(
+      v.strictObject({
+        group_id: idSchema,
+        owner: idSchema,
+        members: countSchema,
+        files: countSchema,
+        display_name: optionalName,
+      }),
+    ),
   }),
   add_user: { params: v.strictObject({ user_id: idSchema, password: passwordSchema }), result: v.strictObject({}) },
   remove_user: { params: v.strictObject({ user_id: idSchema }), result: v.strictObject({}) },
@@ -100,6 +110,8 @@ export const adminApi = {
     params: v.strictObject({ user_id: idSchema, password: passwordSchema }),
     result: v.strictObject({}),
   },
+  grant_membership: { params: v.strictObject(addingEntries), result: v.strictObject({}) },
+  assign_display_name: { params: v.strictObject(namingEntries), result: v.strictObject({}) },
   remove_group: { params: v.strictObject({ group_id: idSchema }), result: v.strictObject({}) },
   /** A relay's periodic registration. With a null host, the tracker uses the address that it sees. */
   offer_relay: {

@@ -9,6 +9,13 @@ import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { memberRoleSchema, roleSchema } from '../tracker/lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from '../tracker/logged-commands.ts';
+import {
+  additionSchema,
+  furtherGroupsSchema,
+  ofGroups,
+  openedInvitationSchema,
+  optionalName,
+} from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
 import {
   dialVerdictSchema,
@@ -25,6 +32,7 @@ import { folderApi } from './folder-api.ts';
 import { keepApi } from './keep-api.ts';
 import { leavingApi } from './leaving-api.ts';
 import { linkControl } from './link-control.ts';
+import { peopleControl } from './people-control.ts';
 import { previewApi } from './preview-api.ts';
 import { purgeApi } from './purge-api.ts';
 import { readApi } from './read-api.ts';
@@ -93,13 +101,15 @@ export const controlApi = {
       uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
       life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
       role: v.optional(roleSchema),
+      /** Since protocol 8. */
+      further_groups: v.optional(furtherGroupsSchema),
     },
     v.strictObject({
       code: v.string(),
       /** The gateway's page with the code; null without a gateway. A daemon before 0.5.0 leaves it out. */
       url: v.optional(v.nullable(v.string())),
       invitation_id: invitationIdSchema,
-      group_id: v.nullable(idSchema),
+      ...ofGroups,
       uses: countSchema,
       expires_at: countSchema,
       /** The trackers are reachable only from this computer, so the code works only here. */
@@ -114,17 +124,14 @@ export const controlApi = {
     v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
   ),
   /** Describes an invitation: its author and group. `is_over`: it admits no new members. */
-  open_invitation: read(
-    { code: v.string() },
-    v.strictObject({ group_id: v.nullable(idSchema), user_id: idSchema, is_over: v.boolean() }),
-  ),
+  open_invitation: read({ code: v.string() }, openedInvitationSchema),
   /**
    * Without a user, it joins as the logged-in one. Otherwise it creates the account or logs in, and then joins the
    * invitation's group.
    */
   join: change(
     { code: v.string(), user: v.nullable(v.strictObject({ user_id: idSchema, password: passwordSchema })) },
-    v.strictObject({ user_id: idSchema, group_id: v.nullable(idSchema) }),
+    v.strictObject({ user_id: idSchema, ...ofGroups }),
   ),
   list_invitations: read(
     { group_id: v.nullable(idSchema) },
@@ -209,6 +216,8 @@ export const controlApi = {
           standing: v.picklist(['owner', 'member', 'requested', 'none']),
           /** An admin's standing is `member`. */
           admin: v.optional(v.boolean()),
+          display_name: optionalName,
+          added: v.optional(additionSchema),
         }),
       ),
     }),
@@ -222,6 +231,7 @@ export const controlApi = {
           owner: v.boolean(),
           online: v.boolean(),
           role: v.optional(memberRoleSchema),
+          display_name: optionalName,
         }),
       ),
       /** Every member may replace, restore and remove the group's files. */
@@ -232,7 +242,14 @@ export const controlApi = {
   list_requests: read(
     { group_id: v.optional(idSchema) },
     v.strictObject({
-      requests: v.array(v.strictObject({ group_id: v.optional(idSchema), user_id: idSchema, at: countSchema })),
+      requests: v.array(
+        v.strictObject({
+          group_id: v.optional(idSchema),
+          user_id: idSchema,
+          at: countSchema,
+          display_name: optionalName,
+        }),
+      ),
     }),
   ),
   ...versionMethods,
@@ -259,6 +276,7 @@ export const controlApi = {
   ...computerApi,
   ...appPasswordApi,
   ...leavingApi,
+  ...peopleControl,
 
   /** Streams the hashing progress, and answers once the trackers have recorded the file. */
   upload_file: {

@@ -24,6 +24,7 @@ import type { Schema } from '../wire/rpc-types.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, suspendedLinksSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
+import { addingEntries, displayNameSchema, furtherGroupsSchema, NAMES_SINCE, namingEntries } from './people-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
@@ -74,8 +75,16 @@ function command<const E extends v.ObjectEntries, R extends Schema = typeof noth
 export const userCommands = {
   remove_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
   /** `team`: a group for a shared folder, in which every member may edit. */
-  create_group: command({ ...ofGroup, team: since(3, v.optional(v.boolean())) }),
+  create_group: command({
+    ...ofGroup,
+    team: since(3, v.optional(v.boolean())),
+    display_name: since(NAMES_SINCE, v.optional(displayNameSchema)),
+  }),
   join_group: command(ofGroup),
+  /** Makes an existing account a member at once. */
+  add_member: command(addingEntries, { since: NAMES_SINCE }),
+  /** The user's own, or that of a group that the user manages. */
+  set_display_name: command(namingEntries, { since: NAMES_SINCE }),
   accept_request: command(ofMember),
   reject_request: command(ofMember),
   transfer_ownership: command(ofMember),
@@ -136,6 +145,7 @@ const daemonCommands = {
       life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
       /** Whoever joins by it is a reader. */
       reader: since(3, v.optional(v.literal(true))),
+      further_groups: since(NAMES_SINCE, v.optional(furtherGroupsSchema)),
     },
     { since: 2, result: v.strictObject({ expires_at: countSchema }) },
   ),

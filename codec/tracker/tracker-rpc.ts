@@ -33,6 +33,8 @@ import { gatewayMethods } from './gateway-rpc.ts';
 import { lockRowSchema } from './lock-api.ts';
 import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
 import { pathReads } from './path-rpc.ts';
+import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from './people-api.ts';
+import { peopleReads } from './people-rpc.ts';
 import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
@@ -109,7 +111,7 @@ const ofSession = { request: requestIdSchema, session: tokenSchema };
 
 export const invitationRowSchema = v.strictObject({
   invitation_id: invitationIdSchema,
-  group_id: v.nullable(idSchema),
+  ...ofGroups,
   /** Its author. */
   user_id: idSchema,
   uses_left: countSchema,
@@ -154,19 +156,19 @@ export const trackerApi = {
       password: passwordSchema,
       address: addressSchema,
     }),
-    result: v.strictObject({ session: tokenSchema, epoch: countSchema, group_id: v.nullable(idSchema) }),
+    result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...ofGroups }),
   },
   /** The same for a daemon that is logged in. */
   accept_invitation: {
     params: v.strictObject({ ...ofSession, ...ofInvitation }),
-    result: v.strictObject({ group_id: v.nullable(idSchema) }),
+    result: v.strictObject(ofGroups),
   },
   /**
    * Describes an invitation: its author and group. `is_over`: it admits no new members. The secret replaces a session.
    */
   open_invitation: {
     params: v.strictObject(ofInvitation),
-    result: v.strictObject({ group_id: v.nullable(idSchema), user_id: idSchema, is_over: v.boolean() }),
+    result: openedInvitationSchema,
   },
   /** The account of that name, and another that differs from it only in case. Needs no session, and tells little more than `create_user`. */
   find_user: {
@@ -213,11 +215,22 @@ export const trackerApi = {
   ...appMethods(requestIdSchema),
   ...gatewayMethods(requestIdSchema, locatedSchema),
   ...purgeReads,
+  ...peopleReads,
 
   list_groups: listing(
     {},
     {
-      groups: v.array(v.strictObject({ group_id: idSchema, owner: idSchema, members: countSchema, standing, admin })),
+      groups: v.array(
+        v.strictObject({
+          group_id: idSchema,
+          owner: idSchema,
+          members: countSchema,
+          standing,
+          admin,
+          display_name: optionalName,
+          added: v.optional(additionSchema),
+        }),
+      ),
     },
   ),
   list_members: listing(ofGroup, {
@@ -228,6 +241,7 @@ export const trackerApi = {
         online: v.boolean(),
         reader: v.optional(v.boolean()),
         admin,
+        display_name: optionalName,
       }),
     ),
     /** When the group was created, in Unix ms. It distinguishes the group from an earlier one of the same name. */
@@ -236,12 +250,16 @@ export const trackerApi = {
     everyone_edits: v.optional(v.boolean()),
   }),
   list_locks: listing(ofGroup, { locks: v.array(lockRowSchema) }),
-  list_requests: listing(ofGroup, { requests: v.array(v.strictObject({ user_id: idSchema, at: countSchema })) }),
+  list_requests: listing(ofGroup, {
+    requests: v.array(v.strictObject({ user_id: idSchema, at: countSchema, display_name: optionalName })),
+  }),
   /** Over all groups of which the user is the owner or an admin. */
   list_own_requests: listing(
     {},
     {
-      requests: v.array(v.strictObject({ group_id: idSchema, user_id: idSchema, at: countSchema })),
+      requests: v.array(
+        v.strictObject({ group_id: idSchema, user_id: idSchema, at: countSchema, display_name: optionalName }),
+      ),
     },
   ),
   /** The invitations that are still valid: the user's own, or all into one group. */

@@ -1,18 +1,21 @@
-// Control methods that list groups, their members and their requests.
+// Control methods that list groups, their members and their requests, and read display names.
 import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { peopleControl } from '../../codec/control/people-control.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 /** In the order of the listing. */
 const STANDINGS = ['owner', 'member', 'requested', 'none'];
 
-type Listings = 'list_groups' | 'list_members' | 'list_requests';
+type Listings = 'list_groups' | 'list_members' | 'list_requests' | keyof typeof peopleControl;
 
 export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<Handlers<ControlApi>, Listings> {
   return {
     list_groups: async ({ part = '', ...rest }, { signal }) => {
       const groups = await client.listAll('list_groups', {}, waitOf(rest, signal));
-      const wanted = groups.filter(({ group_id }) => group_id.toLowerCase().includes(part.toLowerCase()));
+      const wanted = groups.filter(({ group_id, display_name = '' }) =>
+        [group_id, display_name].some((name) => name.toLowerCase().includes(part.normalize().toLowerCase())),
+      );
       // The sort is stable, so groups of equal standing stay sorted by name.
       return { groups: wanted.sort((a, b) => STANDINGS.indexOf(a.standing) - STANDINGS.indexOf(b.standing)) };
     },
@@ -31,6 +34,17 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
       }
       return { members, everyone_edits };
     },
+    list_own_groups: async (params, { signal }) => ({
+      groups: await client.listAll('list_own_groups', {}, waitOf(params, signal)),
+    }),
+    list_colleagues: async (params, { signal }) => {
+      const { value } = await client.pages('list_colleagues', {}, waitOf(params, signal)).next();
+      return { colleagues: value.colleagues };
+    },
+    find_display_name: ({ of, ...rest }, { signal }) =>
+      of.kind === 'server'
+        ? client.read('read_server_name', {}, waitOf(rest, signal))
+        : client.read('find_display_name', { of }, waitOf(rest, signal)),
     list_requests: async ({ group_id, ...rest }, { signal }) => {
       const wait = waitOf(rest, signal);
       if (group_id === undefined) return { requests: await client.listAll('list_own_requests', {}, wait) };

@@ -17,7 +17,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
-import type { Handlers } from '../../codec/wire/rpc.ts';
+import type { Handlers, Result } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { probeTracker } from '../trackers/dial-tracker.ts';
 import { readGatewayUrl } from '../trackers/gateway-url.ts';
@@ -43,22 +43,21 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
       const invitation = secretOf(context, code);
       const here = session.userId;
       if (here !== null && (user === null || user.user_id === here)) {
-        const { group_id } = await client.command('accept_invitation', invitation, waitOf(rest));
-        return { user_id: here, group_id };
+        return { user_id: here, ...(await client.command('accept_invitation', invitation, waitOf(rest))) };
       }
       if (user === null)
         throw new MtError('NOT_LOGGED_IN', 'Nobody is logged in at this daemon, so a user name is needed');
-      let group_id: string | null = null;
+      let groups: Omit<Result<ControlApi, 'join'>, 'user_id'> = { group_id: null };
       await session.begin(user.user_id, async (address) => {
-        const { group_id: joined, ...made } = await client.command(
+        const { group_id, group_ids, ...made } = await client.command(
           'join',
           { ...invitation, ...user, address },
           waitOf(rest),
         );
-        group_id = joined;
+        groups = { group_id, ...(group_ids && { group_ids }) };
         return made;
       });
-      return { user_id: user.user_id, group_id };
+      return { user_id: user.user_id, ...groups };
     },
   };
 }
@@ -69,7 +68,9 @@ export function invitingHandlers(
   findGateway: () => Promise<string | null>,
 ): Pick<Handlers<ControlApi>, 'invite' | 'list_invitations'> {
   return {
-    invite: async ({ group_id, uses, life_ms, role, ...rest }) => {
+    invite: async ({ group_id, uses, life_ms, role, further_groups = [], ...rest }) => {
+      const group_ids = [...new Set(group_id === null ? further_groups : [group_id, ...further_groups])];
+      const isSeveral = group_ids.length > 1;
       // An older tracker would drop the unknown field and invite a member, and it refuses this read.
       if (role === 'reader' && group_id !== null) await client.read('list_devices', { group_id }, waitOf(rest));
       const { id, secret } = generateInvitation();
@@ -77,7 +78,8 @@ export function invitingHandlers(
       const payload = {
         invitation_id: id,
         secret_hash,
-        group_id,
+        group_id: group_ids[0] ?? null,
+        ...(isSeveral && { further_groups: group_ids.slice(1) }),
         uses,
         life_ms,
         ...(role === 'reader' && { reader: true as const }),
@@ -88,7 +90,15 @@ export function invitingHandlers(
       const [gateway, isAnswering] = await Promise.all([findGateway(), isAnyAnswering(client, outer)]);
       const code = encodeInvitation({ ...own, id, secret });
       const url = gateway && invitationUrlOf(gateway, code);
-      const made = { code, url, invitation_id: id, group_id, uses, expires_at };
+      const made = {
+        code,
+        url,
+        invitation_id: id,
+        group_id: payload.group_id,
+        ...(isSeveral && { group_ids }),
+        uses,
+        expires_at,
+      };
       if (outer.length === 0) return { ...made, here_only: true };
       return { ...made, ...(!isAnswering && { unanswered: outer.map(formatAddress) }) };
     },

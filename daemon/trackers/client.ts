@@ -17,7 +17,7 @@ import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
 import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
-import { connectBeside, explained, probeTracker, requireTeams, type TrackerConnection } from './dial-tracker.ts';
+import { connectBeside, explained, probeTracker, requireKnownFields, type TrackerConnection } from './dial-tracker.ts';
 import { isRetryable, outcomeUnknown } from './errors.ts';
 import { KnownTunnels } from './known-tunnels.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withoutDetails, withShape } from './listing.ts';
@@ -186,7 +186,7 @@ export class TrackerClient {
         const request = settings.request ?? own!.ids.requestId(own!.seq);
         if (!attempts.uncertain) settings.onSend?.();
         const full = { request, ...session, ...params } as unknown as Params<TrackerApi, M>;
-        requireTeams(connection, full);
+        requireKnownFields(connection, full);
         const shaped = withoutDetails(method, full, connection.rpc.version);
         return connection.rpc.call(method, shaped, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
       });

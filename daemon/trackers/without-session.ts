@@ -6,6 +6,7 @@ export const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   'join',
   'open_invitation',
   'find_user',
+  'read_server_name',
   'tracker_status',
   'read_clocks',
   ...['browser_login', 'browser_join', 'open_link', 'unlock_link', 'link_upload'],

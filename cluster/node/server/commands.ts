@@ -4,6 +4,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
 import { loggedCommands } from '../../../codec/tracker/logged-commands.ts';
+import { NAMES_SINCE } from '../../../codec/tracker/people-api.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Params } from '../../../codec/wire/rpc.ts';
@@ -99,12 +100,15 @@ const asSaid = Object.fromEntries(
 /** Without `team` it is the entry that every release reads. */
 const createGroup: Handler<'create_group'> = async (context, caller, { team, ...params }, call) => {
   if (team) await requireRules(context, TREE_SINCE, 'A team group', call.timeoutMs);
+  if (params.display_name) await requireRules(context, NAMES_SINCE, 'A display name', call.timeoutMs);
   return asSaid.create_group(context, caller, team ? { ...params, team } : params, call);
 };
 
 /** An older tracker would halt at an invitation for a reader. */
 const invite: Handler<'invite'> = async (context, caller, params, call) => {
   if (params.reader) await requireRules(context, TREE_SINCE, 'A role', call.timeoutMs);
+  if (params.further_groups)
+    await requireRules(context, NAMES_SINCE, 'An invitation to several groups', call.timeoutMs);
   return asSaid.invite(context, caller, params, call);
 };
 

@@ -5,7 +5,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { similarUserExists } from '../../../codec/ids.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
-import { isOver } from '../../state/access/open-invitations.ts';
+import { groupFieldsOf, isOver } from '../../state/access/open-invitations.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Invitation } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
@@ -82,10 +82,16 @@ const open: Handler<'open_invitation'> = async (context, _caller, params, { time
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   const invitation = find(state, params);
-  const { group, maker } = invitation;
+  const { groups, maker } = invitation;
+  const group_names = groups.flatMap(({ id }) => {
+    const display_name = state.displayNames.get({ kind: 'group', id });
+    return display_name === null ? [] : { group_id: id, display_name };
+  });
   return {
-    group_id: group?.id ?? null,
+    ...groupFieldsOf(invitation),
+    ...(group_names.length > 0 && { group_names }),
     user_id: maker.id,
+    ...state.displayNames.field('user', maker.id),
     is_over: isOver(invitation, context.clock.elapsedMs, context.medianClock.nowMs()),
   };
 };

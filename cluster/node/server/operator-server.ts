@@ -3,6 +3,7 @@
 
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
 import { GATEWAY_KEYS_SINCE, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
+import { NAMES_SINCE } from '../../../codec/tracker/people-api.ts';
 import type { CallContext, Handlers } from '../../../codec/wire/rpc.ts';
 import { BOUNDED_SINCE, CLOSED_SINCE, hasOldRules } from '../../state/base/limits.ts';
 import type { CommandType, Payloads } from '../../state/log/types.ts';
@@ -11,7 +12,16 @@ import { everyGroup, everyUser } from '../../state/queries/operator-queries.ts';
 import { requireRules, resultOf } from './commands.ts';
 import type { ServerContext } from './context.ts';
 
-type Method = 'limits' | 'users' | 'groups' | 'add_user' | 'remove_user' | 'reset_password' | 'remove_group';
+type Method =
+  | 'grant_membership'
+  | 'assign_display_name'
+  | 'limits'
+  | 'users'
+  | 'groups'
+  | 'add_user'
+  | 'remove_user'
+  | 'reset_password'
+  | 'remove_group';
 type ClusterCommand = 'set_limits' | 'remove_user' | 'reset_password' | 'remove_group';
 type Log = Pick<ServerContext, 'engine' | 'state'>;
 type Call = Pick<CallContext, 'timeoutMs'>;
@@ -38,6 +48,14 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
     },
     remove_user: (payload, call) => change('remove_user', payload, call),
     remove_group: (payload, call) => change('remove_group', payload, call),
+    grant_membership: async (payload, { timeoutMs }) => {
+      await requireRules(context(), NAMES_SINCE, 'Adding a member', timeoutMs);
+      return proposeForCluster(context(), 'grant_membership', payload, timeoutMs);
+    },
+    assign_display_name: async (payload, { timeoutMs }) => {
+      await requireRules(context(), NAMES_SINCE, 'A display name', timeoutMs);
+      return proposeForCluster(context(), 'assign_display_name', payload, timeoutMs);
+    },
     reset_password: async ({ user_id, password }, call) => {
       const stored = await context().passwords.hash(password, { asker: OPERATOR, subject: user_id });
       return change('reset_password', { user_id, password: stored }, call);

@@ -11,6 +11,7 @@ import {
   TREE_PROTOCOL_MIN,
 } from '../../../codec/limits.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
+import type { peopleReads } from '../../../codec/tracker/people-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import { type Columns, PACKED_SINCE, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
@@ -22,6 +23,7 @@ import { listComputers, listLastCopies, listOnlyCopies } from '../../state/queri
 import type { DamagedIn } from '../../state/queries/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/queries/copy-queries.ts';
 import { fileMeant, locateFile } from '../../state/queries/locating.ts';
+import { findDisplayName, listColleagues, listOwnGroups } from '../../state/queries/people-queries.ts';
 import {
   listFiles,
   listGroups,
@@ -164,6 +166,7 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
 
 type ReadMethod =
   | `list_${'groups' | 'members' | 'requests' | 'files' | 'removed' | 'versions' | 'seeders' | 'sessions'}`
+  | keyof typeof peopleReads
   | 'history'
   | 'list_contents'
   | 'list_only_here'
@@ -184,6 +187,13 @@ export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers
   ...browseHandlers,
   list_groups: reading(listGroups),
   list_members: reading(listMembers),
+  list_own_groups: reading(listOwnGroups),
+  list_colleagues: reading(listColleagues),
+  find_display_name: reading(findDisplayName),
+  read_server_name: async ({ engine, state }, _caller, _params, { timeoutMs }) => {
+    await engine.readBarrier(timeoutMs);
+    return { display_name: state().displayNames.get({ kind: 'server' }) };
+  },
   list_locks: reading(listLocks),
   list_requests: reading(listRequests),
   list_own_requests: reading(listOwnRequests),

@@ -45,6 +45,8 @@ const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
   'remove_user',
   'reset_password',
   'remove_group',
+  'grant_membership',
+  'assign_display_name',
   'upgrade',
 ]);
 /** Sent without an exactly-once client: also the registration of one. */

@@ -26,6 +26,7 @@ import {
 } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
 import { loggedCommands, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
+import { addingEntries, NAMES_SINCE, namingEntries } from '../../../codec/tracker/people-api.ts';
 import { since } from '../../../codec/tracker/since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
 import { CROWD_SINCE, EXPIRED_PER_COMMAND_MAX, REPORTS_MAX, SEEN_AT_SINCE } from '../base/limits.ts';
@@ -201,6 +202,9 @@ export const payloads = {
   remove_user: since(2, v.strictObject({ user_id: idSchema })),
   reset_password: since(2, v.strictObject({ user_id: idSchema, password: passwordHashSchema })),
   remove_group: since(2, v.strictObject({ group_id: idSchema })),
+  /** As `add_member` and `set_display_name`, for any group and account. */
+  grant_membership: since(NAMES_SINCE, v.strictObject(addingEntries)),
+  assign_display_name: since(NAMES_SINCE, v.strictObject(namingEntries)),
   /** From the leader, once every member runs a program that knows these rules (RULES_VERSION). */
   upgrade: v.strictObject({ version: v.pipe(countSchema, v.minValue(1)) }),
 } as const;

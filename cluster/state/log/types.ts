@@ -135,7 +135,11 @@ export type StateEvent =
   | ({ readonly type: 'session_ended'; readonly reason: SessionEnd } & OfDaemon)
   | ({ readonly type: 'group_created' | 'join_requested' | 'request_withdrawn' | 'request_rejected' } & OfGroup &
       OfUser)
-  | ({ readonly type: 'member_joined' } & OfGroup & OfUser)
+  /** `role`: present if the user was added, and did not join. */
+  | ({ readonly type: 'member_joined'; readonly role?: Role } & OfGroup & OfUser)
+  | ({ readonly type: 'user_named'; readonly display_name: string | null } & OfUser)
+  | ({ readonly type: 'group_named'; readonly display_name: string | null } & OfGroup)
+  | { readonly type: 'server_named'; readonly display_name: string | null }
   /** All shares of the user in the group have ended: cut its transfers. The group has a new epoch. */
   | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & OfGroup & OfUser)
   /** Its copies in the group no longer count. `barred`: it is still logged in; cut its transfers there. The group then has a new epoch. */
@@ -204,6 +208,8 @@ export type StateEvent =
       readonly type: 'invitation_made' | 'invitation_ended';
       readonly invitation_id: string;
       readonly group_id: string | null;
+      /** Present if there are several. */
+      readonly group_ids?: readonly string[];
     } & OfUser)
   /** `file_name` is '' for a link to the whole group. */
   | ({ readonly type: 'link_made'; readonly link_id: string } & OfFile & OfUser)

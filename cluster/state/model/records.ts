@@ -47,6 +47,7 @@ export const TABLE = {
   exclusion: 60,
   retirement: 61,
   gatewayKeys: 62,
+  displayName: 70,
 } as const;
 
 /** scrypt's result as it is kept: salt and hash in hex. */
@@ -205,12 +206,24 @@ export class GroupCounts extends StateRecord implements Counts {
   }
 }
 
+/** Since rules 7: how somebody became a member without asking for it. */
+interface Added {
+  /** A user id; '' for an operator with the cluster key. */
+  readonly by: string;
+  /** Unix ms. */
+  readonly at: number;
+  /** Whether its author could already put files on the user's computers, or is an operator. */
+  readonly isTrusted: boolean;
+}
+
 export class Member extends StateRecord {
   readonly group: Group;
   readonly user: User;
   /** Log index of joining: the smallest is the longest-standing member. */
   readonly joined: number;
   role: Role;
+  /** Null: the user created the group, or joined it. Set before it is added to the state. */
+  added: Added | null = null;
 
   constructor(group: Group, user: User, joined: number, role: Role = 'member') {
     super();
@@ -227,6 +240,8 @@ export class Member extends StateRecord {
 
   row(): Row {
     const row = [TABLE.member, this.group.id, this.user.id, this.joined];
+    const { added } = this;
+    if (added) return [...row, this.isReader, this.role === 'admin', added.by, added.at, added.isTrusted];
     if (this.role === 'admin') return [...row, false, true];
     return this.isReader ? [...row, true] : row;
   }
@@ -271,8 +286,10 @@ export interface Attributes {
 export class Invitation extends StateRecord {
   readonly id: string;
   readonly maker: User;
-  /** Null: into the network only. */
+  /** The first of its groups. Null: into the network only. */
   readonly group: Group | null;
+  /** Since rules 7. Set before it is added to the state. */
+  furtherGroups: readonly Group[] = [];
   /** In hex. */
   readonly secretHash: string;
   usesLeft: number;
@@ -294,9 +311,16 @@ export class Invitation extends StateRecord {
     this.endsAt = endsAt;
   }
 
+  /** Invariant: its maker manages each of them. */
+  get groups(): readonly Group[] {
+    return this.group === null ? [] : [this.group, ...this.furtherGroups];
+  }
+
   row(): Row {
     const { id, maker, group, secretHash, usesLeft, endsAt } = this;
     const row = [TABLE.invitation, id, maker.id, group?.id ?? '', secretHash, usesLeft, endsAt];
+    const further = this.furtherGroups.map(({ id: groupId }) => groupId).join(' ');
+    if (further !== '') return [...row, this.isForReader, this.expiresAt, further];
     if (this.expiresAt > 0) return [...row, this.isForReader, this.expiresAt];
     return this.isForReader ? [...row, true] : row;
   }

@@ -21,6 +21,7 @@ import { Storage } from '../storage/storage.ts';
 import { AppPasswords } from './app-passwords.ts';
 import { Callers } from './callers.ts';
 import { Directories } from './directories.ts';
+import { DisplayNames } from './display-names.ts';
 import { Entries } from './entries.ts';
 import { type File, NO_STAMP } from './entry.ts';
 import { Events } from './events.ts';
@@ -75,6 +76,7 @@ export class State extends Callers {
   readonly gateway: GatewayRecords;
   readonly appPasswords: AppPasswords;
   readonly purges: Purges;
+  readonly displayNames: DisplayNames;
 
   limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_AT_FIRST, filesPerUser: FILES_PER_USER_DEFAULT };
   /** Null: as DEFAULT_POLICY says. */
@@ -125,6 +127,7 @@ export class State extends Callers {
     this.gateway = new GatewayRecords(this.records);
     this.appPasswords = new AppPasswords(this.records);
     this.purges = new Purges(this);
+    this.displayNames = new DisplayNames(this.records);
   }
 
   /** Runs one command, or one step of a conversion. After an exception the state must be loaded anew. */
@@ -214,6 +217,7 @@ export class State extends Callers {
     );
     this.records.delete(user);
     this.users.delete(user.id);
+    this.displayNames.delete({ kind: 'user', id: user.id });
   }
 
   /** What operators have set, or null. */
@@ -275,6 +279,7 @@ export class State extends Callers {
     this.records.delete(group);
     group.owner.ownedGroups--;
     this.groups.delete(group.id);
+    this.displayNames.delete({ kind: 'group', id: group.id });
     this.groupsInOrder.delete(group.id);
     this.groupsByNumber.delete(group.number);
     this.changedGroups.delete(group);

@@ -15,6 +15,7 @@ export function everyUser(state: State, { after, limit }: PageParams, nowMs: num
       files: user.shareCount,
       metadata_bytes: user.metadataBytes,
       last_seen: user.onlineCount > 0 ? Math.max(state.now, nowMs) : user.seenAt || null,
+      ...state.displayNames.field('user', user.id),
     })),
     next: nextOf(users, limit, ({ id }) => id),
   };
@@ -29,6 +30,7 @@ export function everyGroup(state: State, { after, limit }: PageParams) {
       owner: owner.id,
       members: members.size,
       files: counts.files,
+      ...state.displayNames.field('group', id),
     })),
     next: nextOf(groups, limit, ({ id }) => id),
   };

@@ -3,6 +3,7 @@
 // come or gone meanwhile.
 
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
+import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import {
@@ -15,13 +16,13 @@ import {
   requireNotBarred,
   requireSession,
 } from '../access/guards.ts';
-import { invitationsInto, isOver } from '../access/open-invitations.ts';
+import { groupFieldsOf, invitationsInto, isOver } from '../access/open-invitations.ts';
 import { fromHex } from '../base/bytes.ts';
 import { PEOPLE_SINCE } from '../base/limits.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Entry, File } from '../model/entry.ts';
-import { addressOf, type Daemon, type Group, keyOfDaemon, type User } from '../model/records.ts';
+import { addressOf, type Daemon, type Group, keyOfDaemon, type Member, type User } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import type { Walk } from '../tree/walk.ts';
@@ -55,9 +56,12 @@ export interface GroupRow extends OfGroup {
   readonly members: number;
   readonly standing: GroupStanding;
   readonly admin?: boolean;
+  readonly display_name?: string;
+  readonly added?: Addition;
 }
 
-export function listGroups(state: State, actor: Actor, { after, limit }: PageParams) {
+export function listGroups(state: State, actor: Actor, { after, limit: asked }: PageParams) {
+  const limit = Math.min(asked, GROUP_ROWS_MAX);
   const { user } = requireSession(state, actor).daemon;
   const groups = state.groupsInOrder.page(after, limit);
   return {
@@ -68,10 +72,19 @@ export function listGroups(state: State, actor: Actor, { after, limit }: PagePar
         members: group.members.size,
         standing: standingOf(group, user),
         ...(group.members.get(user.id)?.role === 'admin' && { admin: true }),
+        ...state.displayNames.field('group', group.id),
+        ...additionOf(state, group.members.get(user.id)),
       }),
     ),
     next: nextOf(groups, limit, (group) => group.id),
   };
+}
+
+/** The field that says who added the member, if anybody did. */
+export function additionOf({ displayNames }: State, member: Member | undefined): { added?: Addition } {
+  if (!member?.added) return {};
+  const { by, at } = member.added;
+  return { added: { user_id: by || null, display_name: displayNames.get({ kind: 'user', id: by }), at } };
 }
 
 export function listMembers(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
@@ -84,6 +97,7 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
       ...(role === 'reader' && { reader: true }),
       ...(role === 'admin' && { admin: true }),
       online: user.onlineCount > 0,
+      ...state.displayNames.field('user', user.id),
     })),
     created_at: group.createdAt,
     everyone_edits: group.everyoneEdits,
@@ -95,7 +109,7 @@ export function listRequests(state: State, actor: Actor, { group_id, after, limi
   const group = managersGroup(state, actor, group_id);
   const requests = group.requests.page(after, limit);
   return {
-    requests: requests.map((request) => ({ user_id: request.user.id, at: request.at })),
+    requests: requests.map(({ user, at }) => ({ user_id: user.id, at, ...state.displayNames.field('user', user.id) })),
     next: nextOf(requests, limit, (request) => request.user.id),
   };
 }
@@ -109,7 +123,8 @@ export function listOwnRequests(state: State, actor: Actor, { after, limit }: Pa
   for (const group of own) {
     if (group.id < afterGroup) continue;
     const rest = group.requests.page(group.id === afterGroup ? afterUser : null, limit - requests.length);
-    for (const request of rest) requests.push({ group_id: group.id, user_id: request.user.id, at: request.at });
+    for (const { user, at } of rest)
+      requests.push({ group_id: group.id, user_id: user.id, at, ...state.displayNames.field('user', user.id) });
     if (requests.length === limit) break;
   }
   return { requests, next: nextOf(requests, limit, (row) => `${row.group_id}/${row.user_id}`) };
@@ -126,10 +141,11 @@ export interface InvitationsParams extends PageParams {
 export function listInvitations(
   state: State,
   actor: Actor,
-  { group_id, after, limit }: InvitationsParams,
+  { group_id, after, limit: asked }: InvitationsParams,
   elapsedMs: number,
   nowMs = 0,
 ) {
+  const limit = Math.min(asked, INVITATION_ROWS_MAX);
   const { user } = requireSession(state, actor).daemon;
   const into = group_id === null ? null : managersGroup(state, actor, group_id);
   const usable = (into === null ? [...user.invitations.values()] : invitationsInto(into)).filter(
@@ -137,12 +153,12 @@ export function listInvitations(
   );
   const rows = usable.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit);
   return {
-    invitations: rows.map(({ id, group, maker, usesLeft, endsAt, expiresAt }) => ({
-      invitation_id: id,
-      group_id: group?.id ?? null,
-      user_id: maker.id,
-      uses_left: usesLeft,
-      expires_at: Math.min(expiresAt || Infinity, state.now + (endsAt - state.elapsed)),
+    invitations: rows.map((invitation) => ({
+      invitation_id: invitation.id,
+      ...groupFieldsOf(invitation),
+      user_id: invitation.maker.id,
+      uses_left: invitation.usesLeft,
+      expires_at: Math.min(invitation.expiresAt || Infinity, state.now + (invitation.endsAt - state.elapsed)),
     })),
     ...(state.version >= PEOPLE_SINCE && { removals_hold: true }),
     next: nextOf(rows, limit, ({ id }) => id),

@@ -136,6 +136,10 @@ const PAYLOADS: Payloads = {
   },
   retire_key: { fingerprint: 'ab'.repeat(32) },
   add_user: { user_id: 'zoe', password: passwordOf('first') },
+  add_member: { ...G, user_id: 'bob', role: 'reader' },
+  grant_membership: { ...G, user_id: 'bob', role: 'admin' },
+  set_display_name: { of: { kind: 'user', id: 'alice' }, display_name: 'Alice Müller' },
+  assign_display_name: { of: { kind: 'server' }, display_name: 'Müller & Söhne' },
 };
 
 const CLUSTER: readonly CommandType[] = [
@@ -148,6 +152,8 @@ const CLUSTER: readonly CommandType[] = [
   'upgrade',
   'reset_password',
   'add_user',
+  'grant_membership',
+  'assign_display_name',
   'remove_group',
   'remove_user',
 ];

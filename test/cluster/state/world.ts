@@ -80,6 +80,8 @@ type ClusterCommand =
   | 'retire_key'
   | 'reset_password'
   | 'add_user'
+  | 'grant_membership'
+  | 'assign_display_name'
   | 'remove_group';
 
 /** What a secret is to the log. */

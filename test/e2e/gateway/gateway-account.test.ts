@@ -146,7 +146,7 @@ runSideBySide('the account at the gateway', [
         safety.is((await gateway.visitor().post(`/api/ask/${method}`, params)).status, 401, method);
         safety.is((await owner.post(`/api/ask/${method}`, params, { origin: 'https://other.example' })).status, 403);
       }
-      for (const method of ['list_sessions', 'revoke_session', 'create_user', 'create_group', 'unsync', 'purge'])
+      for (const method of ['list_sessions', 'revoke_session', 'create_user', 'join_group', 'unsync', 'purge'])
         assert.is((await owner.post(`/api/ask/${method}`, {})).status, 405, method);
 
       const only_copies = [{ group_id, path: 'draft.txt', version: 1 }];

@@ -2,14 +2,21 @@
 // tracker that received a secret has hashed it. Uses and time are counted here, so that no failover counts them twice.
 //
 //   usable ──last use, its time is over──▶ over ──room is needed──▶ gone
-//      └──revoked; its maker no longer manages the group───────────▲
+//      └──revoked; its maker no longer manages one of its groups───▲
 //
 // One that is over still tells who came in by it before: joining twice ends as joining once.
 
 import { MtError } from '../../../../codec/errors.ts';
 import { requireNoWait } from '../../access/attempts.ts';
-import { manages, requireGroup, requireManager, requireNotBarred, requireTreeRules } from '../../access/guards.ts';
-import { invitationsInto, isOver } from '../../access/open-invitations.ts';
+import {
+  isBarred,
+  manages,
+  requireGroup,
+  requireManager,
+  requireNotBarred,
+  requireTreeRules,
+} from '../../access/guards.ts';
+import { groupFieldsOf, invitationsInto, isOver } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { CLOSED_SINCE, INVITATIONS_PER_USER_MAX, PEOPLE_SINCE } from '../../base/limits.ts';
@@ -19,34 +26,42 @@ import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireUnusedKey } from './browser-sessions.ts';
 
 export const invitationRules = {
-  invite(tx, { invitation_id, group_id, secret_hash, uses, life_ms, reader }) {
+  invite(tx, { invitation_id, group_id, secret_hash, uses, life_ms, reader, further_groups = [] }) {
     const { state } = tx;
     if (reader) requireTreeRules(state, 'A role');
-    const { user } = tx.session().daemon;
-    const group = group_id === null ? null : requireGroup(state, group_id);
-    if (group !== null) requireManager(group, user);
+    const { daemon } = tx.session();
+    const { user } = daemon;
+    const groupIds = new Set(group_id === null ? further_groups : [group_id, ...further_groups]);
+    const groups = [...groupIds].map((id) => requireGroup(state, id));
+    for (const one of groups) {
+      requireManager(one, user);
+      requireNotBarred(one, daemon);
+    }
+    const [group = null, ...furtherGroups] = groups;
     if (state.invitations.has(invitation_id)) throw new MtError('PROTOCOL', 'This invitation id is in use');
     const forgotten = invitationToForget(tx, user);
     if (forgotten !== null) state.removeInvitation(forgotten);
     const invitation = new Invitation(invitation_id, user, group, toHex(secret_hash), uses, tx.elapsed + life_ms);
     invitation.isForReader = reader === true;
+    invitation.furtherGroups = furtherGroups;
     if (state.version >= CLOSED_SINCE) invitation.expiresAt = tx.now + life_ms;
     state.addInvitation(invitation);
-    tx.emit({ type: 'invitation_made', invitation_id, group_id, user_id: user.id });
+    tx.emit({ type: 'invitation_made', invitation_id, ...groupFieldsOf(invitation), user_id: user.id });
     return { expires_at: tx.now + life_ms };
   },
 
   revoke_invitation(tx, { invitation_id }) {
-    const { user } = tx.session().daemon;
+    const { daemon } = tx.session();
     const invitation = tx.state.invitations.get(invitation_id);
-    if (invitation === undefined || !(invitation.group ? manages(invitation.group, user) : invitation.maker === user)) {
+    const managed = invitation?.groups.filter((group) => manages(group, daemon.user)) ?? [];
+    if (invitation === undefined || !(invitation.group ? managed.length > 0 : invitation.maker === daemon.user)) {
       throw new MtError(
         'INVALID_INVITATION',
         `You have made no invitation ${invitation_id}, or it has ended`,
         'See which you have made: mt invitations',
       );
     }
-    if (invitation.group) requireNotBarred(invitation.group, tx.session().daemon);
+    if (invitation.group && managed.every((group) => isBarred(group, daemon))) requireNotBarred(managed[0]!, daemon);
     endInvitation(tx, invitation);
     return {};
   },
@@ -56,7 +71,7 @@ export const invitationRules = {
     const invitation = requireInvitation(tx.state, invitation_id, toHex(secret_hash));
     if (!isIn(invitation, user)) requireAdmits(tx.state, invitation, user.id);
     enter(tx, invitation, user);
-    return { group_id: invitation.group?.id ?? null };
+    return groupFieldsOf(invitation);
   },
 
   /** All in one entry, so that nothing is left half done: the account when it is new, the login, the membership. */
@@ -76,7 +91,7 @@ export const invitationRules = {
     const password_version = password === null ? login.password_version : tx.index;
     const session = logIn(tx, { ...login, password_version }, invitation_id);
     enter(tx, invitation, state.users.get(login.user_id)!);
-    return { ...session, group_id: invitation.group?.id ?? null };
+    return { ...session, ...groupFieldsOf(invitation) };
   },
 } satisfies Partial<Rules>;
 
@@ -95,8 +110,8 @@ export function requireInvitation(state: State, id: string, secretHash: string):
 }
 
 /** Whether the invitation has nothing left to give to this user. */
-export function isIn({ group }: Invitation, user: User): boolean {
-  return group === null || group.members.has(user.id);
+export function isIn({ groups }: Invitation, user: User): boolean {
+  return groups.every(({ members }) => members.has(user.id));
 }
 
 /** @throws MtError INVALID_INVITATION when it has expired or was used up. */
@@ -114,10 +129,11 @@ export function requireUsable(state: State, invitation: Invitation, nowMs = 0): 
 function requireAdmits(state: State, invitation: Invitation, userId: string): void {
   requireUsable(state, invitation);
   if (!invitation.exclusions.has(userId)) return;
+  const groupIds = invitation.groups.map(({ id }) => id);
   throw new MtError(
     'INVALID_INVITATION',
-    `This invitation no longer admits ${userId}: it was made before ${userId} was removed from ${invitation.group!.id} or given another role`,
-    `Ask for a new one, or ask to join: mt join_group ${invitation.group!.id}`,
+    `This invitation no longer admits ${userId}: it was made before ${userId} was removed from ${groupIds.join(' or ')} or given another role`,
+    `Ask for a new one, or ask to join: mt join_group ${groupIds.length === 1 ? groupIds[0] : '<group_id>'}`,
   );
 }
 
@@ -142,25 +158,26 @@ export function excludeFromInvitations(state: State, group: Group, { id }: User)
 /** The user no longer manages the group: what they promised in its name ends. */
 export function endInvitationsInto(tx: Transaction, group: Group, maker: User): void {
   for (const invitation of [...maker.invitations.values()]) {
-    if (invitation.group === group) endInvitation(tx, invitation);
+    if (invitation.groups.includes(group)) endInvitation(tx, invitation);
   }
 }
 
 export function endInvitation(tx: Transaction, invitation: Invitation): void {
-  const { id, group, maker } = invitation;
+  const { id, maker } = invitation;
   tx.state.removeInvitation(invitation);
-  tx.emit({ type: 'invitation_ended', invitation_id: id, group_id: group?.id ?? null, user_id: maker.id });
+  tx.emit({ type: 'invitation_ended', invitation_id: id, ...groupFieldsOf(invitation), user_id: maker.id });
 }
 
-/** Counts a use, when the user is not a member already. */
+/** Counts one use, unless the user is in all of its groups already. A membership that exists keeps its role. */
 function enter(tx: Transaction, invitation: Invitation, user: User): void {
-  const { group } = invitation;
-  if (group === null || group.members.has(user.id)) return;
-  const request = group.requests.get(user.id);
-  if (request !== undefined) tx.state.removeRequest(request);
+  if (isIn(invitation, user)) return;
   tx.state.useInvitation(invitation);
-  tx.state.addMember(new Member(group, user, tx.index, invitation.isForReader ? 'reader' : 'member'));
-  tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id });
+  for (const group of invitation.groups.filter(({ members }) => !members.has(user.id))) {
+    const request = group.requests.get(user.id);
+    if (request !== undefined) tx.state.removeRequest(request);
+    tx.state.addMember(new Member(group, user, tx.index, invitation.isForReader ? 'reader' : 'member'));
+    tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id });
+  }
 }
 
 /**

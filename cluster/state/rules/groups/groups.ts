@@ -20,6 +20,7 @@ import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
 import { lastCopiesOf } from '../../queries/computer-queries.ts';
 import type { Alone } from '../../queries/copy-queries.ts';
 import { changeTree, raiseRevision, treeOf } from '../../tree/tree.ts';
+import { requireFreeName, setDisplayName } from '../accounts/display-names.ts';
 import { endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
 import { endKeeping } from '../files/keeping.ts';
 import { endLocksOf } from '../files/locks.ts';
@@ -29,7 +30,7 @@ import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
 
 export const groupRules = {
-  create_group(tx, { group_id, team }) {
+  create_group(tx, { group_id, team, display_name }) {
     const { state } = tx;
     if (team) requireTreeRules(state, 'A team group');
     const { user } = tx.session().daemon;
@@ -48,6 +49,7 @@ export const groupRules = {
         'Leave one that you no longer need (mt leave_group <group_id>), or ask the operators of the trackers for more: mt trackerd limits --groups-per-user N',
       );
     }
+    if (display_name !== undefined) requireFreeName(state, group_id, display_name);
     const number = hasOldRules(state) ? oldGroupNumber(state, group_id, tx.now) : 2 * tx.index + 1;
     const group = new Group({ id: copyOfText(group_id), number, createdAt: tx.now, epoch: tx.index }, user);
     group.everyoneEdits = team === true;
@@ -55,6 +57,7 @@ export const groupRules = {
     if (team) changeTree(state, treeOf(state, group), { team, revision: tx.index });
     state.addMember(new Member(group, user, tx.index));
     tx.emit({ type: 'group_created', group_id: group.id, user_id: user.id });
+    setDisplayName(tx, { kind: 'group', id: group.id }, display_name ?? null);
     return {};
   },
 

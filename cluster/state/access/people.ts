@@ -1,0 +1,30 @@
+// Finds the account that a command or a read is about, and says which groups it has accepted.
+
+import { MtError } from '../../../codec/errors.ts';
+import type { Named } from '../../../codec/tracker/people-api.ts';
+import type { Group, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { requireGroup } from './guards.ts';
+
+/** @throws MtError NO_SUCH_MEMBER, also for an account that is being removed. */
+export function requirePerson(state: State, userId: string): User {
+  const user = state.users.get(userId);
+  if (user !== undefined && !state.jobs.byKey.has({ kind: 'bequeath', tree: 0, subject: userId })) return user;
+  throw new MtError(
+    'NO_SUCH_MEMBER',
+    `There is no account "${userId}"`,
+    'Use the name with which the person logs in. Somebody without an account needs an invitation.',
+  );
+}
+
+/** @throws MtError NO_SUCH_MEMBER, NO_SUCH_GROUP */
+export function requireNamed(state: State, of: Named): void {
+  if (of.kind === 'user') requirePerson(state, of.id);
+  if (of.kind === 'group') requireGroup(state, of.id);
+}
+
+/** Whether the user joined the group, was added by somebody trusted, or has made a folder of it since. */
+export function isAccepted(group: Group, user: User): boolean {
+  if (group.members.get(user.id)?.added?.isTrusted !== false) return true;
+  return user.daemons.items().some(({ folders }) => folders.some((folder) => folder.group === group));
+}

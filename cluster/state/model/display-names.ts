@@ -1,0 +1,73 @@
+// The display names of users, groups and the server. Invariant: no two groups have the same name, ignoring case.
+
+import type { Named } from '../../../codec/tracker/people-api.ts';
+import type { Row } from '../storage/content-hash.ts';
+import { type RecordStore, StateRecord } from '../storage/record-store.ts';
+import { TABLE } from './records.ts';
+
+export class DisplayName extends StateRecord {
+  readonly of: Named;
+  readonly name: string;
+
+  constructor(of: Named, name: string) {
+    super();
+    this.of = of;
+    this.name = name;
+  }
+
+  row(): Row {
+    return [TABLE.displayName, this.of.kind, 'id' in this.of ? this.of.id : '', this.name];
+  }
+}
+
+export class DisplayNames {
+  readonly #records: RecordStore;
+  readonly #byKey = new Map<string, DisplayName>();
+  /** Group ids by folded name. */
+  readonly #groups = new Map<string, string>();
+
+  constructor(records: RecordStore) {
+    this.#records = records;
+  }
+
+  get(of: Named): string | null {
+    return this.#byKey.get(keyOf(of))?.name ?? null;
+  }
+
+  /** The field for a row of a released listing, which has none without a name. */
+  field(kind: 'user' | 'group', id: string): { display_name?: string } {
+    const name = this.get({ kind, id });
+    return name === null ? {} : { display_name: name };
+  }
+
+  /** The id of the group that has this name, in any case. */
+  groupNamed(name: string): string | undefined {
+    return this.#groups.get(fold(name));
+  }
+
+  /** Replaces the earlier name. */
+  add(record: DisplayName): void {
+    const { of, name } = record;
+    this.delete(of);
+    this.#byKey.set(keyOf(of), record);
+    if (of.kind === 'group') this.#groups.set(fold(name), of.id);
+    this.#records.insert(record);
+  }
+
+  delete(of: Named): void {
+    const record = this.#byKey.get(keyOf(of));
+    if (record === undefined) return;
+    this.#byKey.delete(keyOf(of));
+    if (of.kind === 'group') this.#groups.delete(fold(record.name));
+    this.#records.delete(record);
+  }
+}
+
+function keyOf(of: Named): string {
+  return 'id' in of ? `${of.kind}/${of.id}` : of.kind;
+}
+
+/** Through upper case, so that "Straße" equals "STRASSE". */
+function fold(name: string): string {
+  return name.toLowerCase().toUpperCase().normalize('NFC');
+}

@@ -1,0 +1,51 @@
+// The reads of codec/tracker/people-rpc.ts.
+
+import { GROUP_ROWS_MAX, type Named, type OwnGroup } from '../../../codec/tracker/people-api.ts';
+import { isBarred, requireSession } from '../access/guards.ts';
+import { isAccepted, requireNamed } from '../access/people.ts';
+import { compareText } from '../base/ordered.ts';
+import type { Actor } from '../log/types.ts';
+import type { State } from '../model/state.ts';
+import { additionOf, nextOf, type PageParams } from './queries.ts';
+
+export function listOwnGroups(state: State, actor: Actor, { after, limit: asked }: PageParams) {
+  const limit = Math.min(asked, GROUP_ROWS_MAX);
+  const { daemon } = requireSession(state, actor);
+  const { user } = daemon;
+  const usable = [...user.groups].filter((group) => group.id > (after ?? '') && !isBarred(group, daemon));
+  const groups = usable.sort((a, b) => compareText(a.id, b.id)).slice(0, limit);
+  return {
+    groups: groups.map(
+      (group): OwnGroup => ({
+        group_id: group.id,
+        created_at: group.createdAt,
+        team: group.tree?.team === true,
+        display_name: state.displayNames.get({ kind: 'group', id: group.id }),
+        added: null,
+        ...additionOf(state, group.members.get(user.id)),
+        arrives_unasked: isAccepted(group, user),
+      }),
+    ),
+    next: nextOf(groups, limit, ({ id }) => id),
+  };
+}
+
+/** It shows nobody whom `list_members` would not show. */
+export function listColleagues(state: State, actor: Actor, { after, limit }: PageParams) {
+  const { daemon } = requireSession(state, actor);
+  const found = new Set(daemon.user.id > (after ?? '') ? [daemon.user.id] : []);
+  for (const group of daemon.user.groups) {
+    if (!isBarred(group, daemon)) for (const { user } of group.members.page(after, limit)) found.add(user.id);
+  }
+  const ids = [...found].sort(compareText).slice(0, limit);
+  return {
+    colleagues: ids.map((id) => ({ user_id: id, display_name: state.displayNames.get({ kind: 'user', id }) })),
+    next: nextOf(ids, limit, (id) => id),
+  };
+}
+
+export function findDisplayName(state: State, actor: Actor, { of }: { readonly of: Named }) {
+  requireSession(state, actor);
+  requireNamed(state, of);
+  return { display_name: state.displayNames.get(of) };
+}

@@ -1,0 +1,58 @@
+// Who sets a display name: people their own, the owner and admins a group's, and operators any.
+
+import { MtError } from '../../../../codec/errors.ts';
+import type { Named } from '../../../../codec/tracker/people-api.ts';
+import { requireGroup, requireManager, requireNotBarred } from '../../access/guards.ts';
+import { requireNamed } from '../../access/people.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { copyOfText } from '../../base/bytes.ts';
+import { DisplayName } from '../../model/display-names.ts';
+import type { State } from '../../model/state.ts';
+
+export const displayNameRules = {
+  set_display_name(tx, { of, display_name }) {
+    const { daemon } = tx.session();
+    requireNamed(tx.state, of);
+    if (of.kind === 'group') {
+      const group = requireGroup(tx.state, of.id);
+      requireManager(group, daemon.user);
+      requireNotBarred(group, daemon);
+    } else if (of.kind === 'server' || of.id !== daemon.user.id) {
+      throw new MtError(
+        'FORBIDDEN',
+        of.kind === 'server'
+          ? 'Only its operator can name the server'
+          : `Only ${of.id} and the operator can change this name`,
+        'The operator runs this command on the server.',
+      );
+    }
+    setDisplayName(tx, of, display_name);
+    return {};
+  },
+
+  assign_display_name(tx, { of, display_name }) {
+    requireNamed(tx.state, of);
+    setDisplayName(tx, of, display_name);
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** @param name null removes it. @throws MtError as `requireFreeName`, before any change. */
+export function setDisplayName(tx: Transaction, of: Named, name: string | null): void {
+  const { displayNames } = tx.state;
+  if (displayNames.get(of) === name) return;
+  if (name !== null && of.kind === 'group') requireFreeName(tx.state, of.id, name);
+  if (name === null) displayNames.delete(of);
+  else displayNames.add(new DisplayName(of, copyOfText(name)));
+  if (of.kind === 'server') tx.emit({ type: 'server_named', display_name: name });
+  else if (of.kind === 'user') tx.emit({ type: 'user_named', user_id: of.id, display_name: name });
+  else tx.emit({ type: 'group_named', group_id: of.id, display_name: name });
+}
+
+/** @throws MtError INVALID_ARGUMENT if another group has the name. */
+export function requireFreeName({ displayNames }: State, groupId: string, name: string): void {
+  const other = displayNames.groupNamed(name);
+  if (other === undefined || other === groupId) return;
+  const taken = displayNames.get({ kind: 'group', id: other });
+  throw new MtError('INVALID_ARGUMENT', `The group ${other} already has the name "${taken}"`, 'Choose another name.');
+}

@@ -1,0 +1,66 @@
+// Adding an existing account to a group, without an invitation. The membership records who did it: the person is told, and a group from
+// a stranger does not appear on the person's computers unasked.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { requireGroup, requireManager } from '../../access/guards.ts';
+import { isAccepted, requirePerson } from '../../access/people.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import type { Role } from '../../log/types.ts';
+import { type Group, Member, type User } from '../../model/records.ts';
+import { excludeFromInvitations } from '../accounts/invitations.ts';
+
+export const additionRules = {
+  add_member(tx, { group_id, user_id, role }) {
+    const { user: author } = tx.session().daemon;
+    const group = requireGroup(tx.state, group_id);
+    requireManager(group, author);
+    const user = requirePerson(tx.state, user_id);
+    requireOutside(group, user);
+    if (!tx.state.policy.byInvitation && !group.requests.has(user.id)) {
+      throw new MtError(
+        'FORBIDDEN',
+        'Anybody can create an account on this server, so only its operator can add people without asking them',
+        `Send ${user.id} an invitation: mt invite ${group.id}. Or the operator runs: mt trackerd groups add_member ${group.id} ${user.id}`,
+      );
+    }
+    add(tx, { group, user, role }, author);
+    return {};
+  },
+
+  /** From an operator. Again with the same role: nothing changes. */
+  grant_membership(tx, { group_id, user_id, role }) {
+    const group = requireGroup(tx.state, group_id);
+    const user = requirePerson(tx.state, user_id);
+    if (group.members.get(user.id)?.role === role) return {};
+    requireOutside(group, user);
+    add(tx, { group, user, role }, null);
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+function requireOutside(group: Group, user: User): void {
+  if (!group.members.has(user.id)) return;
+  throw new MtError('ALREADY_MEMBER', `${user.id} is already a member of ${group.id}`);
+}
+
+/** @param author null for an operator. */
+function add(
+  tx: Transaction,
+  { group, user, role }: { group: Group; user: User; role: Role },
+  author: User | null,
+): void {
+  const { state } = tx;
+  const request = group.requests.get(user.id);
+  if (request !== undefined) state.removeRequest(request);
+  const isTrusted = author === null || request !== undefined || editsWith(author, user);
+  const member = new Member(group, user, tx.index, role);
+  member.added = { by: author?.id ?? '', at: tx.now, isTrusted };
+  state.addMember(member);
+  if (member.isReader) excludeFromInvitations(state, group, user);
+  tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id, role });
+}
+
+/** Only groups that the user has accepted count. Otherwise a stranger would be trusted from the second addition on. */
+function editsWith(author: User, user: User): boolean {
+  return [...user.groups].some((group) => group.members.get(author.id)?.isReader === false && isAccepted(group, user));
+}

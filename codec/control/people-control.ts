@@ -1,0 +1,12 @@
+// The control API for reading the user's groups, colleagues and display names. Part of control-api.ts.
+import * as v from 'valibot';
+import { colleagueSchema, namedSchema, ofDisplayName, ownGroupSchema } from '../tracker/people-api.ts';
+import { read } from './control-method.ts';
+
+export const peopleControl = {
+  list_own_groups: read({}, v.strictObject({ groups: v.array(ownGroupSchema) })),
+  /** The user and the members of the user's groups: the first 1,000 by id. */
+  list_colleagues: read({}, v.strictObject({ colleagues: v.array(colleagueSchema) })),
+  /** The server's needs no login. */
+  find_display_name: read({ of: namedSchema }, v.strictObject(ofDisplayName)),
+};

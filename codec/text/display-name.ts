@@ -1,0 +1,35 @@
+// Display names: "Anna Müller" for the account `anna`. They are only shown. Commands, paths and rights use ids.
+// The page imports this file, so it needs no schema library.
+import { maskBidi } from './bidi.ts';
+
+/** In code points. */
+export const DISPLAY_NAME_LENGTH_MAX = 64;
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it refuses (C0, DEL, C1, line separators)
+const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/;
+/** Spaces, soft hyphens, fillers and zero-width characters. Joiners are needed inside Persian names and emoji. */
+const INVISIBLE = /^[\s\u00ad\u115f\u1160\u200b-\u200d\u2060-\u2064\u2800\u3164\uffa0]*$/;
+
+/** Why the text cannot be a display name, or null. The trackers apply this to log entries, so it must never get stricter. */
+export function displayNameProblem(name: string): string | null {
+  if (INVISIBLE.test(name)) return 'A name cannot be empty';
+  if ([...name].length > DISPLAY_NAME_LENGTH_MAX) return `A name has at most ${DISPLAY_NAME_LENGTH_MAX} characters`;
+  if (CONTROL.test(name) || !name.isWellFormed()) return 'A name cannot contain control characters or line breaks';
+  if (maskBidi(name) !== name) return 'A name cannot contain characters that change the direction of writing';
+  return name === tidyDisplayName(name) ? null : 'A name must be in NFC, with single spaces and none at its ends';
+}
+
+/** A name as it is stored. Phones append a space to a completed word, and macOS pastes decomposed accents. */
+export function tidyDisplayName(typed: string): string {
+  return typed.normalize('NFC').replace(/ +/g, ' ').trim();
+}
+
+/** "Anna Müller (anna)". Anybody can take any name, so the id is shown wherever access is given or audited. */
+export function nameWithId(id: string, name: string | null | undefined): string {
+  return name && name !== id ? `${name} (${id})` : id;
+}
+
+/** "a", "a and b", "a, b and c". */
+export function listOfNames(names: readonly string[]): string {
+  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}

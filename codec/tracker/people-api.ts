@@ -1,0 +1,73 @@
+// The schemas of display names, additions and invitations to several groups, which the log and both APIs share.
+import * as v from 'valibot';
+import { countSchema, idSchema } from '../ids.ts';
+import { DISPLAY_NAME_LENGTH_MAX, displayNameProblem } from '../text/display-name.ts';
+
+/** The log rules that brought all of this. */
+export const NAMES_SINCE = 7;
+/** An older tracker or daemon would drop an invitation's further groups. */
+export const NAMES_PROTOCOL = 8;
+/** The groups of one invitation. */
+export const INVITATION_GROUPS_MAX = 16;
+/** So that a page fits a frame: a group's row may have two names of 256 bytes, and an invitation's 16 ids. */
+export const GROUP_ROWS_MAX = 500;
+export const INVITATION_ROWS_MAX = 300;
+
+export const displayNameSchema = v.pipe(
+  v.string(),
+  v.maxLength(2 * DISPLAY_NAME_LENGTH_MAX),
+  v.check((name) => displayNameProblem(name) === null, 'a display name'),
+);
+export const ofDisplayName = { display_name: v.nullable(displayNameSchema) };
+/** For the rows of released listings. Absent: there is none. */
+export const optionalName = v.optional(displayNameSchema);
+
+/** What has a display name. */
+export const namedSchema = v.variant('kind', [
+  v.strictObject({ kind: v.picklist(['user', 'group']), id: idSchema }),
+  v.strictObject({ kind: v.literal('server') }),
+]);
+export type Named = v.InferOutput<typeof namedSchema>;
+
+/** With null, the name is removed. */
+export const namingEntries = { of: namedSchema, ...ofDisplayName };
+
+export const addedRoleSchema = v.picklist(['reader', 'member', 'admin']);
+export const addingEntries = { group_id: idSchema, user_id: idSchema, role: addedRoleSchema };
+
+/** Who made the user a member without asking, and when in Unix ms. `user_id` is null for an operator with the cluster key. */
+export const additionSchema = v.strictObject({ user_id: v.nullable(idSchema), ...ofDisplayName, at: countSchema });
+export type Addition = v.InferOutput<typeof additionSchema>;
+
+export const ownGroupSchema = v.strictObject({
+  group_id: idSchema,
+  /** Unix ms. It distinguishes the group from an earlier one with the same id. */
+  created_at: countSchema,
+  team: v.boolean(),
+  ...ofDisplayName,
+  /** Null: the user created the group, or joined it. */
+  added: v.nullable(additionSchema),
+  /** Whether a computer may make a folder of it without asking the user. */
+  arrives_unasked: v.boolean(),
+});
+export type OwnGroup = v.InferOutput<typeof ownGroupSchema>;
+
+export const colleagueSchema = v.strictObject({ user_id: idSchema, ...ofDisplayName });
+
+/** An invitation's groups after its `group_id`. */
+export const furtherGroupsSchema = v.pipe(v.array(idSchema), v.minLength(1), v.maxLength(INVITATION_GROUPS_MAX - 1));
+
+/** `group_id` is the first group, or null. `group_ids` has all of them, and is present only if there are several. */
+export const ofGroups = { group_id: v.nullable(idSchema), group_ids: v.optional(v.array(idSchema)) };
+
+/** An invitation as its bearer sees it. `is_over`: it admits no new members. */
+export const openedInvitationSchema = v.strictObject({
+  ...ofGroups,
+  user_id: idSchema,
+  is_over: v.boolean(),
+  /** Its author's. */
+  display_name: optionalName,
+  /** Those of its groups that have a name. */
+  group_names: v.optional(v.array(v.strictObject({ group_id: idSchema, display_name: displayNameSchema }))),
+});
+export type OpenedInvitation = v.InferOutput<typeof openedInvitationSchema>;

@@ -1,0 +1,19 @@
+// The tracker API for reading a user's groups, colleagues and display names. Part of tracker-rpc.ts. Since protocol 8.
+import * as v from 'valibot';
+import { tokenSchema } from '../ids.ts';
+import { listing } from './file-reads.ts';
+import { nothing } from './logged-commands.ts';
+import { colleagueSchema, namedSchema, ofDisplayName, ownGroupSchema } from './people-api.ts';
+
+export const peopleReads = {
+  /** The user's groups, without those from which this computer was retired. `watch_session` reports a new one in `epochs`. */
+  list_own_groups: listing({}, { groups: v.array(ownGroupSchema) }),
+  /** The user, and the members of the user's groups. */
+  list_colleagues: listing({}, { colleagues: v.array(colleagueSchema) }),
+  find_display_name: {
+    params: v.strictObject({ session: tokenSchema, of: namedSchema }),
+    result: v.strictObject(ofDisplayName),
+  },
+  /** Needs no session, because the login pages show it. */
+  read_server_name: { params: nothing, result: v.strictObject(ofDisplayName) },
+};
