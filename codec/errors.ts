@@ -83,23 +83,52 @@ const CODES_OF_VERSION_1: ReadonlySet<string> = new Set(
 /** From this protocol version on, a program accepts unknown error codes. */
 const ANY_CODE_SINCE = 2;
 
-export interface ErrorWire {
+/** Why something has failed: a sentence for a terminal, and a cause with its arguments for programs (codec/causes/causes.ts). */
+export interface Reason {
+  readonly message: string;
+  readonly cause?: string | undefined;
+  readonly args?: Readonly<Record<string, string>> | undefined;
+}
+
+/** A suggestion that names a command or a flag of `mt`. A page leaves it out. */
+export interface Advice {
+  readonly text: string;
+  readonly command: string;
+}
+
+export function withCommand(before: string, command: string, after = ''): Advice {
+  return { text: before + command + after, command };
+}
+
+export interface ErrorWire extends Reason {
   code: ErrorCode;
   message: string;
   suggestion?: string | undefined;
+  /** The command or flag that `suggestion` names. */
+  command?: string | undefined;
 }
 
 /** An expected error: what happened to what (`message`), what to do next (`suggestion`), a stable `code` for programs. */
 export class MtError extends Error {
   /** A newer program may send a code that this one does not know. The message then explains it. */
   readonly code: ErrorCode;
+  /** JavaScript has taken the name `cause` for the underlying error. */
+  readonly reason: Reason;
   readonly suggestion: string | undefined;
+  readonly command: string | undefined;
 
-  constructor(code: ErrorCode, message: string, suggestion?: string, options?: ErrorOptions) {
-    super(message, options);
+  constructor(code: ErrorCode, reason: string | Reason, advice?: string | Advice, options?: ErrorOptions) {
+    super(typeof reason === 'string' ? reason : reason.message, options);
     this.name = 'MtError';
     this.code = code;
-    this.suggestion = suggestion;
+    this.reason = typeof reason === 'string' ? { message: reason } : reason;
+    this.suggestion = typeof advice === 'object' ? advice.text : advice;
+    this.command = typeof advice === 'object' ? advice.command : undefined;
+  }
+
+  /** The suggestion with its command, for an error that is made from this one. */
+  get advice(): string | Advice | undefined {
+    return adviceOf(this);
   }
 
   get exit(): number {
@@ -109,14 +138,21 @@ export class MtError extends Error {
   /** @param version protocol version of the reader. */
   toWire(version = ANY_CODE_SINCE): ErrorWire {
     const code = codeFor(this.code, version);
-    return this.suggestion === undefined
-      ? { code, message: this.message }
-      : { code, message: this.message, suggestion: this.suggestion };
+    const { message, suggestion, command } = this;
+    const { cause, args } = this.reason;
+    const wire = { code, message, ...(suggestion !== undefined && { suggestion }) };
+    if (version < ANY_CODE_SINCE) return wire;
+    return { ...wire, ...(cause && { cause }), ...(args && { args }), ...(command && { command }) };
   }
 
   static fromWire(wire: ErrorWire): MtError {
-    return new MtError(wire.code, wire.message, wire.suggestion);
+    const { code, message, cause, args } = wire;
+    return new MtError(code, { message, ...(cause && { cause }), ...(args && { args }) }, adviceOf(wire));
   }
+}
+
+function adviceOf({ suggestion, command }: Pick<ErrorWire, 'suggestion' | 'command'>): string | Advice | undefined {
+  return suggestion === undefined || command === undefined ? suggestion : { text: suggestion, command };
 }
 
 /** Maps a code to one that this protocol version accepts. */
@@ -125,11 +161,19 @@ export function codeFor(code: ErrorCode, version: number): ErrorCode {
   return EXIT_OF[code] === EXIT_OF.OVERLOADED ? 'OVERLOADED' : 'FORBIDDEN'; // keeps whether it is retryable
 }
 
+/** The fields of a reason beside its sentence. Releases up to 0.6.0 omit both. */
+export const causeEntries = { cause: v.optional(v.string()), args: v.optional(v.record(v.string(), v.string())) };
+
 /** Lenient, so that a newer program's unknown codes and fields do not lose the message. */
-export const errorWireSchema = v.object({
+export const bareErrorSchema = v.object({
   code: v.custom<ErrorCode>((code) => typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code), 'an error code'),
   message: v.pipe(v.string(), v.maxLength(4096)),
   suggestion: v.optional(v.pipe(v.string(), v.maxLength(4096))),
+});
+export const errorWireSchema = v.object({
+  ...bareErrorSchema.entries,
+  ...causeEntries,
+  command: v.optional(v.string()),
 });
 
 export function isMtError(error: unknown, ...codes: ErrorCode[]): error is MtError {
@@ -165,7 +209,7 @@ export function toMtError(error: unknown): MtError {
   );
 }
 
-export const HOW_TO_LOG_IN = 'Log in with: mt login <user_id>. Without an account: mt join';
+export const HOW_TO_LOG_IN = withCommand('Log in with: ', 'mt login <user_id>', '. Without an account: mt join');
 
 export function notLoggedIn(): MtError {
   return new MtError('NOT_LOGGED_IN', 'You are not logged in', HOW_TO_LOG_IN);
@@ -175,6 +219,6 @@ export function noQuorum(): MtError {
   return new MtError(
     'NO_QUORUM',
     'Too few trackers are running, so nothing can be changed right now',
-    'Nothing was changed. See which trackers are missing with: mt tracker_status',
+    withCommand('Nothing was changed. See which trackers are missing with: ', 'mt tracker_status'),
   );
 }

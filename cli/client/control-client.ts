@@ -3,8 +3,9 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
+import { hasCause, worded } from '../../codec/causes/causes.ts';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { type Advice, isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { defaultPeerDir, ownServerDir, startRecordsDir } from '../../codec/system/base/places.ts';
 import { type Pipe, proofOf } from '../../codec/system/network/pipes.ts';
@@ -145,10 +146,15 @@ export class ControlClient {
         return new MtError(
           'OUTCOME_UNKNOWN',
           `${what}, so ${method} may or may not have taken effect`,
-          'Check whether it did, for example with mt status, before you run it again.',
+          withCommand('Check whether it did, for example with ', 'mt status', ', before you run it again.'),
         );
       }
-      if (late) return new MtError('TIMEOUT', `${what}`, 'Try again, or wait longer with --timeout SECONDS.');
+      if (late)
+        return new MtError(
+          'TIMEOUT',
+          worded(what, 'no_answer'),
+          withCommand('Try again, or wait longer with ', '--timeout SECONDS', '.'),
+        );
       return new MtError('DAEMON_UNREACHABLE', `${what} (at ${this.#socketPath})`, HOW_TO_START);
     }
     // A method or a field that the other side does not know: two builds of one protocol version.
@@ -157,34 +163,41 @@ export class ControlClient {
         `mt has version ${VERSION} and the daemon has ${this.#daemonVersion}, and they do not understand each other`,
       );
     }
-    // Builds between two releases have the same version number. Every release refuses an unknown method in these words.
-    if (isMtError(error, 'PROTOCOL') && error.message === 'There is no method of that name here') {
+    // Builds between two releases have the same version number.
+    if (isMtError(error, 'PROTOCOL') && hasCause(error.reason, 'unknown_method')) {
       return versionError('The running daemon is older than mt and lacks this command');
     }
     return error;
   }
 }
 
-const HOW_TO_START = 'Start it with: mt daemon start';
-const HOW_TO_START_SERVER = 'Start it with: mt server start, or the daemon alone with: mt daemon start';
-const HOW_TO_BEGIN =
-  'Begin with mt join <code>, or with mt server start for a new team. With a tracker file, run mt daemon start <file>.';
+const HOW_TO_START = withCommand('Start it with: ', 'mt daemon start');
+const HOW_TO_START_SERVER = withCommand(
+  'Start it with: ',
+  'mt server start',
+  ', or the daemon alone with: mt daemon start',
+);
+const HOW_TO_BEGIN = withCommand(
+  'Begin with ',
+  'mt join <code>',
+  ', or with mt server start for a new team. With a tracker file, run mt daemon start <file>.',
+);
 
 function unreachable(socketPath: string, error: NodeJS.ErrnoException): MtError {
   if (error.code === 'EACCES' || error.code === 'EPERM') {
     const message = `The daemon at ${socketPath} belongs to another user`;
-    return new MtError('DAEMON_UNREACHABLE', message, 'Start your own with: mt daemon start');
+    return new MtError('DAEMON_UNREACHABLE', message, withCommand('Start your own with: ', 'mt daemon start'));
   }
   const isAbsent = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'].includes(error.code ?? '');
   const why = isAbsent ? 'no daemon answers' : `${error.code ?? error.message}`;
   return new MtError(
     'DAEMON_UNREACHABLE',
-    `mini-torrent is not running (${why} at ${socketPath})`,
+    worded(`mini-torrent is not running (${why} at ${socketPath})`, 'not_running'),
     isAbsent ? howToStart() : HOW_TO_START,
   );
 }
 
-function howToStart(): string {
+function howToStart(): Advice {
   if (existsSync(ownServerDir(process.env))) return HOW_TO_START_SERVER;
   // Before a daemon's first start, `mt daemon start` does not know the trackers.
   return [startRecordsDir(process.env), defaultPeerDir(process.env)].some(existsSync) ? HOW_TO_START : HOW_TO_BEGIN;
@@ -198,7 +211,7 @@ function helloError(socketPath: string, error: unknown): unknown {
     return new MtError(
       'DAEMON_UNREACHABLE',
       `The daemon at ${socketPath} does not answer`,
-      'It may be frozen or overloaded. Restart it: mt daemon stop, then mt daemon start.',
+      withCommand('It may be frozen or overloaded. Restart it: ', 'mt daemon stop', ', then mt daemon start.'),
     );
   }
   return error;
@@ -208,7 +221,11 @@ function versionError(message: string): MtError {
   return new MtError(
     'DAEMON_VERSION',
     message,
-    'Install the same version of both, then restart the daemon: mt daemon stop, then mt daemon start.',
+    withCommand(
+      'Install the same version of both, then restart the daemon: ',
+      'mt daemon stop',
+      ', then mt daemon start.',
+    ),
   );
 }
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { Invitation } from '../../codec/auth/invitation.ts';
 import { parseTrackerInfo } from '../../codec/auth/tracker-info.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { knownTrackers, stateDir } from '../../codec/system/base/places.ts';
@@ -74,7 +74,7 @@ function codeNeeded(): MtError {
   return new MtError(
     'USAGE',
     'A code is needed: this computer knows no trackers',
-    'Ask a member for one (they run mt invite), or start a server of your own: mt server start',
+    withCommand('Ask a member for one (they run ', 'mt invite', '), or start a server of your own: mt server start'),
   );
 }
 

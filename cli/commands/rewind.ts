@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import { hasCause } from '../../codec/causes/causes.ts';
 import type { Rewound } from '../../codec/control/rewind-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
@@ -67,8 +68,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     const request = { group_id, path: await this.#pathOf(group_id, args.path), to, by, timeout_ms: this.timeoutMs };
     const ask = (dry_run: boolean, until: number | null) =>
       this.ask('rewind', { ...request, dry_run, until }, { unbounded: true }).catch((error: unknown) => {
-        if (!isMtError(error, 'INVALID_ARGUMENT') || !('at' in to)) throw error;
-        throw new MtError(error.code, error.message.replace(/^That time/, formatTime(to.at)), error.suggestion);
+        throw 'at' in to ? withTime(error, group_id, to.at) : error;
       });
     if (flags['dry-run']) return this.#report(request, await ask(true, null), true);
     if (flags.yes) return this.#report(request, await ask(false, null), false);
@@ -151,4 +151,13 @@ function describe(scope: Scope, result: Rewound, isPreview: boolean): string {
     ...(history_since === null ? [] : [historyStartText(scope.group_id, history_since)]),
     ...(isPreview || isEmpty(result) ? [] : [`To undo it: mt rewind ${scope.group_id} --to r${undo}`]),
   ].join('\n');
+}
+
+/** The trackers do not know the user's time zone, so their refusal of a moment does not show how it was understood. */
+function withTime(error: unknown, groupId: string, atMs: number): unknown {
+  if (!isMtError(error) || !hasCause(error.reason, 'future_moment', 'before_history')) return error;
+  const what = hasCause(error.reason, 'future_moment')
+    ? 'is in the future'
+    : `is before the retained history of ${groupId}, which begins at ${error.reason.args?.start}`;
+  return new MtError(error.code, { ...error.reason, message: `${formatTime(atMs)} ${what}` }, error.advice);
 }

@@ -3,13 +3,14 @@ import type { MtError } from '../../codec/errors.ts';
 import { SYSTEM } from '../../codec/system/base/kind.ts';
 import { findTool, runTool } from '../../codec/system/base/tools.ts';
 import { notify } from '../../codec/system/desktop/desktop.ts';
+import { asSentence } from '../../codec/text/sentence.ts';
 
 const SERVICE = 'org.freedesktop.Notifications';
 
 export async function showErrorNotice({ message, suggestion }: MtError): Promise<void> {
   // There the launcher shows the output in a dialog.
   if (SYSTEM === 'windows') return;
-  const text = [message.replace(/\.?$/, '.'), suggestion].filter(Boolean).join(' ');
+  const text = [asSentence(message), suggestion].filter(Boolean).join(' ');
   if (SYSTEM === 'macos' || findTool('notify-send')) return notify(text);
   // Some desktops lack notify-send, and have GLib's client. The values are those of the Desktop Notifications Specification.
   const call = ['--dest', SERVICE, '--object-path', '/org/freedesktop/Notifications', '--method', `${SERVICE}.Notify`];

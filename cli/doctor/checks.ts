@@ -89,7 +89,7 @@ export function checkVersion(status: DaemonStatus): Finding {
 
 export function checkLogin(status: DaemonStatus): Finding {
   if (status.user_id !== null) return good('login', status.user_id);
-  return bad('login', 'NOT_LOGGED_IN', 'nobody is logged in', HOW_TO_LOG_IN);
+  return bad('login', 'NOT_LOGGED_IN', 'nobody is logged in', HOW_TO_LOG_IN.text);
 }
 
 export function checkTracker({ tracker }: DaemonStatus): Finding {

@@ -1,5 +1,7 @@
 // The checks of `mt doctor` on how files travel: whether some wait for a holder that is online and cannot be reached, and the tunnel.
-import { LARGE_LOST, LARGE_LOST_ADVICE, saysUnreached } from '../../codec/control/unreached.ts';
+
+import { hasCause } from '../../codec/causes/causes.ts';
+import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../codec/causes/unreached.ts';
 import { type Ask, foldersIfKnown } from '../client/folders.ts';
 import { unanswered } from '../client/unanswered.ts';
 import { bad, type Finding, good, howToStartRelay, type PortCheck, warn } from './checks.ts';
@@ -10,7 +12,7 @@ const LOOKUPS_MAX = 10;
 interface Waiting {
   readonly group_id: string;
   readonly file_name: string;
-  readonly reason: string;
+  readonly cause?: string | undefined;
 }
 
 /** @param port null if the tracker could not be asked. */
@@ -27,12 +29,13 @@ function checkTunnel(tunnel: PortCheck['tunnel']): Finding[] {
 }
 
 async function checkHolders(ask: Ask, port: PortCheck | null): Promise<Finding[]> {
-  for (const { group_id, file_name, reason } of (await waitingFiles(ask)).slice(0, LOOKUPS_MAX)) {
+  for (const waiting of (await waitingFiles(ask)).slice(0, LOOKUPS_MAX)) {
+    const { group_id, file_name } = waiting;
     // The holder may have gone offline since the last attempt.
     const answer = await ask('list_seeders', { group_id, file_name }).catch(unanswered);
     const holder = answer?.seeders.find(({ complete }) => complete);
     if (!holder) continue;
-    const [cause, advice] = causeOf(reason, port);
+    const [cause, advice] = diagnose(waiting, port);
     const detail = `${file_name} in ${group_id} waits for ${holder.user_id}'s computer, which is online and cannot be reached: ${cause}`;
     return [bad('transfers', 'NO_SEEDERS', detail, advice)];
   }
@@ -44,14 +47,14 @@ async function waitingFiles(ask: Ask): Promise<Waiting[]> {
   const downloads = (await ask('show_downloads', {}).catch(unanswered))?.downloads ?? [];
   return [
     ...folders.flatMap(({ group_id, troubles }) =>
-      troubles.flatMap(({ file, message }) => (file === null ? [] : { group_id, file_name: file, reason: message })),
+      troubles.flatMap(({ file, cause }) => (file === null ? [] : { group_id, file_name: file, cause })),
     ),
-    ...downloads.map(({ group_id, file_name, reason }) => ({ group_id, file_name, reason: reason ?? '' })),
-  ].filter(({ reason }) => saysUnreached(reason) || reason.includes(LARGE_LOST));
+    ...downloads,
+  ].filter((waiting) => hasCause(waiting, 'unreached', 'all_unreached', 'large_packets'));
 }
 
-function causeOf(reason: string, port: PortCheck | null): [cause: string, advice: string] {
-  if (reason.includes(LARGE_LOST)) return [LARGE_LOST, LARGE_LOST_ADVICE];
+function diagnose(waiting: Waiting, port: PortCheck | null): [cause: string, advice: string] {
+  if (hasCause(waiting, 'large_packets')) return [LARGE_LOST, LARGE_LOST_ADVICE];
   if (port?.relays === 0) return ['no direct connection succeeds, and there is no relay', howToStartRelay(port)];
   return [
     'neither a direct connection nor a relay has worked',

@@ -6,13 +6,16 @@ import { childOf, lastNameOf } from '../render/paths.ts';
 import { quoted } from '../render/quoted.ts';
 import { didYouMean } from './did-you-mean.ts';
 
-/** @returns a handler that throws the error again, with a suggestion if it is about one of these paths. */
+/** @returns a handler that throws the error again, with a suggestion for the first of these paths that the group lacks. */
 export function withNearPath(ask: Ask, groupId: string, paths: readonly string[]): (error: unknown) => Promise<never> {
   return async (error) => {
     if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
-    const wrong = paths.find((path) => error.message.includes(`"${path}"`));
-    const near = wrong && (await nearPath(ask, groupId, wrong).catch(unanswered));
-    throw near && near !== wrong ? new MtError(error.code, error.message, `Did you mean ${quoted(near)}?`) : error;
+    for (const path of paths.filter((one) => one !== '')) {
+      const near = await nearPath(ask, groupId, path).catch(unanswered);
+      if (near === null) break;
+      if (near !== path) throw new MtError(error.code, error.reason, `Did you mean ${quoted(near)}?`);
+    }
+    throw error;
   };
 }
 

@@ -1,5 +1,6 @@
 // The state of the server, as the supervisor reports it and as people read it.
 import type { ErrorWire } from '../../codec/errors.ts';
+import { asSentence } from '../../codec/text/sentence.ts';
 
 export const PROGRAM_NAMES = ['tracker', 'daemon', 'gateway'] as const;
 export type ProgramName = (typeof PROGRAM_NAMES)[number];
@@ -49,5 +50,5 @@ export interface Launched {
 export type Outcome = Launched | { readonly error: ErrorWire };
 
 export function sentenceOf({ message, suggestion }: Pick<ErrorWire, 'message' | 'suggestion'>): string {
-  return `${message.replace(/\.?$/, '.')}${suggestion ? ` ${suggestion}` : ''}`;
+  return `${asSentence(message)}${suggestion ? ` ${suggestion}` : ''}`;
 }

@@ -5,7 +5,7 @@
 //   propose   follower → leader: commands of one turn, each a row (byte-rows.ts) of ref, command and manifest
 //   proposed  leader → follower: their outcomes, [[ref, outcome, reply | reason | null] …]
 import * as v from 'valibot';
-import { codeFor, errorWireSchema } from '../errors.ts';
+import { errorWireSchema, MtError } from '../errors.ts';
 import { addressSchema, countSchema, fingerprintSchema, ipAddressSchema, tokenSchema } from '../ids.ts';
 import { PIECE_COUNT_MAX, RAFT_PAYLOAD_BYTES_MAX } from '../limits.ts';
 import { callSchema, reachSchema } from '../tracker/reach.ts';
@@ -232,9 +232,7 @@ export function* encodeOutcomes(outcomes: readonly Outcome[], version: number): 
 /** Maps the error to a code that the other tracker knows. */
 function readable(outcome: Outcome, version: number): Outcome {
   if (outcome.outcome !== 'applied' || outcome.reply.ok) return outcome;
-  const { error } = outcome.reply;
-  const code = codeFor(error.code, version);
-  return code === error.code ? outcome : { ...outcome, reply: { ok: false, error: { ...error, code } } };
+  return { ...outcome, reply: { ok: false, error: MtError.fromWire(outcome.reply.error).toWire(version) } };
 }
 
 /** @throws MtError PROTOCOL */

@@ -1,6 +1,7 @@
 // The control API for the page's file manager: listing, searching, changing entries, and the trash.
 import * as v from 'valibot';
 import { entryQueryEntries, pathTextSchema, sortKeySchema } from '../entry-order.ts';
+import { causeEntries } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { listedEntryEntries } from '../tracker/browse-rpc.ts';
 import { ofGroup } from '../tracker/logged-commands.ts';
@@ -15,6 +16,7 @@ const entryRowSchema = v.strictObject({
   state: v.picklist(['synced', 'pending', 'conflict', 'problem', 'ignored', 'remote', 'here', 'outdated']),
   /** The problem, or the ignore rule. */
   note: v.nullable(v.string()),
+  ...causeEntries,
   /** Absolute. null: it is not on this computer. */
   local_path: v.nullable(v.string()),
 });

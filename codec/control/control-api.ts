@@ -4,7 +4,7 @@
 
 import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
-import { errorWireSchema } from '../errors.ts';
+import { causeEntries, errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { memberRoleSchema, roleSchema } from '../tracker/lock-api.ts';
@@ -62,6 +62,7 @@ export const downloadRowSchema = v.strictObject({
   /** Why it is stalled or failed; null while data flows. */
   reason: v.nullable(v.string()),
   reason_code: v.nullable(v.string()),
+  ...causeEntries,
   /** How its sources are reached: `relay` if all of them are relayed, null if there is none. Older daemons omit it. */
   via: v.optional(v.nullable(v.picklist(['direct', 'relay']))),
 });

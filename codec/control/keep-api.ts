@@ -1,5 +1,6 @@
 // The control API for keepers.
 import * as v from 'valibot';
+import { causeEntries } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { ofGroup } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
@@ -38,6 +39,7 @@ export const keepApi = {
           state: v.picklist(['complete', 'fetching', 'full', 'waiting']),
           /** Why it is not complete; null if it is complete or making progress. */
           reason: v.nullable(v.string()),
+          ...causeEntries,
           /** Errors of individual files. */
           troubles: v.array(v.strictObject({ file_name: v.string(), message: v.string() })),
         }),

@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import { listCursorSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
+import { causeEntries } from '../errors.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema } from '../ids.ts';
 import { copyCountsSchema } from '../tracker/browse-rpc.ts';
@@ -21,7 +22,7 @@ const freedSchema = v.strictObject({
   /** The bytes and the number of the files that have left the folder and its archive. */
   freed: countSchema,
   files: countSchema,
-  kept: v.array(v.strictObject({ path: v.string(), reason: v.string() })),
+  kept: v.array(v.strictObject({ path: v.string(), reason: v.string(), ...causeEntries })),
   /** How many more have stayed than `kept` names. */
   kept_more: v.optional(countSchema),
   /** Of the freed files, those that only one computer has now. Left out if the trackers did not answer. */

@@ -25,7 +25,7 @@
 import * as v from 'valibot';
 import { TICKET_BYTES_MAX } from '../auth/ticket.ts';
 import { SIGNATURES_SIZE_MAX } from '../content/chunk-signatures.ts';
-import { errorWireSchema, MtError } from '../errors.ts';
+import { bareErrorSchema, MtError } from '../errors.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, tokenSchema } from '../ids.ts';
 import { BLOCK_SIZE, PEER_PAYLOAD_BYTES_MAX, PIECE_COUNT_MAX, RUN_PIECES_MAX } from '../limits.ts';
@@ -122,7 +122,8 @@ const manifestHashBytes = v.pipe(
 
 /** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
 const payloads = {
-  refused: errorWireSchema,
+  /** Without a cause: another member must not choose which notice or button the page shows. */
+  refused: bareErrorSchema,
   ticket: v.tuple([ticketBytes]),
   ping: v.tuple([countSchema]),
   pong: v.tuple([countSchema]),

@@ -3,7 +3,8 @@
 // only, instead of about 1,450.
 
 import { connect } from 'node:tls';
-import { LARGE_LOST, LARGE_LOST_ADVICE } from '../control/unreached.ts';
+import { worded } from '../causes/causes.ts';
+import { LARGE_LOST, LARGE_LOST_ADVICE } from '../causes/unreached.ts';
 import { MtError } from '../errors.ts';
 import { type Address, formatAddress } from '../ids.ts';
 
@@ -30,5 +31,9 @@ export function answersSmallPackets({ host, port }: Address, timeoutMs = ANSWER_
 /** @returns a more specific error than `error` for a connection that opened and then stalled. */
 export async function explainSilence(at: Address, error: MtError): Promise<MtError> {
   if (!(await answersSmallPackets(at))) return error;
-  return new MtError(error.code, `Nothing comes from ${formatAddress(at)}: ${LARGE_LOST}`, LARGE_LOST_ADVICE);
+  return new MtError(
+    error.code,
+    worded(`Nothing comes from ${formatAddress(at)}: ${LARGE_LOST}`, 'large_packets'),
+    LARGE_LOST_ADVICE,
+  );
 }

@@ -57,13 +57,21 @@ export function rpcPayloadMax(type: string, helloSeen: boolean, serves: boolean,
 
 /** The payload of an `error` frame, as a reader of that protocol version accepts it. */
 export function encodeRpcError(id: number, error: MtError, version: number): Uint8Array {
-  const { code, message, suggestion } = error.toWire(version);
-  return encodeCbor([
-    id,
-    suggestion === undefined
-      ? { code, message: cut(message) }
-      : { code, message: cut(message), suggestion: cut(suggestion) },
-  ]);
+  const { code, message, suggestion, command, cause, args } = error.toWire(version);
+  const texts = {
+    code,
+    message: cut(message),
+    ...(suggestion !== undefined && { suggestion: cut(suggestion) }),
+  };
+  const cutArgs = args && Object.fromEntries(Object.entries(args).map(([name, value]) => [name, cut(value)]));
+  const values = {
+    ...(cause && { cause }),
+    ...(cutArgs && { args: cutArgs }),
+    ...(command && { command: cut(command) }),
+  };
+  const payload = encodeCbor([id, { ...texts, ...values }]);
+  // Every release closes the connection on a larger frame.
+  return payload.length <= ERROR_BYTES_MAX ? payload : encodeCbor([id, texts]);
 }
 
 export function tooLarge(what: string, size: number, max: number): MtError {

@@ -14,8 +14,8 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   watch_session: ['changed_files', 'changed_groups', 'purged_groups'],
   upload_file: ['version'],
   download_file: ['version', 'bytes_fetched', 'newer_version'],
-  show_downloads: ['newer_version'],
-  status: ['outdated', 'only_here', 'only_here_files'],
+  show_downloads: ['newer_version', 'cause', 'args'],
+  status: ['outdated', 'only_here', 'only_here_files', 'cause', 'args', 'command'],
 };
 
 /** Strips the later fields from an answer or event of this method. */

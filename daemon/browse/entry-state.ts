@@ -1,12 +1,13 @@
 // The state that a listing shows for one entry: whether this computer has it, and whether it syncs.
 
+import { causeIn, troubleOf } from '../../codec/causes/causes.ts';
 import type { EntryRow } from '../../codec/control/browse-api.ts';
+import type { Reason } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../codec/group-path.ts';
 import type { ListedEntry } from '../../codec/tracker/browse-rpc.ts';
 import type { Row } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
 import { PENDING } from '../folder/core/states.ts';
-import { sentenceOf } from '../folder/rules/failures.ts';
 import { isOutdated, placeOf } from '../folder/service/files.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { Folders } from '../folder/service/folders.ts';
@@ -17,7 +18,7 @@ export interface Stores {
   readonly folders: Folders;
   readonly shares: Shares;
 }
-type EntryState = Pick<EntryRow, 'state' | 'note' | 'local_path'>;
+type EntryState = Pick<EntryRow, 'state' | 'note' | 'cause' | 'args' | 'local_path'>;
 
 export function stateOf(stores: Stores, groupId: string, entry: ListedEntry): EntryState {
   const folder = stores.folders.receiver(groupId);
@@ -27,14 +28,15 @@ export function stateOf(stores: Stores, groupId: string, entry: ListedEntry): En
 }
 
 function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntry): EntryState {
-  if (folder.view.failure) return { state: 'problem', note: sentenceOf(folder.view.failure), local_path: null };
+  if (folder.view.failure) return { state: 'problem', ...noteOf(troubleOf(folder.view.failure)), local_path: null };
   const { local, remote, problem, state, marks } = row;
   const local_path = local ? placeOf({ folder, row }) : null;
   const as = (shown: EntryRow['state'], note: string | null = null): EntryState => ({ state: shown, note, local_path });
   const isLeftOver = state === 'lingering' && remote?.kind === 'directory';
   if (state === 'ignored' || (state === 'lingering' && !isLeftOver)) return as('ignored', marks.rule ?? null);
-  if (local && originalOf(path, remote?.publisher) !== null) return as('conflict', problem?.message ?? null);
-  if (problem) return as('problem', problem.message);
+  if (local && originalOf(path, remote?.publisher) !== null)
+    return { ...as('conflict'), ...(problem && noteOf(problem)) };
+  if (problem) return { ...as('problem'), ...noteOf(problem) };
   const below = kind === 'directory' ? folder.view.stateBelow(path) : null;
   if (below) return as(below);
   if (state === 'unselected') return as('remote');
@@ -43,6 +45,10 @@ function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntr
   const { only, skip, pinned = [] } = folder.record.selection;
   const isPartial = kind === 'directory' && [...only, ...skip, ...pinned].some((other) => isBelow(other, path));
   return as('synced', isPartial ? 'Only the selected parts are on this computer' : null);
+}
+
+function noteOf(reason: Reason): Pick<EntryRow, 'note' | 'cause' | 'args'> {
+  return { note: reason.message, ...causeIn(reason) };
 }
 
 /** A single download or upload, or a file of a watched or ended folder. */

@@ -1,4 +1,6 @@
 // The trash view: what was deleted in a group. The entries of a deleted directory are merged into one row.
+
+import { prefixed } from '../../codec/causes/causes.ts';
 import type { TrashRow } from '../../codec/control/browse-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Deleted, listDeleted, type RestoreTrackers, restore } from '../rewind/restore.ts';
@@ -39,5 +41,5 @@ export async function restoreRow(
   const [first] = refusals;
   if (!first) return restored.filter(({ kind }) => kind !== 'directory').length;
   const count = deleted.length === 1 ? '' : `${refusals.length} of ${deleted.length} files could not be restored. `;
-  throw new MtError(first.code, count + first.message, first.suggestion);
+  throw new MtError(first.code, prefixed(count, first.reason), first.advice);
 }

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { COMPUTER_ID_LENGTH, type ComputerRow, type computerApi } from '../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
-import { MtError, nullOn } from '../../codec/errors.ts';
+import { MtError, nullOn, withCommand } from '../../codec/errors.ts';
 import type { TrackedComputer } from '../../codec/tracker/computer-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
@@ -26,7 +26,11 @@ export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof
     const lists = await Promise.all([...new Set([group_id, null])].map((id) => listComputers(client, id, wait)));
     const found = lists.flat().find((computer) => computerIdOf(computer) === computer_id);
     if (!found)
-      throw new MtError('NO_SUCH_COMPUTER', `There is no computer ${computer_id}`, 'List them with: mt computers');
+      throw new MtError(
+        'NO_SUCH_COMPUTER',
+        `There is no computer ${computer_id}`,
+        withCommand('List them with: ', 'mt computers'),
+      );
     const { user_id, fingerprint } = found;
     return { group_id: user_id === session.userId ? null : group_id, user_id, fingerprint };
   };

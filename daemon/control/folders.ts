@@ -2,7 +2,7 @@
 
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { WAITING_LISTED_MAX } from '../../codec/control/folder-api.ts';
-import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import { isMtError, MtError, toMtError, withCommand } from '../../codec/errors.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { shownSelection } from '../folder/core/selection.ts';
 import type { FolderStatus } from '../folder/engine/engine.ts';
@@ -73,7 +73,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
         throw new MtError(
           'NO_SUCH_MEMBER',
           `${user_id} is not a member of ${group_id}`,
-          `List its members with: mt list_members ${group_id}`,
+          withCommand('List its members with: ', `mt list_members ${group_id}`),
         );
       }
       return {

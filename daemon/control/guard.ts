@@ -3,7 +3,7 @@
 
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { WAITING_LISTED_MAX } from '../../codec/control/folder-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { ControlContext } from './context.ts';
@@ -41,7 +41,7 @@ export function guardHandlers({
         throw new MtError(
           'INVALID_ARGUMENT',
           `The folder of ${group_id} only receives, so it has no guard`,
-          `To sync it in both directions: mt sync ${group_id} <directory>`,
+          withCommand('To sync it in both directions: ', `mt sync ${group_id} <directory>`),
         );
       }
       const isOfHold = action !== 'confirm' || only_held || !only_waiting;
@@ -77,7 +77,7 @@ async function settle(folder: Folder, signal: AbortSignal): Promise<void> {
     const isQuiet = !folder.engine.isBusy && !view.isUnsettled;
     if (isScanned && (isQuiet || deadline.aborted)) return;
     if (deadline.aborted && !folder.engine.isBusy) {
-      const details = `See its status: mt sync ${folder.record.groupId}`;
+      const details = withCommand('See its status: ', `mt sync ${folder.record.groupId}`);
       throw new MtError('TIMEOUT', `${folder.record.path} could not be scanned`, details);
     }
   }

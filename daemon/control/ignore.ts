@@ -4,7 +4,7 @@ import { lstat, realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ControlApi } from '../../codec/control/control-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import {
   GITIGNORE_DIRECTIVE,
@@ -136,9 +136,17 @@ function resolveRemovals(
     if (sources.includes(source)) change.remove.push(pattern);
     else if (isInherited && !pattern.startsWith('!')) change.add.push(`!${pattern}`);
     else if (sources.includes('local'))
-      throw new MtError('INVALID_ARGUMENT', `${shown} is a rule of this computer`, 'Add --local to remove it.');
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `${shown} is a rule of this computer`,
+        withCommand('Add ', '--local', ' to remove it.'),
+      );
     else
-      throw new MtError('INVALID_ARGUMENT', `There is no rule ${shown}`, 'List the rules with: mt ignore <group_id>');
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `There is no rule ${shown}`,
+        withCommand('List the rules with: ', 'mt ignore <group_id>'),
+      );
   }
   return change;
 }
@@ -149,7 +157,7 @@ function applyChange(rules: readonly string[], { add, remove }: RuleChange): str
   throw new MtError(
     'TOO_LARGE',
     `A folder can have at most ${IGNORE_RULES_MAX} rules of its own`,
-    'Remove some with --remove --local.',
+    withCommand('Remove some with ', '--remove --local', '.'),
   );
 }
 

@@ -13,8 +13,9 @@ import {
   refuseServerCode,
 } from '../../codec/auth/invitation.ts';
 import { isLoopback } from '../../codec/auth/tracker-info.ts';
+import { worded } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import type { Handlers, Result } from '../../codec/wire/rpc.ts';
@@ -147,8 +148,8 @@ function secretOf(
     const places = `--data-dir ${shellWord(other)} --socket ${shellWord(join(other, 'peerd.sock'))}`;
     throw new MtError(
       'UNTRUSTED_CLUSTER',
-      'This invitation belongs to a different network than this daemon',
-      `A second daemon can belong to it: mt join <code> ${places}`,
+      worded('This invitation belongs to a different network than this daemon', 'other_network'),
+      withCommand('A second daemon can belong to it: ', `mt join <code> ${places}`),
     );
   }
   client.onInvitation(trackers, gatewayUrlIn(code));

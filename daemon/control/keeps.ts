@@ -1,5 +1,6 @@
 // Control methods of `mt keep`: receive-only folders.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { causeIn } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
@@ -29,6 +30,7 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
       const rows = receivers.map(async (folder) => {
         const { status } = await currentStatus(client, folder, signal);
         const { state, troubles, shortfall } = status;
+        const reason = troubles.find(({ file }) => file === null) ?? shortfall;
         const { groupId, path, keep } = folder.record;
         const ofFiles = [
           ...troubles.flatMap(({ file, message }) => (file === null ? [] : { path: file, message })),
@@ -37,7 +39,8 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
         return {
           ...{ group_id: groupId, directory: path, room: keep.roomBytes, ...folder.view.keptTotals(status) },
           state: state === 'sharing' ? ('fetching' as const) : state,
-          reason: troubles.find(({ file }) => file === null)?.message ?? shortfall,
+          reason: reason?.message ?? null,
+          ...(reason && causeIn(reason)),
           troubles: ofFiles.map(({ path, message }) => ({ file_name: fileNameOfPath(path), message })),
         };
       });

@@ -5,7 +5,7 @@ import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf, reachOf } fr
 import type { SuspendedLink } from '../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { linkControl, MadeLink } from '../../codec/control/link-control.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { lastName } from '../../codec/group-path.ts';
 import { versionUrlOf } from '../../codec/http/version-address.ts';
 import { LIVE_LINKS_PROTOCOL, type SuspendedLinks } from '../../codec/tracker/link-api.ts';
@@ -55,7 +55,11 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
       const wait = waitOf(rest, signal);
       const row = (await listLinks(client, { group_id }, wait)).links.find((link) => link.link_id === link_id);
       if (!row)
-        throw new MtError('NO_SUCH_LINK', `${group_id} has no link ${link_id}`, `List its links: mt link ${group_id}`);
+        throw new MtError(
+          'NO_SUCH_LINK',
+          `${group_id} has no link ${link_id}`,
+          withCommand('List its links: ', `mt link ${group_id}`),
+        );
       const { entry, disclosure } = await surveyLink(
         parts,
         { group_id, link_id, path: row.path, isFixed: false },

@@ -1,4 +1,6 @@
 // Control methods that take many log entries: removing a directory, and purging. A second run continues an interrupted one.
+
+import { prefixed } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Purged, purgeApi } from '../../codec/control/purge-api.ts';
 import { MtError, toMtError } from '../../codec/errors.ts';
@@ -64,7 +66,11 @@ async function preview(client: TrackerClient, target: Target, wait: CallSettings
 function partWay(isFirst: boolean): (error: unknown) => never {
   return (caught) => {
     if (isFirst) throw caught;
-    const { code, message } = toMtError(caught);
-    throw new MtError(code, `It stopped part of the way. ${message}`, 'Run the command again once that is resolved.');
+    const { code, reason } = toMtError(caught);
+    throw new MtError(
+      code,
+      prefixed('It stopped part of the way. ', reason),
+      'Run the command again once that is resolved.',
+    );
   };
 }

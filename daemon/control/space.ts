@@ -1,7 +1,7 @@
 // Control methods for a group that is larger than the disk (codec/control/space-api.ts). daemon/space/ does the work.
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { spaceApi } from '../../codec/control/space-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { isBelow, parentOf } from '../../codec/group-path.ts';
 import { formatSize } from '../../codec/text/size-text.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
@@ -60,7 +60,11 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
         throw new MtError(
           'DISK_FULL',
           `${paths.length === 1 ? paths[0] || request.group_id : 'That'} does not fit: it needs ${formatSize(missing)}, and the disk has room for ${formatSize(room)}`,
-          `Pin a part of it, make room with mt free, or read it with mt mount. See the sizes: mt ls ${request.group_id} /`,
+          withCommand(
+            'Pin a part of it, make room with ',
+            'mt free',
+            `, or read it with mt mount. See the sizes: mt ls ${request.group_id} /`,
+          ),
         );
       }
       await modes.select(request.group_id, (before) => paths.reduce(withSelected, before));
@@ -106,7 +110,11 @@ function requireEntry({ view, record }: Engine, path: string, waiting: Waiting):
     if (row.state === 'ignored') throw ignoredError(path, row.marks.rule);
     if (row.remote?.kind !== 'bundle') continue;
     const message = `${above} was shared as one item, so a computer has all of it or nothing`;
-    throw new MtError('INVALID_ARGUMENT', message, `Name ${above}, or read a part of it with mt cat.`);
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      message,
+      withCommand(`Name ${above}, or read a part of it with `, 'mt cat', '.'),
+    );
   }
   throw waiting.trackerError() ?? noSuchPath(record.groupId, path);
 }
@@ -120,6 +128,6 @@ function ignoredError(path: string, rule = ''): MtError {
   return new MtError(
     'INVALID_ARGUMENT',
     `${path} is ignored here, by the rule ${rule}`,
-    'See the rules with: mt ignore',
+    withCommand('See the rules with: ', 'mt ignore'),
   );
 }

@@ -1,5 +1,5 @@
 // Builds the results and errors that callers of a download receive.
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import type { DownloadAnswer } from '../transfer/ports.ts';
 import type { Download } from './download.ts';
 
@@ -7,7 +7,7 @@ export function beingDownloaded(destination: string): MtError {
   return new MtError(
     'DESTINATION_EXISTS',
     `Another file is being downloaded to "${destination}" already`,
-    'Name another destination, or end that download: mt cancel_download.',
+    withCommand('Name another destination, or end that download: ', 'mt cancel_download', '.'),
   );
 }
 

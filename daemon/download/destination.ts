@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { access, constants, lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { FILE_NAME_BYTES_MAX } from '../../codec/limits.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
@@ -88,7 +88,11 @@ async function requireUsable(
     throw new MtError(
       'DESTINATION_EXISTS',
       `"${path}" was changed since it came or was shared from here, and what you fetch would take its place`,
-      'Choose another destination; or use --force: a directory then stays beside the new one, a file is replaced.',
+      withCommand(
+        'Choose another destination; or use ',
+        '--force',
+        ': a directory then stays beside the new one, a file is replaced.',
+      ),
     );
   }
   const isReplaced = isEarlier && (!earlier.isEdited || taken.isDirectory());
@@ -97,7 +101,7 @@ async function requireUsable(
     throw new MtError(
       'DESTINATION_EXISTS',
       `"${path}" already exists`,
-      'Choose another destination, or replace the file with --force.',
+      withCommand('Choose another destination, or replace the file with ', '--force', '.'),
     );
   }
   await access(directory.root, constants.W_OK | constants.X_OK).catch(failAt(path));

@@ -12,7 +12,7 @@ import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import { findSame } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';
-import type { Reason } from '../fetch/reasons.ts';
+import type { StallReason } from '../fetch/reasons.ts';
 import { downloadRow } from '../fetch/row.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
@@ -176,7 +176,7 @@ export class Download {
   }
 
   /** Why it is stalled; null if it is not. */
-  reason(): Reason | null {
+  reason(): StallReason | null {
     const known = reasonOf(this.record, this.#isStopped);
     return known === undefined ? (this.#open?.stallReason() ?? null) : known;
   }

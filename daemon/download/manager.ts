@@ -4,7 +4,7 @@ import { rm, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { decodeManifest } from '../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
-import { MtError, notLoggedIn } from '../../codec/errors.ts';
+import { MtError, notLoggedIn, withCommand } from '../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../codec/ids.ts';
 import { verifiedBytes } from '../disk/resume.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
@@ -173,7 +173,7 @@ export class DownloadManager implements Managed {
     throw new MtError(
       'NO_SUCH_DOWNLOAD',
       `You have no download of "${file.fileName}" from ${file.groupId} here`,
-      'List your downloads with: mt show_downloads',
+      withCommand('List your downloads with: ', 'mt show_downloads'),
     );
   }
 
@@ -281,14 +281,14 @@ export class DownloadManager implements Managed {
       throw new MtError(
         'ALREADY_DOWNLOADED',
         `Version ${record.version} of "${record.fileName}" is being downloaded to "${record.destination}"`,
-        'Wait for it, or end it: mt cancel_download.',
+        withCommand('Wait for it, or end it: ', 'mt cancel_download', '.'),
       );
     }
     if (!(await leadsTo(request.destination, record))) {
       throw new MtError(
         'ALREADY_DOWNLOADED',
         `"${record.fileName}" is already being downloaded to "${record.destination}"`,
-        'Wait until it is complete, or cancel it with mt cancel_download.',
+        withCommand('Wait until it is complete, or cancel it with ', 'mt cancel_download', '.'),
       );
     }
     existing.resume(request.force || record.force);
@@ -305,7 +305,7 @@ export class DownloadManager implements Managed {
     throw new MtError(
       'ALREADY_DOWNLOADED',
       `You already have "${file.fileName}" from ${file.groupId}: it is at "${share.path}"`,
-      'To download it again, add --force.',
+      withCommand('To download it again, add ', '--force', '.'),
     );
   }
 

@@ -1,7 +1,7 @@
 // What follows from a download's stored record: its request to the swarm, and why it is stalled.
 import { type ErrorCode, MtError } from '../../codec/errors.ts';
 import type { SwarmRequest } from '../fetch/context.ts';
-import type { Reason } from '../fetch/reasons.ts';
+import type { StallReason } from '../fetch/reasons.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { LocatedFile, TrackerPort, VersionRef } from '../transfer/ports.ts';
 
@@ -21,10 +21,10 @@ function versionRef({ groupId, fileName, version, isEarlier, isRemoved, manifest
 export function reasonOf(
   { phase, reason, reasonCode, userId }: DownloadRecord,
   isStopped: boolean,
-): Reason | null | undefined {
-  if (reason !== null) return { code: reasonCode ?? 'INTERNAL', text: reason };
+): StallReason | null | undefined {
+  if (reason !== null) return { code: reasonCode ?? 'INTERNAL', message: reason };
   if (phase !== 'downloading') return null;
-  return isStopped ? { code: 'NOT_LOGGED_IN', text: `${userId} is not logged in here` } : undefined;
+  return isStopped ? { code: 'NOT_LOGGED_IN', message: `${userId} is not logged in here` } : undefined;
 }
 
 /**

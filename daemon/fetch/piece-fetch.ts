@@ -1,6 +1,7 @@
 // Fetches selected pieces to repair a share. They go into a separate file that is not served, and the trackers are not
 // told, because this daemon already shares the content.
 
+import { reasonIn } from '../../codec/causes/causes.ts';
 import { MtError } from '../../codec/errors.ts';
 import { PieceFile } from '../disk/piece-file.ts';
 import { Swarm } from '../peer/swarm/swarm.ts';
@@ -86,8 +87,8 @@ export async function fetchInto(
       if (piecesVerified > verified) progressAtMs = performance.now();
       verified = piecesVerified;
       const why = explainStall(context, { sources: known, swarm }, peer);
-      onStall(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.text);
-      if (performance.now() - progressAtMs > patienceMs) end(new MtError('NO_SEEDERS', why.text));
+      onStall(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.message);
+      if (performance.now() - progressAtMs > patienceMs) end(new MtError('NO_SEEDERS', reasonIn(why)));
     }, CHECK_INTERVAL_MS);
     signal.addEventListener('abort', onAbort, { once: true });
     if (signal.aborted) onAbort();

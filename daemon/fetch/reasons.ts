@@ -1,15 +1,15 @@
 // Explains why a download is stalled, with a message for people and a code for programs.
-import { unreached } from '../../codec/control/unreached.ts';
-import { MtError } from '../../codec/errors.ts';
+
+import { causeIn, hasCause, worded } from '../../codec/causes/causes.ts';
+import { unreached } from '../../codec/causes/unreached.ts';
+import { MtError, type Reason, withCommand } from '../../codec/errors.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../codec/service/large-packets.ts';
-import { NO_RELAY } from '../peer/nat/reversal-requester.ts';
 import type { Swarm } from '../peer/swarm/swarm.ts';
 import type { FetchContext } from './context.ts';
 import type { Sources } from './sources.ts';
 
-export interface Reason {
+export interface StallReason extends Reason {
   readonly code: string;
-  readonly text: string;
 }
 
 interface Stall {
@@ -36,10 +36,10 @@ export function explainStall(
   { ports, resources }: FetchContext,
   { sources, swarm }: { readonly sources: Sources; readonly swarm: Swarm },
   onlyUser: string | null,
-): Reason {
+): StallReason {
   const limit = resources.downLimiter.rate;
   const links = [...swarm.links('download')];
-  return explain({
+  return reasonOf({
     known: sources.known,
     banned: sources.banned,
     linked: links.length,
@@ -57,50 +57,53 @@ const RELAY_ADVICE = 'The routers between you may need a relay. For the command 
 const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED']);
 
 /** The codes are public (`reason_code`): they may be added to, never changed. */
-function explain(stall: Stall): Reason {
+function reasonOf(stall: Stall): StallReason {
   const { known, banned, linked, useful, failures, trackers, isAsked, onlyUser, limit } = stall;
   if (limit !== null) {
     return {
       code: 'LIMITED',
-      text: `The download limit of this daemon is ${count(limit, 'byte')} per second (mt limits)`,
+      ...worded(`The download limit of this daemon is ${count(limit, 'byte')} per second (mt limits)`, 'limited'),
     };
   }
   if (useful > 0) {
     const who =
       useful === 1 ? 'a peer that limits its uploads or serves' : `${useful} peers that limit their uploads or serve`;
-    return { code: 'WAITING', text: `Waiting for ${who} others first` };
+    return { code: 'WAITING', ...worded(`Waiting for ${who} others first`, 'queued') };
   }
   if (linked > 0) {
     const who = linked === 1 ? 'The only peer online has' : `The ${linked} peers online have`;
-    return { code: 'NO_SEEDERS', text: `${who} none of the missing pieces` };
+    return { code: 'NO_SEEDERS', ...worded(`${who} none of the missing pieces`, 'no_source') };
   }
   if (trackers && known === 0) {
-    return { code: trackers.code, text: `No tracker can say who has this file: ${trackers.message}` };
+    return { code: trackers.code, ...worded(`No tracker can say who has this file: ${trackers.message}`, 'offline') };
   }
-  if (known === 0 && !isAsked) return { code: 'CONNECTING', text: 'Asking the trackers who has this file' };
+  if (known === 0 && !isAsked)
+    return { code: 'CONNECTING', ...worded('Asking the trackers who has this file', 'connecting') };
   if (known === 0 && banned > 0) {
     const sent = `${count(banned, 'peer')} sent wrong pieces and ${banned === 1 ? 'is' : 'are'} no longer asked`;
-    return { code: 'NO_SEEDERS', text: `Nobody else who has this file is online: ${sent}` };
+    return { code: 'NO_SEEDERS', ...worded(`Nobody else who has this file is online: ${sent}`, 'no_source') };
   }
   if (known === 0) {
     const who = onlyUser === null ? 'Nobody who has this file is online' : `${onlyUser} is not online with this file`;
-    return { code: 'NO_SEEDERS', text: who };
+    return { code: 'NO_SEEDERS', ...worded(who, 'no_source') };
   }
   const refused = failures.find(({ error }) => REFUSALS.has(error.code));
   if (refused) {
     const { userId, error } = refused;
-    return { code: error.code, text: `${userId} has this file, but refuses to send it: ${error.message}` };
+    const message = `${userId} has this file, but refuses to send it: ${error.message}`;
+    return { code: error.code, ...worded(message, 'not_sent', { user: userId }) };
   }
-  const lossy = failures.find(({ error }) => error.message.endsWith(LARGE_LOST));
+  const lossy = failures.find(({ error }) => hasCause(error.reason, 'large_packets'));
   if (lossy) {
     const text = `${lossy.userId} has this file, but ${LARGE_LOST} to their computer. ${LARGE_LOST_ADVICE}`;
-    return { code: 'PEER_UNREACHABLE', text };
+    return { code: 'PEER_UNREACHABLE', ...worded(text, 'large_packets') };
   }
   if (failures.length > 0) {
-    const advice = failures.some(({ error }) => error.message === NO_RELAY) ? `. ${RELAY_ADVICE}` : '';
-    return { code: 'PEER_UNREACHABLE', text: `${unreached(failures.map(({ userId }) => userId))}${advice}` };
+    const advice = failures.some(({ error }) => hasCause(error.reason, 'no_relay')) ? `. ${RELAY_ADVICE}` : '';
+    const reason = unreached(failures.map(({ userId }) => userId));
+    return { code: 'PEER_UNREACHABLE', ...reason, message: reason.message + advice };
   }
-  return { code: 'CONNECTING', text: `Connecting to ${count(known, 'peer')}` };
+  return { code: 'CONNECTING', ...worded(`Connecting to ${count(known, 'peer')}`, 'connecting') };
 }
 
 function count(number: number, noun: string): string {
@@ -108,15 +111,28 @@ function count(number: number, noun: string): string {
 }
 
 /** The error after a while without a source. */
-export function noSourceError(fileName: string, reason: Reason | null): MtError {
+export function noSourceError(fileName: string, reason: StallReason | null): MtError {
   return new MtError(
     'NO_SEEDERS',
-    `"${fileName}" cannot be fetched right now. ${reason?.text ?? 'Nobody online has the missing pieces'}`,
-    'The download continues by itself when somebody who has the file can be reached. Watch it with: mt show_downloads --watch',
+    cannotFetch(fileName, reason ?? worded('Nobody online has the missing pieces', 'no_source')),
+    withCommand(
+      'The download continues by itself when somebody who has the file can be reached. Watch it with: ',
+      'mt show_downloads --watch',
+    ),
   );
 }
 
 /** For a folder, which retries by itself. */
-export function noSeeders(fileName: string, why = 'Nobody who has this file is online'): MtError {
-  return new MtError('NO_SEEDERS', `"${fileName}" cannot be fetched right now. ${why}`);
+export class NoSeeders extends MtError {
+  /** Without the file's name. */
+  readonly why: Reason;
+
+  constructor(fileName: string, why = worded('Nobody who has this file is online', 'no_source')) {
+    super('NO_SEEDERS', cannotFetch(fileName, why));
+    this.why = why;
+  }
+}
+
+function cannotFetch(fileName: string, why: Reason): Reason {
+  return { ...causeIn(why), message: `"${fileName}" cannot be fetched right now. ${why.message}` };
 }

@@ -1,7 +1,9 @@
 // Builds a download's row for listings. A pure function.
+
+import { causeIn } from '../../codec/causes/causes.ts';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
-import type { Reason } from './reasons.ts';
+import type { StallReason } from './reasons.ts';
 
 /** A download's live figures: bytes on disk, bytes per second, and active sources. */
 export interface Seen {
@@ -10,7 +12,7 @@ export interface Seen {
   readonly peers: number;
   readonly via: 'direct' | 'relay' | null;
   /** Why it is stalled; null if it is not. */
-  readonly reason: Reason | null;
+  readonly reason: StallReason | null;
   readonly newerVersion: number | null;
 }
 
@@ -29,8 +31,9 @@ export function downloadRow(record: Listed, seen: Seen): DownloadRow {
     peers: isRunning ? seen.peers : 0,
     destination,
     newer_version: seen.newerVersion,
-    reason: seen.reason?.text ?? null,
+    reason: seen.reason?.message ?? null,
     reason_code: seen.reason?.code ?? null,
+    ...(seen.reason && causeIn(seen.reason)),
     via: isRunning ? seen.via : null,
   };
 }

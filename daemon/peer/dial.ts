@@ -1,6 +1,7 @@
 // Dials a peer, verifies its key, presents the ticket, and returns a download link. The socket reads directly into the
 // frame reader's buffers (`onread`), which Node allows only on outgoing connections.
 import type { SecureContext, TLSSocket } from 'node:tls';
+import { hasCause } from '../../codec/causes/causes.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import {
@@ -16,7 +17,7 @@ import { agreeOnVersion, OWN_VERSIONS } from '../../codec/wire/hello.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
 import { LinkReader } from './link/link-reader.ts';
 import { PeerLink } from './link/peer-link.ts';
-import { NO_RELAY, type ReversalRequester } from './nat/reversal-requester.ts';
+import type { ReversalRequester } from './nat/reversal-requester.ts';
 import { FAR_MS, ParallelStreams } from './parallel-streams.ts';
 
 /**
@@ -180,7 +181,7 @@ class Dial {
       (error) => {
         this.#cancelReversal = null;
         // The direct attempts began before the call, and have had more than their time.
-        if (error.message === NO_RELAY) return this.#giveUp(error);
+        if (hasCause(error.reason, 'no_relay')) return this.#giveUp(error);
         this.#errors.push(error);
         this.#timer = this.#failIn(DIAL_MS_MAX); // for the attempts that are still running
         this.#failIfNoneIsLeft();

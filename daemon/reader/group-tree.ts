@@ -11,7 +11,7 @@ import {
   type TreeNode,
   type TreePage,
 } from '../../codec/content/file-tree.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, parentOf, pathProblem } from '../../codec/group-path.ts';
 import { printable } from '../../codec/ids.ts';
 import type { PathRow } from '../../codec/tracker/path-rpc.ts';
@@ -222,7 +222,7 @@ export class GroupTree implements FileTree {
   #notFound(path: string, when = this.#options.revision === null ? '' : ' at that moment'): never {
     const { groupId } = this.#options;
     const message = `${groupId} has no file "${printable(path)}"${when}`;
-    throw new MtError('NO_SUCH_FILE', message, `See its files with: mt list_files ${groupId}`);
+    throw new MtError('NO_SUCH_FILE', message, withCommand('See its files with: ', `mt list_files ${groupId}`));
   }
 }
 

@@ -4,7 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { open, readFile, statfs, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
 import { freeBytes } from '../../codec/system/files/disks.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
@@ -224,7 +224,7 @@ export class SliceCache {
     return new MtError(
       'DISK_FULL',
       `The disk of the cache ${this.#directory} is full`,
-      'Free some space there, or read without a cache: add --cache 0.',
+      withCommand('Free some space there, or read without a cache: add ', '--cache 0', '.'),
     );
   }
 }

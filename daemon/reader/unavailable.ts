@@ -1,5 +1,5 @@
 // Explains why no seeder delivered a content, and names who has it.
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import type { RemoteHolderRow } from '../../codec/tracker/path-rpc.ts';
 import type { Unavailable } from './seeders.ts';
@@ -22,7 +22,11 @@ export function unavailableError(fileName: string, facts: SourceFacts): MtError 
   const userIds = [...new Set([...facts.sources, ...facts.problems.keys(), ...holderIds])];
   if (userIds.length === 0) {
     const why = facts.holders ? 'no computer has this version any more' : 'nobody who has it is online';
-    return new MtError('NO_SEEDERS', `${start}: ${why}`, 'See which versions have a copy with: mt list_versions');
+    return new MtError(
+      'NO_SEEDERS',
+      `${start}: ${why}`,
+      withCommand('See which versions have a copy with: ', 'mt list_versions'),
+    );
   }
   const named = userIds.slice(0, NAMED_MAX).map((userId) => `${userId} (${stateOf(userId, facts)})`);
   const more = userIds.length > NAMED_MAX ? ` and ${userIds.length - NAMED_MAX} more` : '';

@@ -2,7 +2,7 @@
 // It keeps no state either: a second run finds the differences that are left.
 
 import type { Rewound } from '../../codec/control/rewind-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { pagesOf } from '../../codec/pages.ts';
 import type { Difference, Moment } from '../../codec/tracker/rewind-rpc.ts';
 import {
@@ -105,6 +105,6 @@ function refusedBy(reason: string, path: string, undo: number): MtError {
   return new MtError(
     reason === 'locked' ? 'LOCKED' : 'FORBIDDEN',
     `The rewind stopped part of the way: "${path}" ${why}`,
-    `Run it again once that is resolved, or undo it with --to r${undo}`,
+    withCommand('Run it again once that is resolved, or undo it with ', `--to r${undo}`),
   );
 }

@@ -9,7 +9,8 @@
 // is logged out while it talks to that cluster, and keeps the token.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { isMtError, MtError, notLoggedIn, toMtError } from '../../codec/errors.ts';
+import { worded } from '../../codec/causes/causes.ts';
+import { isMtError, MtError, notLoggedIn, toMtError, withCommand } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import type { EventOf } from '../../codec/wire/rpc.ts';
@@ -156,7 +157,7 @@ export class Session {
       if (error.code === 'NOT_LOGGED_IN') return;
       throw new MtError(
         error.code,
-        `You are logged out, but the trackers do not know it yet: ${error.message}`,
+        worded(`You are logged out, but the trackers do not know it yet: ${error.message}`, 'logout_pending'),
         'The daemon will tell them as soon as they answer.',
       );
     }
@@ -180,7 +181,7 @@ export class Session {
       throw new MtError(
         'ALREADY_LOGGED_IN',
         `${this.#current.userId} is already logged in here`,
-        'Log out first with: mt logout',
+        withCommand('Log out first with: ', 'mt logout'),
       );
     }
     const address = localAddresses.main;

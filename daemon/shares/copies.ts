@@ -1,6 +1,6 @@
 // Counts other peers' copies of this daemon's shares. It waits until there are enough, and caches which files exist
 // only here.
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
@@ -83,7 +83,7 @@ function tooFew({ groupId, fileName }: FileRef, have: number, wanted: number): M
   return new MtError(
     'TIMEOUT',
     `"${fileName}" is shared in ${groupId}, but ${others} all of it so far, not ${wanted}`,
-    'Others can go on fetching it while this computer is on. Wait longer with --timeout SECONDS.',
+    withCommand('Others can go on fetching it while this computer is on. Wait longer with ', '--timeout SECONDS', '.'),
   );
 }
 

@@ -1,5 +1,7 @@
 // Errors about shares that do not exist, or that the trackers do not know about yet.
-import { MtError, toMtError } from '../../codec/errors.ts';
+
+import { worded } from '../../codec/causes/causes.ts';
+import { MtError, toMtError, withCommand } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 
 /** The errors that mean that the file, or this user, is no longer in the group. */
@@ -9,7 +11,7 @@ export function notSharedHere({ groupId, fileName }: FileRef): MtError {
   return new MtError(
     'NO_SUCH_SHARE',
     `You do not share "${fileName}" in ${groupId} from here`,
-    'List your shares with: mt show_shares',
+    withCommand('List your shares with: ', 'mt show_shares'),
   );
 }
 
@@ -18,7 +20,7 @@ export function unreportedStopError(caught: unknown): MtError {
   const error = toMtError(caught);
   return new MtError(
     error.code,
-    `You no longer share it, but the trackers do not know it yet: ${error.message}`,
+    worded(`You no longer share it, but the trackers do not know it yet: ${error.message}`, 'unshare_pending'),
     'The daemon will tell them as soon as they answer.',
   );
 }

@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 import { LRUCache } from 'lru-cache';
 import { closing } from '../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
-import { MtError, notLoggedIn, nullOn } from '../../codec/errors.ts';
+import { MtError, notLoggedIn, nullOn, withCommand } from '../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../codec/ids.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
@@ -226,6 +226,10 @@ function fileExists({ groupId, fileName }: FileRef, path: string): MtError {
   return new MtError(
     'FILE_EXISTS',
     `The group ${groupId} already has a different file named "${fileName}"`,
-    `To make yours its new version: mt upload_file ${shellWord(path)} ${groupId} --replace. Otherwise rename it.`,
+    withCommand(
+      'To make yours its new version: ',
+      `mt upload_file ${shellWord(path)} ${groupId} --replace`,
+      '. Otherwise rename it.',
+    ),
   );
 }

@@ -1,8 +1,9 @@
 // `mt free`: reports what became of the files at paths that were taken from the selection. It removes nothing itself. The engine evicts
 // them on fresh proof, like any deselected file, and goes on trying after the answer.
 
+import { because, causeIn } from '../../codec/causes/causes.ts';
 import type { Freed } from '../../codec/control/space-api.ts';
-import { isMtError } from '../../codec/errors.ts';
+import { isMtError, type Reason } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../codec/tracker/tree-rpc.ts';
 import { hasContent, type Remote, type Row } from '../folder/core/entries.ts';
@@ -18,15 +19,23 @@ import { nextCheck, rowsAt, Standstill, type Waiting } from './progress.ts';
 const KEPT_NAMED_MAX = 100_000;
 
 const REASONS = {
-  paused: 'The folder is paused. It leaves after --resume',
-  offline: 'No tracker answers, so no other copy can be confirmed. It leaves once one is',
-  held: 'The guard holds its change back',
-  ignored: (rule: string): string => `It is ignored (${rule}), and only files that sync can be freed`,
-  selected: 'It was changed or selected again meanwhile',
-  pending: 'It leaves once it is in sync, and another computer has confirmed its copy',
-  evicted: 'It has left the folder, and stays in the archive until another computer confirms its copy again',
-  earlier: 'It has left the folder. The group has a newer version or none, so this one stays in the archive for undo',
+  paused: because('free_paused'),
+  offline: because('free_offline'),
+  held: { message: 'The guard holds its change back' },
+  ignored: (rule: string): Reason => ({ message: `It is ignored (${rule}), and only files that sync can be freed` }),
+  selected: { message: 'It was changed or selected again meanwhile' },
+  pending: { message: 'It leaves once it is in sync, and another computer has confirmed its copy' },
+  evicted: {
+    message: 'It has left the folder, and stays in the archive until another computer confirms its copy again',
+  },
+  earlier: {
+    message: 'It has left the folder. The group has a newer version or none, so this one stays in the archive for undo',
+  },
 } as const;
+
+function keptRow(path: string, reason: Reason): Freed['kept'][number] {
+  return { path, reason: reason.message, ...causeIn(reason) };
+}
 
 export class Freeing {
   readonly #engine: Engine;
@@ -66,13 +75,13 @@ export class Freeing {
     let freed = 0;
     for (const row of rowsAt(this.#engine, this.#paths)) {
       const reason = this.#whyKept(row);
-      if (reason !== null) kept.push({ path: row.path, reason });
+      if (reason !== null) kept.push(keptRow(row.path, reason));
     }
     for (const [path, { size, content }] of this.#before) {
       const { local, remote } = view.rows.get(path);
       if (local) continue;
       const fate = view.archivedFate(path, content);
-      if (fate !== null) kept.push({ path, reason: fate === 'evicted' ? REASONS.evicted : REASONS.earlier });
+      if (fate !== null) kept.push(keptRow(path, fate === 'evicted' ? REASONS.evicted : REASONS.earlier));
       // Without a remote entry, somebody has moved or deleted it.
       if (fate !== null || !remote) continue;
       gone.push(remote);
@@ -126,7 +135,7 @@ export class Freeing {
   }
 
   /** @returns null if the disk has no file at this path, or an ignored directory above it is named. */
-  #whyKept({ path, local, state, problem, marks }: Row): string | null {
+  #whyKept({ path, local, state, problem, marks }: Row): Reason | null {
     const { view, record } = this.#engine;
     if (!local || path === PRIVATE_DIRECTORY) return null;
     if (state === 'ignored' || local.kind === 'ignored') {
@@ -136,7 +145,7 @@ export class Freeing {
     if (local.kind === 'directory') return null;
     if (record.isPaused) return REASONS.paused;
     if (state === 'held') return REASONS.held;
-    if (state === 'problem') return problem!.message;
+    if (state === 'problem') return problem!;
     if (this.#waiting.trackerError()) return REASONS.offline;
     return marks.deselected === 'stays' || isSelected(path, record.selection) ? REASONS.selected : REASONS.pending;
   }

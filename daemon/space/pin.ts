@@ -1,5 +1,7 @@
 // `mt pin`: adds paths to a folder's selection, and waits until the folder has them. The engine does the fetching.
-import { MtError } from '../../codec/errors.ts';
+
+import { prefixed } from '../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { hasContent, isSame, needsPerson, type Row } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
 import type { Engine } from '../folder/engine/engine.ts';
@@ -20,7 +22,7 @@ export function totalsAt(engine: Engine, paths: readonly string[]): { files: num
 /** @throws MtError NEEDS_ATTENTION, NO_SEEDERS, CANCELLED, or why no tracker answers. The paths stay selected. */
 export async function untilFetched(engine: Engine, paths: readonly string[], waiting: Waiting): Promise<void> {
   const { groupId } = engine.record;
-  const advice = `It arrives by itself when it can. See the folder's status: mt sync ${groupId}`;
+  const advice = withCommand("It arrives by itself when it can. See the folder's status: ", `mt sync ${groupId}`);
   const standstill = new Standstill(waiting);
   for (;;) {
     await nextCheck(engine, waiting);
@@ -29,7 +31,7 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
     const lacking = lackingRow(engine, paths);
     if (engine.record.isPaused) {
       if (totalsAt(engine, paths).missing === 0) return;
-      const resume = `To continue: mt sync ${groupId} --resume`;
+      const resume = withCommand('To continue: ', `mt sync ${groupId} --resume`);
       throw new MtError('NEEDS_ATTENTION', `The folder is paused, so ${paths[0] || groupId} waits`, resume);
     }
     if (lacking === null) return;
@@ -38,12 +40,12 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
     const isBlocked = problem ? needsPerson(problem) : state === 'deferred' && !engine.isPlanning;
     const trackerError = waiting.trackerError();
     if (isBlocked && !engine.isBusy && !trackerError) {
-      const why = problem?.message ?? "There is no room for it within the folder's quota";
-      throw new MtError('NEEDS_ATTENTION', `${path}: ${why}`, advice);
+      const why = problem ?? { message: "There is no room for it within the folder's quota" };
+      throw new MtError('NEEDS_ATTENTION', prefixed(`${path}: `, why), advice);
     }
     if (!standstill.hasLasted(problem !== null || trackerError !== null)) continue;
-    if (trackerError) throw new MtError(trackerError.code, trackerError.message, advice);
-    throw new MtError(isBlocked ? 'NEEDS_ATTENTION' : 'NO_SEEDERS', `${path}: ${problem!.message}`, advice);
+    if (trackerError) throw new MtError(trackerError.code, trackerError.reason, advice);
+    throw new MtError(isBlocked ? 'NEEDS_ATTENTION' : 'NO_SEEDERS', prefixed(`${path}: `, problem!), advice);
   }
 }
 

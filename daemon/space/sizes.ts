@@ -2,7 +2,7 @@
 
 import { type FileTree, type ListCursor, pagesIn, type TreeNode } from '../../codec/content/file-tree.ts';
 import type { SizeRow } from '../../codec/control/space-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { printable } from '../../codec/ids.ts';
 import type { PathRow } from '../../codec/tracker/path-rpc.ts';
@@ -44,7 +44,7 @@ export async function listSizes(
 
 export function noSuchPath(groupId: string, path: string): MtError {
   const message = `${groupId} has no file or directory "${printable(path)}"`;
-  return new MtError('NO_SUCH_FILE', message, `See what it has: mt ls ${groupId} /`);
+  return new MtError('NO_SUCH_FILE', message, withCommand('See what it has: ', `mt ls ${groupId} /`));
 }
 
 function rowOf({ path, kind, size, copies = 0, totals }: PathRow, here: LocalCopies): SizeRow {

@@ -3,7 +3,7 @@
 import assert from 'node:assert';
 import { open } from 'node:fs/promises';
 import Database from 'better-sqlite3';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { mayBeRemote } from '../../codec/system/files/disks.ts';
 import { FULL_SYNC } from '../../codec/system/files/durable.ts';
@@ -229,7 +229,7 @@ function migrate(db: Sqlite): void {
     throw new MtError(
       'INTERNAL',
       `The data directory belongs to a newer version of mt-peerd (format ${found}; this version knows ${SCHEMA_VERSION})`,
-      'Start the newer version, or use another --data-dir.',
+      withCommand('Start the newer version, or use another ', '--data-dir', '.'),
     );
   }
   db.transaction(() => {

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { chmod, cp, lstat, mkdir, readdir, rename, rm, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import { HAS_MODES } from '../../codec/system/base/users.ts';
@@ -43,7 +43,7 @@ export async function writeSnapshot(
   }
   const [refusal] = screen(entries).refusals;
   if (refusal) {
-    const advice = 'Nothing was written. Fetch the files that you need with mt download_file.';
+    const advice = withCommand('Nothing was written. Fetch the files that you need with ', 'mt download_file', '.');
     throw new MtError(refusal.code, `The snapshot contains "${refusal.path}", and ${refusal.reason}`, advice);
   }
   await requireEmpty(directory);
@@ -69,7 +69,7 @@ async function requireEmpty(directory: string): Promise<void> {
     throw new MtError(
       'DESTINATION_EXISTS',
       `${directory} is not an empty directory`,
-      'Name a new one, or add --check to compare.',
+      withCommand('Name a new one, or add ', '--check', ' to compare.'),
     );
   }
   // What a killed daemon left.

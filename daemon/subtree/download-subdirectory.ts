@@ -4,6 +4,7 @@
 import { lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as fastq from 'fastq';
+import { prefixed } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
@@ -56,8 +57,8 @@ export async function downloadSubdirectory(
   await writeSubtree(allowed, { root, isNew: false, fetch });
   const [failure] = failures;
   if (failure) {
-    const message = `${failures.length} of ${files.length} files could not be fetched: ${failure.message}`;
-    throw new MtError(failure.code, message, failure.suggestion);
+    const lead = `${failures.length} of ${files.length} files could not be fetched: `;
+    throw new MtError(failure.code, prefixed(lead, failure.reason), failure.advice);
   }
   const [refusal] = refusals;
   const count = refusals.length === 1 ? '1 path' : `${refusals.length} paths`;

@@ -1,6 +1,7 @@
 // Converts file system errors into messages, for users' files and for the daemon's own data.
 
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { worded } from '../../codec/causes/causes.ts';
+import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { errnoOf, isOutOfSpace } from '../../codec/system/base/errno.ts';
 import { CAN_UNLINK_OPEN } from '../../codec/system/files/open-files.ts';
 
@@ -18,23 +19,32 @@ export function fileError(cause: unknown, path: string): MtError {
     case 'EDQUOT':
       return new MtError(
         'DISK_FULL',
-        `The disk is full, so "${path}" cannot be written`,
+        worded(`The disk is full, so "${path}" cannot be written`, 'disk_full'),
         'Free some space. The daemon then continues by itself.',
       );
     case 'EACCES':
     case 'EPERM':
-      return new MtError('PERMISSION', `The daemon is not allowed to write "${path}"`, HOW_TO_FREE, { cause });
+      return new MtError(
+        'PERMISSION',
+        worded(`The daemon is not allowed to write "${path}"`, 'not_writable', { path }),
+        HOW_TO_FREE,
+        { cause },
+      );
     case 'EROFS':
       return new MtError('PERMISSION', `"${path}" is on a read-only file system`, undefined, { cause });
     case 'EEXIST':
-      return new MtError('DESTINATION_EXISTS', `"${path}" already exists`, 'Replace it with --force.');
+      return new MtError(
+        'DESTINATION_EXISTS',
+        `"${path}" already exists`,
+        withCommand('Replace it with ', '--force', '.'),
+      );
     case 'ENOENT':
     case 'ENOTDIR':
       return new MtError('PATH_NOT_FOUND', `The directory of "${path}" does not exist`, undefined, { cause });
     case 'EISDIR':
       return new MtError('DESTINATION_EXISTS', `"${path}" is a directory`);
     case 'ELOOP':
-      return new MtError('PERMISSION', `"${path}" is a symbolic link; the daemon does not write through it`);
+      return new MtError('PERMISSION', `"${path}" is a symbolic link; mini-torrent does not write through it`);
     case 'ENAMETOOLONG':
       return new MtError('INVALID_ARGUMENT', `The path "${path}" is too long`);
     case 'EFBIG':
@@ -60,9 +70,14 @@ export function transientError(cause: unknown, path: string): MtError | null {
     return new MtError('OVERLOADED', `Another program uses "${path}"`, 'Close it there, or try again later.');
   }
   if (!DISK_IS_AWAY.has(code)) return null;
-  return new MtError('DISK_FAILED', `The disk of "${path}" does not answer (${code})`, 'Is it still mounted?', {
-    cause,
-  });
+  return new MtError(
+    'DISK_FAILED',
+    worded(`The disk of "${path}" does not answer (${code})`, 'disk_away', { path }),
+    'Is it still mounted?',
+    {
+      cause,
+    },
+  );
 }
 
 /** Node reports UNKNOWN for Windows' errors about an unplugged drive. */

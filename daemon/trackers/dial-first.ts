@@ -1,8 +1,8 @@
 // One round of dialling: the trackers' own ports in turn, then the tunnels. The first to connect wins.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import { hasCause } from '../../codec/causes/causes.ts';
+import { isMtError, MtError, toMtError, withCommand } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import { LARGE_LOST } from '../../codec/service/large-packets.ts';
 import { type DialOptions, dialTracker, type TrackerConnection } from './dial-tracker.ts';
 import { TunnelRefused } from './open-tunnel.ts';
 import type { Route } from './routes.ts';
@@ -58,12 +58,13 @@ export function isFinal(error: MtError): boolean {
 
 /** The error of a failed round that tells a person most. */
 export function explainRound(errors: readonly MtError[], addresses: readonly Address[]): MtError {
-  const telling = errors.find(isFinal) ?? errors.find(({ message }) => message.endsWith(LARGE_LOST));
+  const telling = errors.find(isFinal) ?? errors.find(({ reason }) => hasCause(reason, 'large_packets'));
   if (telling) return telling;
   const refused = errors.find((error) => error instanceof TunnelRefused);
   return new MtError(
     'TRACKER_UNREACHABLE',
     `No tracker can be reached (${addresses.map(formatAddress).join(', ')})${refused ? `. ${refused.message}` : ''}`,
-    refused?.suggestion ?? 'Check your network with mt doctor, or ask the person who runs the trackers.',
+    refused?.suggestion ??
+      withCommand('Check your network with ', 'mt doctor', ', or ask the person who runs the trackers.'),
   );
 }

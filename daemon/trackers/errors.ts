@@ -1,12 +1,12 @@
 // The errors for failed tracker calls.
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 
 /** @param method that was sent. */
 export function outcomeUnknown(method: string): MtError {
   return new MtError(
     'OUTCOME_UNKNOWN',
     `No tracker answered in time, so ${method} may or may not have taken effect`,
-    'Check whether it did, for example with mt list_groups, before you run it again.',
+    withCommand('Check whether it did, for example with ', 'mt list_groups', ', before you run it again.'),
   );
 }
 
@@ -15,7 +15,7 @@ export function unknownYet(method: string): MtError {
   return new MtError(
     'OUTCOME_UNKNOWN',
     `${method} was sent, but no tracker answered in time: it may or may not have taken effect`,
-    'The daemon keeps trying until they answer. See the result with: mt show_shares',
+    withCommand('The daemon keeps trying until they answer. See the result with: ', 'mt show_shares'),
   );
 }
 
@@ -23,7 +23,7 @@ export function notTaken(): MtError {
   return new MtError(
     'NO_QUORUM',
     'The trackers did not accept it in time',
-    'See which trackers are running with: mt tracker_status',
+    withCommand('See which trackers are running with: ', 'mt tracker_status'),
   );
 }
 
@@ -31,7 +31,7 @@ export function noTracker(): MtError {
   return new MtError(
     'TRACKER_UNREACHABLE',
     'No tracker answered in time',
-    'See which trackers are running with: mt tracker_status',
+    withCommand('See which trackers are running with: ', 'mt tracker_status'),
   );
 }
 

@@ -106,7 +106,11 @@ export class ControlServer {
 }
 
 /** A handler that refuses. */
-export function refuses(code: ErrorCode, message = 'refused by the test', suggestion?: string): () => never {
+export function refuses(
+  code: ErrorCode,
+  message: string | Reason = 'refused by the test',
+  suggestion?: string,
+): () => never {
   return () => {
     throw new MtError(code, message, suggestion);
   };

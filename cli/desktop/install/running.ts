@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
+import { hasCause } from '../../../codec/causes/causes.ts';
 import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { homeDir } from '../../../codec/system/base/places.ts';
@@ -93,7 +94,7 @@ export async function runProgram([executable, ...script]: readonly string[], wor
 async function withDaemon<T>(context: Context, work: (client: ControlClient) => Promise<T>): Promise<T | null> {
   const client = await ControlClient.open(context.socket, context).catch((error: unknown) => {
     // A frozen daemon has the same code, and would go on running the old version.
-    if (isMtError(error, 'DAEMON_UNREACHABLE') && error.message.includes('is not running')) return null;
+    if (isMtError(error) && hasCause(error.reason, 'not_running')) return null;
     throw error;
   });
   return client && (await work(client).finally(() => client.close()));

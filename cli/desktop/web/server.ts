@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { MtError, toMtError } from '../../../codec/errors.ts';
+import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-files.ts';
 import { readOwnFiles } from '../../../codec/system/base/own-files.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
@@ -102,7 +102,11 @@ function listen(server: Server, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (cause: NodeJS.ErrnoException) => {
       const code = cause.code === 'EACCES' ? 'PERMISSION' : 'ADDRESS_IN_USE';
-      reject(new MtError(code, `The page cannot listen on port ${port}`, 'Choose another one with --port', { cause }));
+      reject(
+        new MtError(code, `The page cannot listen on port ${port}`, withCommand('Choose another one with ', '--port'), {
+          cause,
+        }),
+      );
     });
     server.listen(port, '127.0.0.1', resolve);
   });

@@ -1,23 +1,30 @@
 // The page's client for its server. The key arrives in the URL fragment, which browsers never send. The bearer token is
 // derived from it and is valid only for that run of the server, since another program may later listen there while this
 // tab still polls. A gateway has a cookie instead.
+
+import { plainWords } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { ErrorWire } from '../../../codec/errors.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc-types.ts';
 import { signAsClient } from '../../desktop/address/sign.ts';
+import { withSlashes } from '../../render/paths.ts';
 import { isGateway } from './mode.ts';
-import { inPlainWords } from './words.ts';
 
 const KEY_NAME = 'mini-torrent key';
 
 /** What the server or the daemon refused, in words for people. */
 export class AnswerError extends Error {
   readonly code: string;
-  readonly suggestion: string | null;
+  /** The name of its cause, if it has one. */
+  readonly reason: string | null;
+  readonly advice: string | null;
 
-  constructor({ code, message, suggestion }: { code: string; message: string; suggestion?: string }) {
-    super(inPlainWords(message));
-    this.code = code;
-    this.suggestion = suggestion ?? null;
+  constructor(error: Omit<ErrorWire, 'code'> & { readonly code: string }) {
+    const { message, advice } = plainWords(error);
+    super(withSlashes(message));
+    this.code = error.code;
+    this.reason = error.cause ?? null;
+    this.advice = advice;
   }
 }
 

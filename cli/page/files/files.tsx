@@ -1,12 +1,12 @@
 // The file manager: one directory or one search result, with its breadcrumb, sorting and selection.
 import { useEffect, useState } from 'preact/hooks';
+import { plainText } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { isMostlyPictures, isPicture } from '../../../codec/http/pictures.ts';
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { withoutCommands } from '../api/words.ts';
 import { childrenOf, type Query, useListing } from '../state/listing.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { downloads, hrefTo, isInBanner } from '../state/store.ts';
@@ -350,7 +350,7 @@ function Cells({
               </span>
             )}
             {note && state !== 'problem' && state !== 'conflict' && (
-              <span class="quiet">{state === 'ignored' ? `Ignored by the rule ${note}` : withoutCommands(note)}</span>
+              <span class="quiet">{state === 'ignored' ? `Ignored by the rule ${note}` : note}</span>
             )}
           </div>
         </div>
@@ -380,7 +380,7 @@ function Status({ groupId, entry, canEdit }: { groupId: string; entry: EntryRow;
   return (
     <span
       class={`state is-${state}`}
-      title={(state === 'problem' && entry.note && withoutCommands(entry.note)) || text}
+      title={(state === 'problem' && entry.note && plainText({ ...entry, message: entry.note })) || text}
     >
       <Icon name={icon} />
       <span>{text}</span>

@@ -1,11 +1,11 @@
 // What this computer keeps of a group, and how many copies its files have.
 import { useEffect } from 'preact/hooks';
+import { plainText } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { copyWarnings } from '../../render/copies.ts';
 import { freedText } from '../../render/freed.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
-import { inPlainWords } from '../api/words.ts';
 import { reloadListings } from '../state/listing.ts';
 import { useAnswer } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -63,7 +63,7 @@ export function free(group_id: string, paths: string[]): Promise<boolean> {
     const result = await ask('free', { group_id, paths });
     const text = freedText({
       ...result,
-      kept: result.kept.map((one) => ({ ...one, reason: inPlainWords(one.reason) })),
+      kept: result.kept.map((one) => ({ ...one, reason: plainText({ ...one, message: one.reason }) })),
     }).join('\n');
     if (result.kept.length === 0) tell(text);
     else void choose('Some files stay', text, ['OK']);

@@ -1,10 +1,11 @@
 // The folders of this computer: synced ones with a link to their group, and those that only receive or only send.
+
+import { plainText } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
-import { withoutCommands } from '../api/words.ts';
 import { LastCopies } from '../state/last-copies.tsx';
 import { useAnswer } from '../state/live.tsx';
 import { hrefTo } from '../state/store.ts';
@@ -80,9 +81,9 @@ function StopButton({
   );
 }
 
-function sentenceOf({ files, missing, used, room, state, reason }: Kept): string {
+function sentenceOf({ files, missing, used, room, state, reason, cause, args }: Kept): string {
   const size = room === null ? formatSize(used) : `${formatSize(used)} of ${formatSize(room)}`;
-  const why = reason === null ? null : withoutCommands(reason);
+  const why = reason === null ? null : plainText({ message: reason, cause, args });
   const rest = state === 'fetching' ? `, ${missing} to come` : why === null ? '' : ` · ${why}`;
   return `${plural(files, 'file')}, ${size}${rest}`;
 }

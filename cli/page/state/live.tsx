@@ -4,7 +4,6 @@ import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Params, Result } from '../../../codec/wire/rpc-types.ts';
 import { AnswerError, repeatedly } from '../api/server.ts';
-import { adviceOf } from '../api/words.ts';
 import { isInBanner, keepFresh } from './store.ts';
 
 /** Slow queries are repeated less often, so that they take at most a tenth of the time. */
@@ -57,7 +56,7 @@ export function useAnswer<M extends keyof ControlApi & string>(
 export function Loading({ problem }: { problem: AnswerError | null }) {
   if (problem === null) return <p class="quiet loading">Loading …</p>;
   if (isInBanner(problem)) return <p class="quiet loading">This cannot be shown right now.</p>;
-  const advice = adviceOf(problem);
+  const advice = problem.advice;
   return (
     <p class="problem">
       {problem.message}.{advice && ` ${advice}`}

@@ -5,9 +5,9 @@
 //      ╰─▶ skipped              ╰─▶ sent              failed, stopped: from any other state, until a retry
 
 import { signal } from '@preact/signals';
+import { asSentence } from '../../../codec/text/sentence.ts';
 import { isGateway } from '../api/mode.ts';
 import { AnswerError, STOPPED, UNREACHABLE } from '../api/server.ts';
-import { adviceOf } from '../api/words.ts';
 import { groupBy } from './group-by.ts';
 import { keepAwake } from './wake-lock.ts';
 
@@ -241,7 +241,7 @@ function codeOf(error: unknown): string {
 
 function sentenceOf(error: unknown): string {
   if (!(error instanceof AnswerError)) return String(error);
-  return [error.message.replace(/[^.?!]$/, '$&.'), adviceOf(error)].join(' ').trim();
+  return [asSentence(error.message), error.advice].join(' ').trim();
 }
 
 function set(row: Row, state: Row['state'], note: string | null = null): Row {

@@ -1,5 +1,7 @@
 // Sends one file to a gateway with tus. Each `send` is one attempt, and the queue repeats it: tus-js-client's own retries give up during a
 // gap, and start from the first byte when a HEAD is answered with 503.
+
+import { worded } from '../../../codec/causes/causes.ts';
 import { AnswerError, STOPPED } from '../api/server.ts';
 import { randomWord, requireReadable } from './dropped.ts';
 import { type Progress, SMALL_BYTES_MAX, type Task, TEMPORARY } from './queue.ts';
@@ -10,7 +12,7 @@ const CHUNK_BYTES = 8 * 2 ** 20;
 const SILENCE_MS_MAX = 45_000;
 /** Two visitors whose files do not fit a link together would displace each other for ever. */
 const RESTARTS_MAX = 3;
-const NO_ANSWER = { code: TEMPORARY, message: 'The server does not answer' };
+const NO_ANSWER = { code: TEMPORARY, ...worded('The server does not answer', 'upload_cut') };
 
 type Library = typeof import('tus-js-client');
 type Response = import('tus-js-client').HttpResponse;
@@ -50,7 +52,7 @@ export class TusTask implements Task {
     try {
       await this.#attempt(Upload, progress);
     } catch (error) {
-      const isCut = error instanceof AnswerError && error.message === NO_ANSWER.message;
+      const isCut = error instanceof AnswerError && error.reason === NO_ANSWER.cause;
       if (isCut && !this.#isAllSent) await requireReadable(this.#file);
       throw error;
     }
@@ -118,8 +120,10 @@ export class TusTask implements Task {
     const message = sentence
       ? decodeURIComponent(sentence)
       : `The upload was refused on its way to the server (HTTP ${status})`;
-    if ([408, 429, 502, 503, 504].includes(status))
-      return new AnswerError(sentence ? { code: TEMPORARY, message: message.split('. ')[0]! } : NO_ANSWER);
+    if ([408, 429, 502, 503, 504].includes(status)) {
+      const brief = response.getHeader('upload-error-message');
+      return new AnswerError(brief ? { code: TEMPORARY, message: decodeURIComponent(brief) } : NO_ANSWER);
+    }
     // The next HEAD tells another offset from a conflict.
     const again = new AnswerError({ code: TEMPORARY, message: 'The upload is being resumed' });
     if (method === 'PATCH' && status === 409) return again;
@@ -128,6 +132,6 @@ export class TusTask implements Task {
       this.#url = null;
       if (++this.#restartCount <= RESTARTS_MAX) return again;
     }
-    return new AnswerError({ code: code ?? 'REFUSED', message });
+    return new AnswerError({ code: code ?? 'REFUSED', ...worded(message, 'other') });
   }
 }

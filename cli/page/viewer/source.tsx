@@ -2,7 +2,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ThumbnailAnswer } from '../../../codec/control/read-api.ts';
 import { AnswerError, UNREACHABLE } from '../api/server.ts';
-import { adviceOf } from '../api/words.ts';
 import { type DecodedText, decodeText } from './formats/text.ts';
 import { NOT_LOADED } from './load.ts';
 
@@ -95,7 +94,7 @@ export function Sentence({ problem }: { problem: Error | null }) {
   if (problem === null) return <p class="sentence quiet">Loading …</p>;
   const known =
     problem instanceof AnswerError ? problem : noPreview('The viewer cannot show this file. Download it to open it');
-  const advice = adviceOf(known);
+  const advice = known.advice;
   return (
     <p class={known.code === 'NO_PREVIEW' ? 'sentence' : 'sentence problem'} role="status">
       {known.message}.{advice && ` ${advice}`}

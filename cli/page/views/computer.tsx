@@ -4,7 +4,6 @@ import type { ShareRow } from '../../../codec/control/control-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
 import { ask } from '../api/server.ts';
-import { withoutCommands } from '../api/words.ts';
 import { LocalFolders } from '../folder/local-folders.tsx';
 import { Computers } from '../people/computers.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
@@ -84,9 +83,9 @@ function connectionText({ reachable, total }: { reachable: number; total: number
   return `${reachable} of ${total} answer`;
 }
 
-/** Advice about commands is left out: there are buttons. */
+/** The note of a missing or changed file names commands, for which there are buttons. */
 function stateOf({ note, state }: ShareRow): string {
-  return note !== undefined && withoutCommands(note) === note ? note : SHARE_STATES[state];
+  return note !== undefined && state !== 'missing' && state !== 'changed' ? note : SHARE_STATES[state];
 }
 
 function Shares() {

@@ -2,7 +2,6 @@
 import { useState } from 'preact/hooks';
 import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';
-import { adviceOf } from '../api/words.ts';
 import { computer, isServerDown, refreshDaemon, status, trouble } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -29,7 +28,7 @@ export function TroubleBar() {
     // A new installation has no daemon yet, and gets the welcome.
     return status.value === null && !computer.value?.is_set_up ? null : <StoppedDaemon />;
   }
-  if (why) return <Bar title={why.message} text={adviceOf(why)} />;
+  if (why) return <Bar title={why.message} text={why.advice} />;
   if (!isServerDown.value) {
     // A new installation can still move to another cluster, and has nothing to sync.
     const isLoggedOut = status.value?.user_id === null && status.value.can_move === false;

@@ -1,8 +1,8 @@
 // Success and error notices, at the bottom of the page or in the open dialog. An error stays until it, or its dialog,
 // is closed.
 import { signal } from '@preact/signals';
+import { asSentence } from '../../../codec/text/sentence.ts';
 import { AnswerError } from '../api/server.ts';
-import { adviceOf } from '../api/words.ts';
 import { Icon } from './icons.tsx';
 
 interface Notice {
@@ -40,7 +40,7 @@ export async function attempt(work: () => Promise<unknown>, done?: string): Prom
     return true;
   } catch (error) {
     if (error instanceof AnswerError && error.code === 'STOPPED') return false;
-    const [text, advice] = error instanceof AnswerError ? [error.message, adviceOf(error)] : [String(error), null];
+    const [text, advice] = error instanceof AnswerError ? [error.message, error.advice] : [String(error), null];
     add({ text, advice, isError: true, dialog });
     return false;
   }
@@ -68,11 +68,14 @@ export function Notices({ dialog }: { dialog: string | null }) {
     <div class="notices" role="status" aria-live="polite">
       {isSeen &&
         notices.value.map((notice) => (
-          <div key={notice.text} class={notice.isError ? 'notice notice-error' : 'notice'}>
+          <div
+            key={notice.advice ? asSentence(notice.text) : notice.text}
+            class={notice.isError ? 'notice notice-error' : 'notice'}
+          >
             <Icon name={notice.isError ? 'warning' : 'check'} />
             <p>
-              {notice.text}
-              {notice.advice && !/[.?!]$/.test(notice.text) && '.'}
+              {notice.advice ? asSentence(notice.text) : notice.text}
+
               {notice.advice && <span class="quiet"> {notice.advice}</span>}
             </p>
             <button type="button" class="plain" aria-label="Close this notice" onClick={() => remove(notice)}>

@@ -1,9 +1,9 @@
 // How far a download is: a bar that assistive technology can read, and the words beside it.
 
+import { explain } from '../../../codec/causes/causes.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { formatDuration, formatRate, percentOf, timeLeftMs } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
-import { withoutCommands } from '../api/words.ts';
 
 export function ProgressLine({ transfer }: { transfer: DownloadRow }) {
   const percent = percentOf(transfer.bytes_done, transfer.size);
@@ -28,6 +28,14 @@ function pace(row: DownloadRow): string {
   return `${formatDuration(left)} left, ${formatRate(rate)}`;
 }
 
-function whyOf({ reason }: DownloadRow): string | null {
-  return reason === null ? null : withoutCommands(reason);
+function whyOf({ reason, reason_code: code, cause, args }: DownloadRow): string | null {
+  if (reason === null) return null;
+  // A halted download stores only its code and its message.
+  const { title, text } = explain({
+    code,
+    message: reason,
+    cause: code === 'PATH_NOT_FOUND' ? 'part_missing' : cause,
+    args,
+  });
+  return title ?? text;
 }

@@ -1,7 +1,7 @@
 // Methods with a password. It is hashed or checked here, off the event loop. The log gets only the hash, or whether the password was
 // right.
 
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { type BrowserLogin, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
@@ -21,8 +21,12 @@ const createUser: Handler<'create_user'> = async (context, caller, { request, us
 /** The operator may have closed the tracker's port to keep strangers out. `mt join` without a code logs in after USER_EXISTS. */
 function refusedInTunnel({ users }: State, userId: string): MtError {
   if (users.has(userId))
-    return new MtError('USER_EXISTS', `There is an account "${userId}" already`, `If it is yours: mt login ${userId}`);
-  const advice = 'Ask a member for a code (mt invite), then run: mt join <code>';
+    return new MtError(
+      'USER_EXISTS',
+      `There is an account "${userId}" already`,
+      withCommand('If it is yours: ', `mt login ${userId}`),
+    );
+  const advice = withCommand('Ask a member for a code (', 'mt invite', '), then run: mt join <code>');
   return new MtError('FORBIDDEN', 'From this network, a new account needs an invitation', advice);
 }
 

@@ -1,4 +1,6 @@
 // Methods that become commands of the log. This file adds who is calling; it decides nothing.
+
+import { worded } from '../../../codec/causes/causes.ts';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
@@ -10,7 +12,7 @@ import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.t
 import type { Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup, requireMember as requireMemberOf, requireSession } from '../../state/access/guards.ts';
 import { toHex } from '../../state/base/bytes.ts';
-import { quotedName } from '../../state/base/quoting.ts';
+import { fileRefusal } from '../../state/base/quoting.ts';
 import type { CommandType, Payloads, Reply, ResultOf } from '../../state/log/types.ts';
 import { mayUse, sessionInfo } from '../../state/lookups.ts';
 import { TREE_SINCE } from '../../state/model/tree-records.ts';
@@ -230,10 +232,12 @@ const restoreFile: Handler<'restore_file'> = async (context, caller, params, cal
   if (listed) requireEditor(listed, daemon, 'bring a version back');
   const wanted = versions.find(({ version }) => version === meant?.version);
   if (wanted?.copies === 0) {
-    throw new MtError(
+    throw fileRefusal(
       'NO_SEEDERS',
-      `Nobody has version ${wanted.version} of "${params.file_name}" any more`,
-      `See who has which: mt list_versions ${params.group_id} ${quotedName(params.file_name)}`,
+      worded(`Nobody has version ${wanted.version} of "${params.file_name}" any more`, 'version_lost', {
+        group: params.group_id,
+        file: params.file_name,
+      }),
     );
   }
   return asSaid.restore_file(context, caller, params, call);

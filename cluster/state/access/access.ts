@@ -1,7 +1,8 @@
 // The role and lock check that every command passes before its rule runs. A command that names a group counts as a change of that group
 // unless PASSIVE lists it, so a new command is refused to readers by default.
 
-import { MtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { toHex } from '../base/bytes.ts';
 import type { Command, CommandType, Payloads } from '../log/types.ts';
 import type { Entry, File } from '../model/entry.ts';
@@ -52,7 +53,7 @@ export function requireAccess(tx: Transaction, { type, payload }: Command): void
     throw new MtError(
       'FORBIDDEN',
       `You are a reader of ${group.id}, and cannot change it`,
-      `Its owner, ${group.owner.id}, can allow that: mt change_role ${group.id} ${user.id} member`,
+      withCommand(`Its owner, ${group.owner.id}, can allow that: `, `mt change_role ${group.id} ${user.id} member`),
     );
   }
   if ('file_name' in payload) requireUnlocked(tx.state.entries.file(group, payload.file_name), user);
@@ -73,8 +74,8 @@ export function requireUnlocked(entry: Entry | undefined, user: User): void {
   const lockHolder = lockOf(entry)!.user.id;
   throw new MtError(
     'LOCKED',
-    `"${entry!.path}" is locked by ${lockHolder}`,
-    `Ask ${lockHolder} to unlock it. See when the lock expires: mt list_locks ${entry!.group.id}`,
+    worded(`"${entry!.path}" is locked by ${lockHolder}`, 'ask_to_unlock', { user: lockHolder }),
+    withCommand(`Ask ${lockHolder} to unlock it. See when the lock expires: `, `mt list_locks ${entry!.group.id}`),
   );
 }
 

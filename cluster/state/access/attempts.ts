@@ -9,7 +9,9 @@
 // Logins and links' passwords that come through a gateway have counts of their own, so that the internet never makes a computer wait. They
 // count by the visitor's address. Anybody can claim to be a gateway and invent addresses, so all visitors of one account or link share a
 // further count, with many free failures and a short wait.
-import { MtError } from '../../../codec/errors.ts';
+
+import { worded } from '../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import {
   FAILURE_ENTRIES_MAX,
   FAILURES_FORGOTTEN_MS,
@@ -67,10 +69,15 @@ export function requireNoWait(state: State, attempt: Attempt): void {
 
 export function tooManyAttempts(waitMs: number): MtError {
   const seconds = Math.ceil(waitMs / 1000);
+  const wait = `${seconds} ${seconds === 1 ? 'second' : 'seconds'}`;
   return new MtError(
     'TOO_MANY_ATTEMPTS',
-    `There were too many failed logins. Wait ${seconds} ${seconds === 1 ? 'second' : 'seconds'}`,
-    `Try again in ${seconds} s. If you are logged in on another computer, you need not wait: run mt invite there, then mt join <code> here`,
+    worded(`There were too many failed logins. Wait ${wait}`, 'too_many_attempts', { wait }),
+    withCommand(
+      `Try again in ${seconds} s. If you are logged in on another computer, you need not wait: run `,
+      'mt invite',
+      ' there, then mt join <code> here',
+    ),
   );
 }
 

@@ -1,7 +1,8 @@
 // Checks that commands and reads share: the caller is logged in, the group exists, the caller may do this. Each has one error, and none
 // changes anything.
 
-import { MtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { PEOPLE_SINCE } from '../base/limits.ts';
 import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
@@ -24,7 +25,7 @@ export function findSession(state: State, actor: Actor | Delegate): Session | un
 export function requireSession(state: State, actor: Actor): Session {
   const session = findSession(state, actor);
   if (session !== undefined) return session;
-  throw new MtError('NOT_LOGGED_IN', 'You are not logged in', 'Log in with: mt login <user_id>');
+  throw new MtError('NOT_LOGGED_IN', 'You are not logged in', withCommand('Log in with: ', 'mt login <user_id>'));
 }
 
 export function requireGroup(state: State, groupId: string): Group {
@@ -32,7 +33,11 @@ export function requireGroup(state: State, groupId: string): Group {
   if (!state.isApplying) state.directories.limitCache();
   const group = state.groups.get(groupId);
   if (group !== undefined) return group;
-  throw new MtError('NO_SUCH_GROUP', `There is no group named ${groupId}`, 'List all groups with: mt list_groups');
+  throw new MtError(
+    'NO_SUCH_GROUP',
+    `There is no group named ${groupId}`,
+    withCommand('List all groups with: ', 'mt list_groups'),
+  );
 }
 
 /** Whether the computer was retired from the group during its present login. */
@@ -45,8 +50,8 @@ export function requireNotBarred(group: Group, daemon: Daemon): void {
   if (!isBarred(group, daemon)) return;
   throw new MtError(
     'FORBIDDEN',
-    `This computer was retired from ${group.id}`,
-    `To use the group here again, log in again: mt login ${daemon.user.id}`,
+    worded(`This computer was retired from ${group.id}`, 'retired', { group: group.id }),
+    withCommand('To use the group here again, log in again: ', `mt login ${daemon.user.id}`),
   );
 }
 
@@ -63,7 +68,11 @@ export function requireMember(group: Group, daemon: Daemon): Member {
         `You are not a member of ${group.id} yet`,
         `Wait until its owner, ${group.owner.id}, accepts your request.`,
       )
-    : new MtError('NOT_MEMBER', `You are not a member of ${group.id}`, `Ask to join with: mt join_group ${group.id}`);
+    : new MtError(
+        'NOT_MEMBER',
+        `You are not a member of ${group.id}`,
+        withCommand('Ask to join with: ', `mt join_group ${group.id}`),
+      );
 }
 
 /** The member that a command is about. */
@@ -74,8 +83,8 @@ export function requireMemberNamed(group: Group, userId: string): Member {
     'NO_SUCH_MEMBER',
     `${userId} is not a member of ${group.id}`,
     group.requests.has(userId)
-      ? `There is a request. Accept it with: mt accept_request ${group.id} ${userId}`
-      : `List its members with: mt list_members ${group.id}`,
+      ? withCommand('There is a request. Accept it with: ', `mt accept_request ${group.id} ${userId}`)
+      : withCommand('List its members with: ', `mt list_members ${group.id}`),
   );
 }
 
@@ -91,7 +100,9 @@ export function requireManager(group: Group, user: User): void {
   throw new MtError(
     'NOT_OWNER',
     `Only the owner and the admins of ${group.id} can do this`,
-    `Ask its owner, ${group.owner.id}${hasAdmin ? `, or an admin: mt list_members ${group.id}` : '.'}`,
+    hasAdmin
+      ? withCommand(`Ask its owner, ${group.owner.id}, or an admin: `, `mt list_members ${group.id}`)
+      : `Ask its owner, ${group.owner.id}.`,
   );
 }
 
@@ -121,7 +132,7 @@ export function requireFile(state: State, group: Group, name: string): File {
   throw new MtError(
     'NO_SUCH_FILE',
     `The group ${group.id} has no file named "${name}"`,
-    `List its files with: mt list_files ${group.id}`,
+    withCommand('List its files with: ', `mt list_files ${group.id}`),
   );
 }
 
@@ -137,13 +148,13 @@ export function needsNewerTrackers(what: string): MtError {
   return new MtError(
     'PROTOCOL_VERSION',
     `${what} needs newer trackers: one of them still runs an older version, or has not answered yet`,
-    'Update all trackers; see which answer with: mt tracker_status. Then it works by itself.',
+    withCommand('Update all trackers; see which answer with: ', 'mt tracker_status', '. Then it works by itself.'),
   );
 }
 
 export function noSuchComputer(groupId: string | null): MtError {
   const command = groupId === null ? 'mt computers' : `mt computers ${groupId}`;
-  return new MtError('NO_SUCH_COMPUTER', 'There is no such computer', `List them with: ${command}`);
+  return new MtError('NO_SUCH_COMPUTER', 'There is no such computer', withCommand('List them with: ', command));
 }
 
 /** @param groupId the group in which it was looked for. */

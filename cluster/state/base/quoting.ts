@@ -1,6 +1,15 @@
-// Quoting in the advice of replies. Replies are part of the state, so the result must never change.
+// Refusals whose suggestion names a file. A tracker quotes it for a POSIX shell, and the daemon for its own (daemon/trackers/suggestions.ts).
+import type { FileCommand } from '../../../codec/causes/cause.ts';
+import { suggestionOf } from '../../../codec/causes/causes.ts';
+import { type ErrorCode, MtError, type Reason } from '../../../codec/errors.ts';
 
-/** A name as it can be pasted into a shell. */
-export function quotedName(name: string): string {
+export function fileRefusal(code: ErrorCode, reason: Reason): MtError {
+  return new MtError(code, reason, suggestionOf(reason, posixCommand));
+}
+
+const posixCommand: FileCommand = (start, name, { operand, flags } = {}) =>
+  ['mt', start, quotedName(name), operand, flags].filter((word) => word !== undefined).join(' ');
+
+function quotedName(name: string): string {
   return /^[\w.@%+=:,/-]+$/.test(name) && !name.startsWith('-') ? name : `'${name.replaceAll("'", `'\\''`)}'`;
 }

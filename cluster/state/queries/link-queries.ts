@@ -1,7 +1,7 @@
 // A visitor's reads through a link (codec/tracker/gateway-rpc.ts). They are the maker's, confined to the link: no other path, no other revision,
 // and no content but what the link shows. The gateway confines visitors too, but anybody with a secret can ask the trackers directly.
 
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { isBelow, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
 import { LINK_ID_LENGTH } from '../../../codec/tracker/link-api.ts';
@@ -30,7 +30,11 @@ export interface LinkScope {
 export function requireLinkIn(state: State, group: Group, linkId: string): Link {
   const link = state.gateway.links.get(linkId);
   if (link?.terms.group === group) return link;
-  throw new MtError('NO_SUCH_LINK', `${group.id} has no link ${linkId}`, `List its links: mt link ${group.id}`);
+  throw new MtError(
+    'NO_SUCH_LINK',
+    `${group.id} has no link ${linkId}`,
+    withCommand('List its links: ', `mt link ${group.id}`),
+  );
 }
 
 /** @param secretHash in hex. @throws MtError NO_SUCH_LINK, the same for a wrong, expired, revoked or suspended one. */

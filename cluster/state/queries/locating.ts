@@ -1,12 +1,13 @@
 // Locating a file for a download: which content is meant, whether the caller may have it, and who holds it.
 
-import { MtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import type { MtError } from '../../../codec/errors.ts';
 import { PEERS_TOLD_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { FileInfo } from '../../../codec/tracker/tracker-rpc.ts';
 import { requireFile, requireGroup, requireMember, requireSession } from '../access/guards.ts';
 import { fromHex, toHex } from '../base/bytes.ts';
-import { quotedName } from '../base/quoting.ts';
+import { fileRefusal } from '../base/quoting.ts';
 import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon } from '../model/records.ts';
@@ -89,21 +90,26 @@ export function fileMeant(
   if (manifest_hash === undefined && (version === undefined || version === newest.version)) return newest;
   const named = earlier.find((file) => file.version === version);
   if (named !== undefined) return findContent(state, group, file_name, named.content.manifestHash) ?? named;
-  throw new MtError(
+  throw fileRefusal(
     'NO_SUCH_FILE',
-    manifest_hash === undefined
-      ? `"${file_name}" in "${group.id}" has no version ${version}; the newest is ${newest.version}`
-      : `"${file_name}" in "${group.id}" never had that content, or nobody has it any more`,
-    `See which there are: mt list_versions ${group.id} ${quotedName(file_name)}`,
+    worded(
+      manifest_hash === undefined
+        ? `"${file_name}" in "${group.id}" has no version ${version}; the newest is ${newest.version}`
+        : `"${file_name}" in "${group.id}" never had that content, or nobody has it any more`,
+      'no_such_version',
+      { group: group.id, file: file_name },
+    ),
   );
 }
 
 function wasRemoved({ group, name, version }: File): MtError {
-  const words = `${group.id} ${quotedName(name)}`;
-  return new MtError(
+  return fileRefusal(
     'NO_SUCH_FILE',
-    `"${name}" was removed from "${group.id}"`,
-    `Bring it back with: mt restore_file ${words}. Or fetch it only for you: mt download_file ${words} --version ${version}`,
+    worded(`"${name}" was removed from "${group.id}"`, 'file_removed', {
+      group: group.id,
+      file: name,
+      version: String(version),
+    }),
   );
 }
 

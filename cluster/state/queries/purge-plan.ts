@@ -1,13 +1,14 @@
 // What one step of a purge covers, and why it may be refused. It changes nothing: the command (purge.ts) and its preview both begin here.
 
-import { MtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { isBelow, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
 import { requireOwner, requirePeopleRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import { HISTORY_ROW_BYTES, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
 import { hasLost, marksOf, NO_CONTENT, pastMarkOf } from '../base/past-contents.ts';
-import { quotedName } from '../base/quoting.ts';
+import { fileRefusal } from '../base/quoting.ts';
 import type { Actor, Payloads } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
 import { ENTRY_KINDS, type Entry, type File } from '../model/entry.ts';
@@ -73,15 +74,15 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
     throw new MtError(
       'NO_SUCH_FILE',
       `${group.id} knows of no removed file or directory "${path}"`,
-      `Find its name with: mt history ${group.id}`,
+      withCommand('Find its name with: ', `mt history ${group.id}`),
     );
   }
   if (from === null && next === null && !places.some(({ isFile }) => isFile)) requireNotRenamed(state, group, path);
   if ((group.tree?.purgeCount ?? 0) * HISTORY_ROW_BYTES > state.policy.historyPerGroup) {
     throw new MtError(
       'FORBIDDEN',
-      `The trackers have no room to remember more purges of ${group.id}`,
-      'Ask the people who run them for more: mt trackerd limits --history-per-group SIZE',
+      worded(`The trackers have no room to remember more purges of ${group.id}`, 'server_limit'),
+      withCommand('Ask the people who run them for more: ', 'mt trackerd limits --history-per-group SIZE'),
     );
   }
   const versions = places.reduce((count, place) => count + place.versions.length, 0);
@@ -101,11 +102,13 @@ export function twinOutside(state: State, group: Group, hash: string, root: stri
 function requireRemoved(state: State, group: Group, path: string): void {
   const entry = state.entries.at(group, path);
   if (entry === undefined) return;
-  const word = quotedName(entry.kind === 'directory' ? `${path}/` : path);
-  throw new MtError(
+  const file = entry.kind === 'directory' ? `${path}/` : path;
+  throw fileRefusal(
     'FILE_EXISTS',
-    `"${path}" is still in ${group.id}, and only what was removed can be purged`,
-    `Copy what you still need to a place outside the folder, then remove it: mt remove_file ${group.id} ${word}`,
+    worded(`"${path}" is still in ${group.id}, and only what was removed can be purged`, 'purge_listed', {
+      group: group.id,
+      file,
+    }),
   );
 }
 
@@ -117,10 +120,13 @@ function requireNotRenamed(state: State, group: Group, path: string): void {
     const last = state.spans.ofEntry(group, id, Number.MAX_SAFE_INTEGER)!;
     const newPath = state.entries.withId(group, id)?.path ?? pathOf(state, last);
     if (newPath === path) continue;
-    throw new MtError(
+    throw fileRefusal(
       'NO_SUCH_FILE',
-      `"${path}" was renamed to "${newPath}", and its deleted files and earlier versions moved along`,
-      `Purge them under that name. They are listed by: mt history ${group.id} ${quotedName(`${newPath}/`)}`,
+      worded(
+        `"${path}" was renamed to "${newPath}", and its deleted files and earlier versions moved along`,
+        'purge_renamed',
+        { group: group.id, file: `${newPath}/` },
+      ),
     );
   }
 }
@@ -175,7 +181,7 @@ function requireInNoSnapshot({ id, tree }: Group, path: string, spans: readonly 
   throw new MtError(
     'SNAPSHOT_EXISTS',
     `${isCopy ? 'The content of ' : ''}"${path}" is in the snapshot${names.length > 1 ? 's' : ''} ${names.join(', ')}, so it cannot be purged`,
-    `First remove ${names.length > 1 ? 'each' : 'it'}: mt remove_snapshot ${id} ${names[0]}`,
+    withCommand(`First remove ${names.length > 1 ? 'each' : 'it'}: `, `mt remove_snapshot ${id} ${names[0]}`),
   );
 }
 

@@ -1,6 +1,7 @@
 // Reads of a tree's earlier states, in the shapes of codec/tracker/rewind-rpc.ts. Each checks who asks and changes nothing.
 
-import { MtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { parentOf, pathProblem } from '../../../codec/group-path.ts';
 import type { Difference, Moment } from '../../../codec/tracker/rewind-rpc.ts';
 import { requireSession } from '../access/guards.ts';
@@ -78,7 +79,7 @@ export function requireSnapshot({ id, tree }: Group, name: string): TreeSnapshot
   throw new MtError(
     'NO_SUCH_SNAPSHOT',
     `${id} has no snapshot named ${name}`,
-    `List them with: mt list_snapshots ${id}`,
+    withCommand('List them with: ', `mt list_snapshots ${id}`),
   );
 }
 
@@ -95,7 +96,12 @@ export function resolveMoment(state: State, actor: Actor, params: OfGroup & { mo
     requireKnown(group, moment.revision);
     return { revision: moment.revision, ...about };
   }
-  if (moment.at > nowMs) throw new MtError('INVALID_ARGUMENT', 'That time is in the future', 'Name an earlier one.');
+  if (moment.at > nowMs)
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      worded('That time is in the future', 'future_moment'),
+      'Name an earlier one.',
+    );
   if (moment.at < (group.tree?.startAt ?? group.createdAt)) throw beforeHistory(group, 'That time');
   return {
     revision: group.tree === null ? 0 : Math.max(group.tree.start, state.revisions.madeBy(group, moment.at)),
@@ -115,10 +121,10 @@ export function requireKnown(group: Group, revision: number): void {
 }
 
 function beforeHistory({ id, tree, createdAt }: Group, what: string): MtError {
-  const start = tree?.start ?? 0;
+  const start = `r${tree?.start ?? 0} (${utcTextOf(tree?.startAt ?? createdAt)})`;
   return new MtError(
     'INVALID_ARGUMENT',
-    `${what} is before the retained history of ${id}, which begins at r${start} (${utcTextOf(tree?.startAt ?? createdAt)})`,
+    worded(`${what} is before the retained history of ${id}, which begins at ${start}`, 'before_history', { start }),
     'Name a later moment, or a snapshot.',
   );
 }
@@ -219,13 +225,21 @@ function requireScope(state: State, group: Group, { path, by, revision }: Differ
     state.entries.current(state.entries.place(group, known)) !== undefined ||
     recordsAt(state, wholeTree(state, group), known, since(0)).spans.length > 0;
   if (path !== null && !wasKnown(path)) {
-    throw new MtError('NO_SUCH_FILE', `${id} has never had "${path}"`, `List its files with: mt list_files ${id}`);
+    throw new MtError(
+      'NO_SUCH_FILE',
+      `${id} has never had "${path}"`,
+      withCommand('List its files with: ', `mt list_files ${id}`),
+    );
   }
   if (by === null) return;
   if (tree && revision < tree.start) throw beforeHistory(group, 'With --by, that snapshot');
   const madeChange = 'retired = 0 AND tree = ? AND changed_by = ? LIMIT 1';
   if (state.users.has(by) || state.entries.select('feed', madeChange, group.number, by).length > 0) return;
-  throw new MtError('NO_SUCH_MEMBER', `There is no user ${by}`, `List the members with: mt list_members ${id}`);
+  throw new MtError(
+    'NO_SUCH_MEMBER',
+    `There is no user ${by}`,
+    withCommand('List the members with: ', `mt list_members ${id}`),
+  );
 }
 
 /** The revision before the user's last run of changes at this path after `start`. Null if the user made none. */

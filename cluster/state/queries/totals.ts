@@ -1,7 +1,7 @@
 // The totals of a directory at any depth, from its tallies. They count the copies that the log knows of, also one that a heartbeat reports
 // as damaged.
 
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { DirectoryTotals } from '../../../codec/tracker/browse-rpc.ts';
 import { HOLDERS_TOLD_MAX } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
@@ -28,7 +28,7 @@ export function directoryTotals(state: State, actor: Actor, { group_id, path }: 
     throw new MtError(
       'NO_SUCH_FILE',
       `${group.id} has no directory "${path}"`,
-      `List its files with: mt list_files ${group.id}`,
+      withCommand('List its files with: ', `mt list_files ${group.id}`),
     );
   }
   const directory = state.directories.find(group, path);

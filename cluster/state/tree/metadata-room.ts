@@ -1,6 +1,7 @@
 // The per-user metadata quota, which mostly counts piece hashes. Listed files beyond it are refused.
 
-import { MtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { metadataSizeOf } from '../base/limits.ts';
 import type { File } from '../model/entry.ts';
 import type { Content, User } from '../model/records.ts';
@@ -19,7 +20,14 @@ export function requireMetadataRoom(state: State, user: User, content: Content, 
   const kib = (bytes: number) => `${Math.ceil(bytes / 1024)} KiB`;
   throw new MtError(
     'FORBIDDEN',
-    `What the trackers keep about your files takes ${kib(user.metadataBytes - user.retiredBytes)}; with this one it would be more than the ${kib(metadataPerUser)} allowed`,
-    'Remove files that nobody needs (mt remove_file <group_id> <file_name>), or ask the people who run the trackers for more: mt trackerd limits --metadata-per-user SIZE',
+    worded(
+      `What the trackers keep about your files takes ${kib(user.metadataBytes - user.retiredBytes)}; with this one it would be more than the ${kib(metadataPerUser)} allowed`,
+      'server_limit',
+    ),
+    withCommand(
+      'Remove files that nobody needs (',
+      'mt remove_file <group_id> <file_name>',
+      '), or ask the people who run the trackers for more: mt trackerd limits --metadata-per-user SIZE',
+    ),
   );
 }

@@ -1,6 +1,7 @@
 // Whether a command that names one file may list it at its path in the tree. A commit's steps are checked in commit-plan.ts instead.
 
-import { MtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import { isProtectedFrom } from '../access/access.ts';
 import type { Entry, File } from '../model/entry.ts';
@@ -32,8 +33,8 @@ export function requirePlace(state: State, group: Group, name: string, user: Use
   if (policy.entriesTotal === 0 || totals.entries < policy.entriesTotal) return;
   throw new MtError(
     'FORBIDDEN',
-    `The trackers hold at most ${policy.entriesTotal} files, directories and links`,
-    'Ask the people who run the trackers for more: mt trackerd limits --entries-total N',
+    worded(`The trackers hold at most ${policy.entriesTotal} files, directories and links`, 'server_limit'),
+    withCommand('Ask the people who run the trackers for more: ', 'mt trackerd limits --entries-total N'),
   );
 }
 

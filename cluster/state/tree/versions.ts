@@ -1,12 +1,14 @@
 // The versions of a file: which follow which, and who has them. The group lists the newest. The others stay at the same place, those of a
 // removed file too, as long as somebody has one of them. expiry.ts ends them.
 
-import { MtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import { type Advice, MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { leastWorth } from '../../../codec/thinning.ts';
 import { manages } from '../access/guards.ts';
 import type { Transaction } from '../access/transaction.ts';
 import { hasOldRules, LATEST_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
+import { fileRefusal } from '../base/quoting.ts';
 import type { EntryChange, Place } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { Entry, NO_STAMP } from '../model/entry.ts';
@@ -322,17 +324,21 @@ export function mayEdit(file: Pick<File, 'group' | 'publisher'>, user: User): bo
  * For what changes the file: any member, where the group's owner allows that.
  * @param otherwise what one can do instead. @throws MtError FORBIDDEN
  */
-export function requireEditor(file: File, daemon: Daemon, todo: string, otherwise?: string): void {
+export function requireEditor(file: File, daemon: Daemon, todo: string, otherwise?: Otherwise): void {
   if (!mayEdit(file, daemon.user)) requirePublisher(file, daemon, todo, otherwise);
 }
 
+/** Suggests the command that ends the user's own share of the file. */
+export const STOP_SHARING = Symbol('stop sharing');
+/** What a refused user can do instead. */
+type Otherwise = string | Advice | typeof STOP_SHARING;
+
 /** @throws MtError FORBIDDEN if the user may not change the file. */
-export function requirePublisher(file: File, { user }: Daemon, todo: string, otherwise?: string): void {
+export function requirePublisher(file: File, { user }: Daemon, todo: string, otherwise?: Otherwise): void {
   if (looksAfter(file, user)) return;
   const { group, name, publisher } = file;
-  throw new MtError(
-    'FORBIDDEN',
-    `Only the publisher of "${name}" and the owner and admins of ${group.id} can ${todo}`,
-    otherwise ?? `Ask ${publisher.id} or ${group.owner.id} to ${todo}.`,
-  );
+  const message = `Only the publisher of "${name}" and the owner and admins of ${group.id} can ${todo}`;
+  if (otherwise === STOP_SHARING)
+    throw fileRefusal('FORBIDDEN', worded(message, 'not_publisher', { group: group.id, file: name }));
+  throw new MtError('FORBIDDEN', message, otherwise ?? `Ask ${publisher.id} or ${group.owner.id} to ${todo}.`);
 }

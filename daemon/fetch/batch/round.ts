@@ -1,13 +1,14 @@
 // Fetches items under one batch ticket. Each item goes to one source. It goes to the next one when that source lacks it, fails, or falls
 // behind; the first verified copy counts. No source is asked twice for the same item.
-import { unreached } from '../../../codec/control/unreached.ts';
-import { MtError } from '../../../codec/errors.ts';
-import { LARGE_LOST } from '../../../codec/service/large-packets.ts';
+
+import { hasCause, worded } from '../../../codec/causes/causes.ts';
+import { unreached } from '../../../codec/causes/unreached.ts';
+import { MtError, type Reason } from '../../../codec/errors.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { FetchedContent, WantedContent } from '../../transfer/folder-ports.ts';
 import type { LocatedBatch } from '../../transfer/ports.ts';
-import { noSeeders } from '../reasons.ts';
+import { NoSeeders } from '../reasons.ts';
 import type { BatchLink, LinkFailure, SourceRequest } from './batch-link.ts';
 import type { BatchLinks } from './batch-links.ts';
 import { type ReceivedFile, RecordParser } from './record-parser.ts';
@@ -53,7 +54,7 @@ interface Wanted {
   /** The number of pending requests that include it. */
   askedCount: number;
   isDone: boolean;
-  reason: string | undefined;
+  reason: Reason | undefined;
   next: Missed['next'];
 }
 
@@ -130,7 +131,7 @@ export class Round {
     this.#isOver = true;
     const missed = this.#wanted
       .filter(({ isDone }) => !isDone)
-      .map(({ item, reason, next }) => ({ item, next, error: noSeeders(item.fileName, reason) }));
+      .map(({ item, reason, next }) => ({ item, next, error: new NoSeeders(item.fileName, reason) }));
     this.#ended.resolve([...this.#unknown, ...missed]);
   }
 
@@ -223,7 +224,10 @@ export class Round {
     if (this.#isOver || wanted.isDone) return;
     const manifest = file && verifiedManifest(file.bytes, wanted.pieceSize, wanted.item.hash);
     if (!manifest) {
-      wanted.reason = `${running.peer.user_id} ${file ? 'sent other content' : 'no longer has this version'}`;
+      const user = running.peer.user_id;
+      wanted.reason = worded(`${user} ${file ? 'sent other content' : 'no longer has this version'}`, 'not_sent', {
+        user,
+      });
       return;
     }
     wanted.isDone = true;
@@ -252,10 +256,9 @@ function openItems({ wanted, answeredCount }: Running): Wanted[] {
 
 function noteFailure(wanted: Wanted, { user_id }: PeerInfo, { kind, error }: LinkFailure): void {
   const isSilent = kind === 'unresponsive' && ['TIMEOUT', 'CLOSED'].includes(error.code);
-  wanted.reason =
-    isSilent && !error.message.endsWith(LARGE_LOST)
-      ? unreached([user_id])
-      : `${user_id} has this file, but did not send it: ${error.message}`;
+  const message = `${user_id} has this file, but did not send it: ${error.message}`;
+  if (hasCause(error.reason, 'large_packets')) wanted.reason = worded(message, 'large_packets');
+  else wanted.reason = isSilent ? unreached([user_id]) : worded(message, 'not_sent', { user: user_id });
   if (kind === 'older') wanted.next = 'older';
   else if (kind === 'interrupted') wanted.next ??= 'again';
 }

@@ -14,7 +14,7 @@ import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
 import { findSame } from '../delta/delta-transfer.ts';
 import { hasPeers, locate } from '../locating.ts';
-import { noSeeders } from '../reasons.ts';
+import { NoSeeders } from '../reasons.ts';
 import { downloadRow } from '../row.ts';
 import { findSpaceProblem } from '../space.ts';
 import { OpenDownload, type OpenDownloadEvents } from '../swarm/open-download.ts';
@@ -159,7 +159,7 @@ export class StagedDownload {
     // A similar content is useful only with a peer.
     const basis = (await findSame(ports, wanted)) ?? (isAlone ? null : await this.#findSimilar());
     const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(wanted.destination));
-    if (isHopeless) throw noSeeders(wanted.fileName);
+    if (isHopeless) throw new NoSeeders(wanted.fileName);
     this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
     await this.#files.inherit(wanted.destination, this.request.predecessors ?? [], manifest);
     if (this.request.claimSpace) {
@@ -172,7 +172,7 @@ export class StagedDownload {
     // A directory's part file is unpacked and deleted, so nothing waits for its flush.
     open.file.writesBack = !isDirectory(wanted);
     try {
-      if (!open.isWhole && isAlone) throw noSeeders(wanted.fileName);
+      if (!open.isWhole && isAlone) throw new NoSeeders(wanted.fileName);
       await this.#transfer(wanted, open, located);
       if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;
       signal.throwIfAborted();
@@ -209,7 +209,7 @@ export class StagedDownload {
       const reason = open.swarm.stats.sources > 0 ? null : open.stallReason();
       sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
       if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
-        throw noSeeders(wanted.fileName, reason.text);
+        throw new NoSeeders(wanted.fileName, reason);
       }
       const woken = new AbortController();
       this.#wake = () => woken.abort();

@@ -18,7 +18,7 @@ import type { BasisReferences } from '../delta/basis-references.ts';
 import { type Reused, reuseEarlier } from '../delta/delta-transfer.ts';
 import type { OnGained } from '../delta/piece-pipeline.ts';
 import { isAt, openPartFile, restorePart } from '../part-file.ts';
-import { explainStall, type Reason } from '../reasons.ts';
+import { explainStall, type StallReason } from '../reasons.ts';
 import { joining, Sources } from '../sources.ts';
 import { requireListedNames } from './packed-tree.ts';
 import { makePieceMap, type PieceMap } from './piece-map.ts';
@@ -256,7 +256,7 @@ export class OpenDownload {
   }
 
   /** Why it is stalled; null if it is not. */
-  stallReason(): Reason | null {
+  stallReason(): StallReason | null {
     if (!this.#sources || this.sourcesNow.peers > 0) return null;
     return explainStall(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#request.peer);
   }

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { access, constants, mkdir, readdir } from 'node:fs/promises';
 import { basename, dirname, join as joinPath, relative, sep } from 'node:path';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { join } from '../../../codec/group-path.ts';
 import { DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
 import { failAt, fileError } from '../../system/disk-error.ts';
@@ -25,7 +25,7 @@ export async function requireDirectory(typed: string): Promise<DirectoryIdentity
     throw new MtError(
       'INVALID_ARGUMENT',
       `${typed} is not a directory`,
-      'Name a directory, or share a single file with mt upload_file.',
+      withCommand('Name a directory, or share a single file with ', 'mt upload_file', '.'),
     );
   }
 }

@@ -1,6 +1,7 @@
 // The folder's part of `mt lock` and `mt unlock`: waits until one file is in sync with the group.
 
-import { MtError } from '../../../codec/errors.ts';
+import { reasonIn } from '../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { needsPerson } from '../core/entries.ts';
 import type { Engine } from '../engine/engine.ts';
 import { isTemporary } from '../rules/failures.ts';
@@ -20,12 +21,12 @@ export async function syncFile(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { view } = engine;
-  const details = `See the folder's status: mt sync ${engine.record.groupId}`;
+  const details = withCommand("See the folder's status: ", `mt sync ${engine.record.groupId}`);
   await engine.refresh(path);
   for (;;) {
     await engine.nextChange(RECHECK_MS, signal);
     if (signal.aborted || engine.signal.aborted) throw new MtError('TIMEOUT', 'it is still being synced', details);
-    if (view.failure) throw new MtError('NEEDS_ATTENTION', view.failure.message, view.failure.suggestion);
+    if (view.failure) throw new MtError('NEEDS_ATTENTION', view.failure.reason, view.failure.advice);
     if (view.trackerError && !isTemporary(view.trackerError)) throw view.trackerError;
     if (engine.isBusy || engine.isMoving || !view.isFeedCurrent) continue;
     const { state, local, base, remote, problem } = view.rows.get(path);
@@ -33,7 +34,7 @@ export async function syncFile(
     const isUnedited = local?.kind !== 'unsettled' && local?.content === base?.local.content;
     if (isUnedited && (goal === 'published' || (local && local.content === remote?.content))) return local !== null;
     if (engine.record.isPaused) throw new MtError('NEEDS_ATTENTION', 'the folder is paused', details);
-    if (state === 'problem' && needsPerson(problem!)) throw new MtError('NEEDS_ATTENTION', problem!.message, details);
+    if (state === 'problem' && needsPerson(problem!)) throw new MtError('NEEDS_ATTENTION', reasonIn(problem!), details);
   }
 }
 

@@ -1,5 +1,6 @@
 // Combines a folder's settings with its group's into the policy by which the reconciler decides.
 
+import { because } from '../../../codec/causes/causes.ts';
 import { lastName, parentOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
@@ -66,8 +67,7 @@ export function policyOf(
     mayEdit: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId || isManager),
     // The owner and admins remove other members' files with remove_file only, so that tidying a folder does not delete them for everybody.
     mayRemove: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId),
-    nameProblem: (path) =>
-      isRefusedName(lastName(path)) ? 'Windows does not allow its name. Rename it on another computer' : null,
+    nameProblem: (path) => (isRefusedName(lastName(path)) ? because('windows_name') : null),
   };
 }
 

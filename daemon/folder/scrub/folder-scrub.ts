@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { Pace, PieceChecker } from '../../shares/integrity/check-pieces.ts';
@@ -208,7 +208,8 @@ function keyOf({ folder, row }: FolderFile): string {
 
 function notIntact({ folder: { disk, view }, row }: FolderFile): MtError {
   const diskPath = view.diskPath(row.path);
-  const [path, advice] = [`${disk.root}/${diskPath}`, 'List your shares with: mt show_shares'];
+  const path = `${disk.root}/${diskPath}`;
+  const advice = withCommand('List your shares with: ', 'mt show_shares');
   if (!view.stat(row.path)) return new MtError('PATH_NOT_FOUND', `The file "${path}" does not exist`, advice);
   const what = row.marks.corrupt ? 'is corrupt, and waits for a good copy' : 'was edited after it was shared';
   return new MtError('INTEGRITY', `"${path}" ${what}`, advice);

@@ -3,9 +3,10 @@
 
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { worded } from '../../../codec/causes/causes.ts';
 import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/control/folder-api.ts';
 import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { DirectoryIdentity } from '../../system/directory-handle.ts';
@@ -73,7 +74,11 @@ export class Modes {
         throw new MtError(
           'INVALID_ARGUMENT',
           `The files of ${groupId} are kept in ${known.record.path} already`,
-          `Sync that one: mt sync ${groupId} ${shellWord(known.record.path)}. Or move them first: mt keep ${groupId} ${shellWord(typed)}`,
+          withCommand(
+            'Sync that one: ',
+            `mt sync ${groupId} ${shellWord(known.record.path)}`,
+            `. Or move them first: mt keep ${groupId} ${shellWord(typed)}`,
+          ),
         );
       }
       const isNew = known?.record.mode !== 'two-way';
@@ -160,7 +165,11 @@ export class Modes {
     return this.#folders.inTurn(async () => {
       const folder = this.#folders.receiver(groupId);
       if (!folder)
-        throw new MtError('NO_SUCH_GROUP', `You do not keep ${groupId} here`, 'See what is kept with: mt show_kept');
+        throw new MtError(
+          'NO_SUCH_GROUP',
+          `You do not keep ${groupId} here`,
+          withCommand('See what is kept with: ', 'mt show_kept'),
+        );
       // A folder that only sends could neither confirm nor undo.
       const { hold } = folder.view.guard;
       if (hold && folder.record.mode === 'two-way')
@@ -187,7 +196,11 @@ export class Modes {
         );
       });
       if (meant.length === 0)
-        throw new MtError('NO_SUCH_SHARE', `${typed} is not watched`, 'List the watched directories with: mt watch');
+        throw new MtError(
+          'NO_SUCH_SHARE',
+          `${typed} is not watched`,
+          withCommand('List the watched directories with: ', 'mt watch'),
+        );
       for (const folder of meant) {
         await this.#folders.update(
           folder,
@@ -250,7 +263,11 @@ export class Modes {
     moved?: Folder,
   ): Promise<Folder> {
     if (this.#folders.dataIn(path).includes('')) {
-      throw new MtError('INVALID_ARGUMENT', `${path} holds the daemon's private data`, 'Name another directory.');
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        worded(`${path} holds the daemon's private data`, 'own_data', { path }),
+        'Name another directory.',
+      );
     }
     const there = this.#at(groupId, path);
     const folder = moved ?? there ?? this.#endedMovedTo(groupId, path);
@@ -274,7 +291,7 @@ export class Modes {
     throw new MtError(
       'TOO_LARGE',
       `At most ${FOLDERS_MAX} directories can be synced, kept or watched`,
-      'End one with mt unsync, mt unkeep or mt unwatch.',
+      withCommand('End one with ', 'mt unsync', ', mt unkeep or mt unwatch.'),
     );
   }
 
@@ -288,7 +305,11 @@ export class Modes {
       throw new MtError(
         'INVALID_ARGUMENT',
         `The files of ${record.groupId} are still being moved to ${record.path}`,
-        `Wait with: mt wait ${record.groupId}. Or move them back: mt keep ${record.groupId} ${shellWord(pending.path)}`,
+        withCommand(
+          'Wait with: ',
+          `mt wait ${record.groupId}`,
+          `. Or move them back: mt keep ${record.groupId} ${shellWord(pending.path)}`,
+        ),
       );
     }
     const others = this.#folders.all.flatMap((other) => (other === folder ? [] : other.record));
@@ -308,7 +329,7 @@ export class Modes {
     throw new MtError(
       'INVALID_ARGUMENT',
       `${wanted.path} is in use for ${other.record.groupId} too, so a file that one group leaves out would be deleted in the other`,
-      'Give each group a directory of its own, or do without --only, --skip, --room and --copies.',
+      withCommand('Give each group a directory of its own, or do without ', '--only', ', --skip, --room and --copies.'),
     );
   }
 
@@ -333,5 +354,9 @@ export class Modes {
 }
 
 function notSynced(groupId: string): MtError {
-  return new MtError('NO_SUCH_SHARE', `${groupId} is not synced here`, `Start with: mt sync ${groupId} <directory>`);
+  return new MtError(
+    'NO_SUCH_SHARE',
+    `${groupId} is not synced here`,
+    withCommand('Start with: ', `mt sync ${groupId} <directory>`),
+  );
 }

@@ -2,7 +2,7 @@
 
 import { lstatSync, readdirSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
-import { MtError } from '../../../codec/errors.ts';
+import { type Advice, MtError, withCommand } from '../../../codec/errors.ts';
 import type { Row } from '../core/entries.ts';
 import { pathWithin } from '../disk/root.ts';
 import type { FolderRecord } from '../rules/settings.ts';
@@ -11,7 +11,7 @@ import type { Folder } from './folder.ts';
 /** @param others the user's other folders. @throws MtError if the move would take their files, or mix the folder with itself. */
 export function requireMovable({ record, disk, view }: Folder, to: string, others: readonly FolderRecord[]): void {
   const { path: from, mode } = record;
-  const refuse = (why: string, advice: string): never => {
+  const refuse = (why: string, advice: string | Advice): never => {
     throw new MtError('INVALID_ARGUMENT', `${from} cannot be moved to ${to}: ${why}`, advice);
   };
   const isAffected = ({ path, mode: other }: FolderRecord): boolean =>
@@ -20,7 +20,7 @@ export function requireMovable({ record, disk, view }: Folder, to: string, other
   if (sharer)
     refuse(
       `${sharer.path} is in use for ${sharer.groupId} too`,
-      'End that first with mt unsync, mt unkeep or mt unwatch.',
+      withCommand('End that first with ', 'mt unsync', ', mt unkeep or mt unwatch.'),
     );
   if (disk.hasMounts) refuse('another disk is mounted inside it', 'Move it yourself, then name the new place.');
   const inner = pathWithin(from, to);

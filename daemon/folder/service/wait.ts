@@ -1,7 +1,7 @@
 // `mt wait`: returns once this computer, and optionally others, have everything that the group had.
 
 import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
-import { MtError, toMtError } from '../../../codec/errors.ts';
+import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
 import { isDelayedEviction, needsPerson } from '../core/entries.ts';
 import type { Engine, FolderStatus } from '../engine/engine.ts';
@@ -106,7 +106,7 @@ class Wait {
       const behind = devices?.filter((device) => !hasRevision(device, revision)) ?? [];
       if (devices && (userId === null ? behind.length === 0 : behind.length < devices.length)) return;
       if (behind.length > 0 && behind.every(({ applied }) => applied === null)) {
-        const advice = 'Upgrade that daemon, or wait for another member with --for.';
+        const advice = withCommand('Upgrade that daemon, or wait for another member with ', '--for', '.');
         throw new MtError(
           'NEEDS_ATTENTION',
           `${namesOf(behind)} runs an older release, which does not report its progress`,
@@ -116,7 +116,7 @@ class Wait {
       // A pause is meant to end, and the state of an offline computer may be out of date.
       const blocked = behind.filter(({ online, state }) => online && state && state !== 'paused' && STOPPED[state]);
       if (blocked.length > 0 && (userId === null || blocked.length === behind.length)) {
-        const advice = `See its status there with: mt sync ${this.#engine.record.groupId}`;
+        const advice = withCommand('See its status there with: ', `mt sync ${this.#engine.record.groupId}`);
         throw new MtError('NEEDS_ATTENTION', `Another computer cannot go on (${namesOf(blocked)})`, advice);
       }
       if (answer instanceof MtError && !isTemporary(answer)) throw answer;
@@ -156,8 +156,12 @@ class Wait {
     if (!this.#signal.aborted) return;
     const { groupId } = engine.record;
     const advice = this.#awaitsOffline
-      ? `If a computer is gone for good, find it with mt computers ${groupId}, and retire it with --forget.`
-      : `See the details with: mt sync ${groupId}`;
+      ? withCommand(
+          'If a computer is gone for good, find it with ',
+          `mt computers ${groupId}`,
+          ', and retire it with --forget.',
+        )
+      : withCommand('See the details with: ', `mt sync ${groupId}`);
     throw new MtError('TIMEOUT', `The time is up, and ${groupId} is not in sync (${describe()})`, advice);
   }
 }
@@ -169,19 +173,23 @@ function requireUnblocked(status: FolderStatus, isScanned: boolean, waitedMs: nu
     throw new MtError(
       'NEEDS_ATTENTION',
       `The folder of ${group_id} is paused`,
-      `Continue with: mt sync ${group_id} --resume`,
+      withCommand('Continue with: ', `mt sync ${group_id} --resume`),
     );
   }
   if (status.held && isScanned && !status.isProgressing)
     throw new MtError('NEEDS_ATTENTION', describeHold(status.held), holdAdvice(group_id));
   if (isScanned && status.status === 'attention' && status.state === 'full' && status.problems.length === 0)
-    throw new MtError('NEEDS_ATTENTION', status.shortfall!, `See the details with: mt show_kept`);
+    throw new MtError('NEEDS_ATTENTION', status.shortfall!, withCommand('See the details with: ', 'mt show_kept'));
   const [loss] =
     status.status === 'attention' && status.problems.length === 0
       ? status.troubles.filter(({ file }) => file !== null)
       : [];
   if (isScanned && loss)
-    throw new MtError('NEEDS_ATTENTION', `${loss.file}: ${loss.message}`, `See all of them with: mt sync ${group_id}`);
+    throw new MtError(
+      'NEEDS_ATTENTION',
+      `${loss.file}: ${loss.message}`,
+      withCommand('See all of them with: ', `mt sync ${group_id}`),
+    );
   const blocked = status.problems.filter(
     ({ problem, local }) => needsPerson(problem!) && (local?.kind !== 'unsettled' || waitedMs > RESTLESS_MS),
   );
@@ -190,7 +198,7 @@ function requireUnblocked(status: FolderStatus, isScanned: boolean, waitedMs: nu
   throw new MtError(
     'NEEDS_ATTENTION',
     `${blocked[0]!.path}${more}: ${blocked[0]!.problem!.message}`,
-    `See all of them with: mt sync ${group_id}`,
+    withCommand('See all of them with: ', `mt sync ${group_id}`),
   );
 }
 

@@ -30,7 +30,7 @@ export class Pool<T extends { close(): unknown }> {
   async use<R>(key: string, make: () => Promise<T>, work: (value: T) => Promise<R>): Promise<R> {
     if (!this.#all.has(key) && this.#all.size >= this.#sizeMax) {
       const idle = [...this.#all].find(([, { users }]) => users === 0);
-      if (!idle) throw new MtError('OVERLOADED', 'The gateway is busy', 'Try again in a minute.');
+      if (!idle) throw new MtError('OVERLOADED', 'The server is busy', 'Try again in a minute.');
       void this.#remove(idle[0]);
     }
     const pooled = this.#all.get(key) ?? { made: make(), users: 0, timer: undefined };

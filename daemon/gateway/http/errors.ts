@@ -1,6 +1,7 @@
 // Turns errors into HTTP. The trackers' and the reader's messages name members, groups and paths, so a link's visitor gets only the fixed
 // sentences here. Nobody gets a message that could name something of the gateway's host.
 import type { Logger } from 'pino';
+import { plainWords, worded } from '../../../codec/causes/causes.ts';
 import { type ErrorCode, MtError, toMtError } from '../../../codec/errors.ts';
 import { cutConnection, RETRY_AFTER_S, sendText } from '../../../codec/http/send-file.ts';
 import type { Exchange } from './exchange.ts';
@@ -35,22 +36,26 @@ export function forMember(thrown: unknown): MtError {
   const error = toMtError(thrown);
   const { code } = error;
   if (NO_TRACKERS.has(code)) {
-    return new MtError(code, 'Too few trackers answer, so no file can be listed or sent now', 'Try again later.');
+    return new MtError(
+      code,
+      worded('The server is not available, so no file can be listed or sent now', 'other'),
+      'Try again later.',
+    );
   }
   if (code === 'OUTCOME_UNKNOWN') {
-    return new MtError(code, 'The trackers did not answer in time', 'Check whether the change was made.');
+    return new MtError(code, 'The server did not answer in time', 'Check whether the change was made.');
   }
-  if (code === 'TOO_MANY_ATTEMPTS') return new MtError(code, error.message.replace('failed logins', 'wrong passwords'));
-  if (code === 'DISK_FULL' && error.cause) return new MtError(code, "The gateway's disk is full", 'Try again later.');
+  if (code === 'DISK_FULL' && error.cause) return new MtError(code, "The server's disk is full", 'Try again later.');
   const isOfHost = code === 'INTERNAL' || code === 'PERMISSION' || code === 'DISK_FAILED' || code === 'PROTOCOL';
-  return isOfHost ? new MtError('INTERNAL', 'The gateway has failed', 'Its log has the reason.') : error;
+  return isOfHost ? new MtError('INTERNAL', 'The server has failed', 'Its log has the reason.') : error;
 }
 
 export function forVisitor(thrown: unknown): MtError {
   if (thrown instanceof PublicError) return thrown;
   const error = forMember(thrown);
   const { code } = error;
-  if (NO_TRACKERS.has(code)) return new MtError(code, 'The servers behind this link do not answer', 'Try again later.');
+  if (NO_TRACKERS.has(code))
+    return new MtError(code, worded('The servers behind this link do not answer', 'other'), 'Try again later.');
   switch (code) {
     case 'NO_SEEDERS':
     case 'INTEGRITY':
@@ -66,7 +71,7 @@ export function forVisitor(thrown: unknown): MtError {
     case 'BAD_CREDENTIALS':
       return new MtError(code, 'This link needs its password');
     case 'OUTCOME_UNKNOWN':
-      return new MtError(code, 'The file may not have arrived', 'Send it again later.');
+      return new MtError(code, worded('The file may not have arrived', 'other'), 'Send it again later.');
     case 'OVERLOADED':
       return new MtError(code, 'There are too many requests', 'Try again in a moment.');
     // None of these is written with a name of the group in it.
@@ -81,9 +86,10 @@ export function forVisitor(thrown: unknown): MtError {
   }
 }
 
-/** Suggestions that name a command are left out, since the reader has none. */
-export function sentenceOf({ message, suggestion }: MtError): string {
-  return suggestion && !/\bmt[ -]/.test(suggestion) ? `${message}. ${suggestion}` : `${message}.`;
+/** In a page's words, since the reader has no commands. */
+export function sentenceOf(error: MtError): string {
+  const { message, advice } = plainWords(error.toWire());
+  return advice ? `${message}. ${advice}` : `${message}.`;
 }
 
 /** Once the response has begun, the connection is cut, so that the client cannot take a part for the whole. */
@@ -100,6 +106,8 @@ export function refuse(
   if (request.headers['tus-resumable'] !== undefined) {
     // The answer to a HEAD has no body.
     response.setHeader('upload-error', `${error.code} ${encodeURIComponent(sentenceOf(error).toWellFormed())}`);
+    // Without the advice, for a client that tries again by itself.
+    response.setHeader('upload-error-message', encodeURIComponent(plainWords(error.toWire()).message.toWellFormed()));
     response.setHeader('tus-resumable', '1.0.0');
   }
   for (const name of ['location', 'content-disposition', 'content-location']) response.removeHeader(name);

@@ -117,7 +117,7 @@ export class MemberRoutes {
       ];
       const methods = routes.flatMap((route) => (route.split(' ')[1] === pathOf(exchange) ? route.split(' ')[0]! : []));
       exchange.response.setHeader('allow', methods.join(', ').replace('GET', 'GET, HEAD'));
-      throw new MtError('USAGE', 'The gateway does not offer this', 'Reload the page.');
+      throw new MtError('USAGE', 'The server does not offer this', 'Reload the page.');
     }
     const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: TIMES.trackersMs };
     const handler = handlers[method] as (...all: unknown[]) => object | Promise<object>;

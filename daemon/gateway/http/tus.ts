@@ -231,5 +231,5 @@ function neverFits(): MtError {
 }
 
 function noSuchUpload(): MtError {
-  return new PublicError('NO_SUCH_FILE', 'The gateway no longer has this upload', 'Send the file again.');
+  return new PublicError('NO_SUCH_FILE', 'The server no longer has this upload', 'Send the file again.');
 }

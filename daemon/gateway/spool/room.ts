@@ -12,7 +12,7 @@ export const UNSYNCED_SHARE = 1 / 4;
 export function full(): MtError {
   return new MtError(
     'DISK_FULL',
-    'The gateway has no room for this file',
+    'The server has no room for this file',
     "Room is freed when a member's computer has fetched the earlier uploads.",
   );
 }
@@ -20,7 +20,7 @@ export function full(): MtError {
 export function diskFull(): MtError {
   return new MtError(
     'DISK_FULL',
-    "The gateway's disk has no room for this file",
+    "The server's disk has no room for this file",
     'Ask whoever runs the server to free some space.',
   );
 }
@@ -28,7 +28,7 @@ export function diskFull(): MtError {
 export function unsyncedFull(): MtError {
   return new MtError(
     'DISK_FULL',
-    'The gateway has no room for this file, because no computer syncs or keeps its group',
+    'The server has no room for this file, because no computer syncs or keeps its group',
     "Such groups share a quarter of the room for uploads. It is freed when a member's computer syncs the group.",
   );
 }

@@ -269,7 +269,7 @@ export class Staging {
   /** Forgets one whose file is missing or too short. @returns the error for its sender. */
   lost(staged: Staged): MtError {
     this.discard(staged);
-    return new MtError('NO_SUCH_FILE', 'The gateway no longer has this upload', 'Send the file again.');
+    return new MtError('NO_SUCH_FILE', 'The server no longer has this upload', 'Send the file again.');
   }
 
   #select(where: string, ...values: unknown[]): Staged[] {

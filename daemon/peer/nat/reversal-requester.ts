@@ -6,7 +6,8 @@ import { type KeyObject, randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
-import { MtError, toMtError } from '../../../codec/errors.ts';
+import { worded } from '../../../codec/causes/causes.ts';
+import { MtError, type Reason, toMtError } from '../../../codec/errors.ts';
 import type { TrackerPort, VersionRef } from '../../transfer/ports.ts';
 import { HeadStarts } from './head-starts.ts';
 import { meetAtRelay, punch } from './traversal.ts';
@@ -18,7 +19,7 @@ const ASK_MS_MAX = 3_000;
 const CALLS_AT_ONCE_MAX = 8;
 
 /** The message of a call that failed while the trackers knew no relay. */
-export const NO_RELAY = 'The peer was called and did not come, and there is no relay';
+const NO_RELAY = worded('The peer was called and did not come, and there is no relay', 'no_relay');
 
 /** Receives the peer's connection, on which this side sends the hello. */
 export type OnCalled = (socket: TLSSocket, isRelayed: boolean) => void;
@@ -78,7 +79,7 @@ export class ReversalRequester {
       },
     });
     const leave = this.#enqueue(peer.fingerprint, () => {
-      let why = 'The peer was called and did not come';
+      let why: Reason = { message: 'The peer was called and did not come' };
       timer = setTimeout(() => fail(new MtError('TIMEOUT', why)), CALL_MS_MAX);
       this.#ask(file, { ...peer, call }, stop.signal).then(({ hasRelay }) => {
         if (!hasRelay) why = NO_RELAY;

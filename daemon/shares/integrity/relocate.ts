@@ -3,7 +3,7 @@
 
 import { closing } from '../../../codec/closing.ts';
 import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import type { LocalVersion } from '../../store/share-store.ts';
@@ -62,6 +62,6 @@ function otherContent(typed: string, { fileName, groupId }: FileRef, why: string
   return new MtError(
     'INTEGRITY',
     `${typed} is not the same file as "${fileName}" in ${groupId}: ${why}`,
-    'Name the file that you shared. To share a different one, use mt upload_file.',
+    withCommand('Name the file that you shared. To share a different one, use ', 'mt upload_file', '.'),
   );
 }

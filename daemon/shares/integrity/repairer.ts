@@ -111,7 +111,7 @@ export class Repairer {
       const hasCopies = copies.length > 0;
       this.#attempts.set(key, { failed, nextAtMs: hasCopies ? Number.POSITIVE_INFINITY : performance.now() + pauseMs });
       const next = hasCopies ? `. ${keptAs(copies)}. Try again with: mt scrub --all` : ' and will try again';
-      shares.files.note(record, `The daemon could not repair it yet (${error.message})${next}`);
+      shares.files.note(record, `It could not be repaired yet (${error.message})${next}`);
       if (error.code === 'INTERNAL') log.error({ err: caught, ...about }, 'a repair failed unexpectedly');
       else log.warn({ code: error.code, ...about }, error.message);
     }

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
@@ -240,6 +240,14 @@ function isSameShare(a: ShareRecord, b: ShareRecord): boolean {
 
 function lostError({ path }: ShareRecord, problem: 'missing' | 'changed'): MtError {
   if (problem === 'missing')
-    return new MtError('PATH_NOT_FOUND', `The file "${path}" does not exist`, 'List your shares with: mt show_shares');
-  return new MtError('INTEGRITY', `"${path}" was edited after you shared it`, 'List your shares with: mt show_shares');
+    return new MtError(
+      'PATH_NOT_FOUND',
+      `The file "${path}" does not exist`,
+      withCommand('List your shares with: ', 'mt show_shares'),
+    );
+  return new MtError(
+    'INTEGRITY',
+    `"${path}" was edited after you shared it`,
+    withCommand('List your shares with: ', 'mt show_shares'),
+  );
 }

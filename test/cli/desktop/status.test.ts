@@ -6,8 +6,11 @@ import { viewOf } from '../../../cli/desktop/menu.ts';
 import { Restarts } from '../../../cli/desktop/restarts.ts';
 import { Standstills } from '../../../cli/desktop/standstills.ts';
 import { type Observation, summarize } from '../../../cli/desktop/status.ts';
+import { because, troubleOf, worded } from '../../../codec/causes/causes.ts';
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
-import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
+import { describeShortfall } from '../../../daemon/folder/engine/keeper/report.ts';
+import { explainFailure } from '../../../daemon/folder/rules/failures.ts';
+import type { FolderRecord } from '../../../daemon/folder/rules/settings.ts';
 
 const test = suite('desktop status');
 /** Times are in seconds here. */
@@ -83,12 +86,19 @@ test('the most urgent folder decides the state', () => {
 });
 
 test('a text names the cause, and no file', () => {
-  for (const [message, text] of [
-    [MESSAGES.noSpace('lab'), 'lab: The disk is full'],
-    [`2 files are missing, such as salaries.txt. ${MESSAGES.noSpace('lab')}`, 'lab: The disk is full'],
-    [MESSAGES.documentOpen('~$salaries.txt'), 'lab: Some files do not sync'],
-  ]) {
-    const condition = summarize([folder('attention', troubled(message!))]);
+  const watch = { mode: 'send', groupId: 'lab', path: '/salaries' } as FolderRecord;
+  const moved = troubleOf(explainFailure(Object.assign(new Error(), { code: 'ENOENT' }), watch));
+  const keeper = describeShortfall({ short: 2, isDiskFull: true, sourceless: 0, losses: [] })!;
+  const retired = worded('', 'retired', { group: 'lab' });
+  for (const [file, reason, text] of [
+    ['salaries.txt', because('no_space', { group: 'lab' }), 'lab: The disk is full'],
+    [null, keeper, 'lab: The disk is full'],
+    [null, moved, 'lab: The folder cannot be found'],
+    [null, retired, 'lab: This computer was retired'],
+    ['salaries.txt', retired, 'lab: Some files do not sync'],
+    ['salaries.txt', because('document_open', { file: '~$salaries.txt' }), 'lab: Some files do not sync'],
+  ] as const) {
+    const condition = summarize([folder('attention', { troubles: [{ file, ...reason }] })]);
     assert.is(condition.text, text);
     assert.not.match(JSON.stringify(condition), 'salaries');
   }

@@ -5,16 +5,16 @@ import type { Ask } from '../../../cli/client/folders.ts';
 import type { PortCheck } from '../../../cli/doctor/checks.ts';
 import { howToReach } from '../../../cli/doctor/gateway.ts';
 import { checkTransfers } from '../../../cli/doctor/transfers.ts';
-import { unreached } from '../../../codec/control/unreached.ts';
-import { noSeeders } from '../../../daemon/fetch/reasons.ts';
+import { unreached } from '../../../codec/causes/unreached.ts';
+import { NoSeeders } from '../../../daemon/fetch/reasons.ts';
 import { folderRow } from '../folder-row.ts';
 
 const test = suite('doctor: transfers');
-const UNREACHED = noSeeders('f', unreached(['ann'])).message;
+const UNREACHED = new NoSeeders('f', unreached(['ann'])).reason;
 
-async function findings(port: Partial<PortCheck>, message = UNREACHED, online = ['ann']): Promise<string> {
+async function findings(port: Partial<PortCheck>, reason = UNREACHED, online = ['ann']): Promise<string> {
   const answer = {
-    folders: [folderRow({ troubles: [{ file: 'f', message }] })],
+    folders: [folderRow({ troubles: [{ file: 'f', ...reason }] })],
     downloads: [],
     seeders: online.map((user_id) => ({ user_id, complete: true })),
   };
@@ -31,11 +31,14 @@ test('an online holder that cannot be reached is a failure, with a command for t
 
 test('a holder that has gone offline is none, and neither is a file with that sentence as its name', async () => {
   assert.is(await findings({ relays: 0 }, UNREACHED, []), '');
-  assert.is(await findings({ relays: 0 }, noSeeders(unreached(['ann'])).message), '');
+  assert.is(await findings({ relays: 0 }, new NoSeeders(unreached(['ann']).message).reason), '');
 });
 
 test('a web server that refuses the tunnel is a warning', async () => {
-  assert.match(await findings({ tunnel: { url: 'https://a', problem: 'HTTP 404' } }, ''), /^warning: HTTP 404/);
+  assert.match(
+    await findings({ tunnel: { url: 'https://a', problem: 'HTTP 404' } }, { message: '' }),
+    /^warning: HTTP 404/,
+  );
 });
 
 test("a silent public address suggests NAT loopback only in the server's own network", () => {

@@ -1,6 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { quotedName as trackersWord } from '../../../cluster/state/base/quoting.ts';
+import { fileRefusal } from '../../../cluster/state/base/quoting.ts';
+import { worded } from '../../../codec/causes/causes.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { System } from '../../../codec/system/base/kind.ts';
 import { withLocalSuggestion } from '../../../daemon/trackers/suggestions.ts';
@@ -19,11 +20,21 @@ test('names are quoted for this system, and flags come before --', () => {
     ["it's $(calc)", 'windows', "'it''s $(calc)'", "'it''s $(calc)' --version 2"],
   ];
   const sentence = (first: string, second: string) =>
-    `Bring it back with: mt restore_file lab ${first}. Or fetch it: mt download_file lab ${second}`;
+    `Bring it back with: mt restore_file lab ${first}. Or fetch it only for you: mt download_file lab ${second}`;
   for (const [name, system, first, second] of cases) {
-    const sent = new MtError('NO_SUCH_FILE', 'gone', sentence(trackersWord(name), `${trackersWord(name)} --version 2`));
+    const refusal = fileRefusal(
+      'NO_SUCH_FILE',
+      worded('gone', 'file_removed', { group: 'lab', file: name, version: '2' }),
+    );
+    const sent = MtError.fromWire(refusal.toWire());
     assert.is((withLocalSuggestion(sent, system) as MtError).suggestion, sentence(first, second));
   }
+});
+
+test('on Windows, a name that trackers of 0.6.0 have quoted is not offered for pasting', () => {
+  const sent = new MtError('NO_SUCH_FILE', 'gone', "Bring it back with: mt restore_file lab 'a $(b)'");
+  assert.is((withLocalSuggestion(sent, 'windows') as MtError).suggestion, undefined);
+  assert.is(withLocalSuggestion(sent, 'linux'), sent);
 });
 
 test.run();

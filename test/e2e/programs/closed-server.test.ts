@@ -144,7 +144,7 @@ testOrSkip(
       assert.match(warning, `mt keep lab ${server.path('Team')} --room`);
       const inbox = await bob.ok<MadeLink>('link', 'lab', '/', '--upload');
       assert.match(await put(inbox, 10), /^20/);
-      assert.match(await reserve(inbox, 30), /^507 The gateway's disk has no room/);
+      assert.match(await reserve(inbox, 30), /^507 The server's disk has no room/);
       await server.ok('keep', 'lab', 'Team', '--room', '4M');
       await until('the advice has helped', async () => !(await warningOf(server, 'FOLDER_FULL')), { everyMs: 500 });
     });

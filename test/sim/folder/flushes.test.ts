@@ -3,7 +3,6 @@ import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMIT_STEPS_USUAL } from '../../../codec/tracker/tree-rpc.ts';
-import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
 import { type Desk, scripted } from './script.ts';
 import { sh } from './shell.ts';
 
@@ -31,7 +30,7 @@ test(
     computer.kill();
     await sim.settle();
     assert.equal(bob.content(), { plan: 'first', other: 'second too' });
-    assert.is(computer.engine!.view.rows.get('plan').problem?.message, MESSAGES.failedFlush);
+    assert.is(computer.engine!.view.rows.get('plan').problem?.cause, 'failed_flush');
 
     ann.write({ plan: 'second' });
     await sim.rest();

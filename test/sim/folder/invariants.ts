@@ -1,7 +1,6 @@
 // Checks a world that has come to rest against the invariants in docs/folder-rules.md.
 import { checkPast } from '../../../cluster/state/queries/tree-queries.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
-import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
 import { filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import { hashesOnDisks, hashOf, namedAsLost } from './ledger.ts';
@@ -9,19 +8,9 @@ import { type Sim, Violation } from './sim.ts';
 import { IGNORED_NAME, visibleEntries } from './users.ts';
 
 /** Problems that the workload can rightly cause, and that only a person can solve. */
-const EXPECTED: readonly string[] = [
-  MESSAGES.caseTwin,
-  MESSAGES.unicodeTwin,
-  MESSAGES.ignoredInTheWay,
-  MESSAGES.unshared,
-];
+const EXPECTED: readonly string[] = ['case_twin', 'unicode_twin', 'ignored_in_the_way', 'unshared'];
 
-const WATCH_PROBLEMS: readonly string[] = [
-  MESSAGES.nameTaken,
-  MESSAGES.replaced,
-  MESSAGES.removed,
-  MESSAGES.directoryInGroup,
-];
+const WATCH_PROBLEMS: readonly string[] = ['name_taken', 'replaced', 'removed', 'directory_in_group'];
 
 /** A folder as lines that can be compared. A directory that only ignored files keep alive is left out unless the group has it. */
 export function pictureOf(computer: Computer, groupPaths: ReadonlySet<string> | null): string[] {
@@ -50,8 +39,7 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
   // The uploader keeps a bundle whose name no folder's disk can tell from another one.
   const isTwin = (path: string) =>
     sim.computers.every(
-      ({ record, engine }) =>
-        record.mode === 'send' || engine!.view.rows.get(path).problem?.message === MESSAGES.caseTwin,
+      ({ record, engine }) => record.mode === 'send' || engine!.view.rows.get(path).problem?.cause === 'case_twin',
     );
   for (const { kind, path, hash } of sim.trackers.tree())
     if (kind === 'bundle' && isTwin(path))
@@ -123,20 +111,19 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
     // Its only holder has renamed it, and may not publish the new name.
     if (problem?.code === 'NO_SEEDERS' && awaitsPerson(path)) return false;
     // A keeper's disk was restored from a backup that is newer than that of the restored trackers.
-    if (problem?.message === MESSAGES.editedAtKeeper && isUnknownBackup(sim, computer, path, local!.content))
-      return false;
+    if (problem?.cause === 'edited_at_keeper' && isUnknownBackup(sim, computer, path, local!.content)) return false;
     // A keeper has no default rules, so even a file manager's file is in the way of a bundle there.
     const names = [...(computer.fs.find(path)?.children.keys() ?? [])];
-    if (problem?.message === MESSAGES.editedAtKeeper && remote?.kind === 'bundle' && names.join() === IGNORED_NAME)
+    if (problem?.cause === 'edited_at_keeper' && remote?.kind === 'bundle' && names.join() === IGNORED_NAME)
       return false;
     // One user destroyed the only copy while another renamed the entry.
     if (lost.includes(path)) return sim.scenario.isAlone || existing.has(remote!.content);
     if (
       computer.record.mode === 'send' &&
-      (problem ? WATCH_PROBLEMS.includes(problem.message) : state === 'unselected')
+      (problem ? WATCH_PROBLEMS.includes(problem.cause ?? '') : state === 'unselected')
     )
       return false;
-    if (problem) return !EXPECTED.includes(problem.message);
+    if (problem) return !EXPECTED.includes(problem.cause ?? '');
     return (
       !['synced', 'ignored', 'lingering'].includes(state) &&
       !(problems.length > 0 && ['waiting', 'moving'].includes(state))
@@ -154,8 +141,7 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
 
 /** The contents that a folder shows. A purged one in a conflict copy that stays on its computer must not reach the group (invariant 10). */
 function shareableOn({ ledger }: Sim, computer: Computer): string[] {
-  const isUnshared = (path: string) =>
-    computer.engine!.view.rows.get(path.normalize()).problem?.message === MESSAGES.unshared;
+  const isUnshared = (path: string) => computer.engine!.view.rows.get(path.normalize()).problem?.cause === 'unshared';
   return visibleEntries(computer).flatMap(([path, { text }]) =>
     ledger.wasPurged(hashOf(text)) && isUnshared(path) ? [] : hashOf(text),
   );

@@ -1,10 +1,11 @@
 // What the users did to each text, and the oracles that are checked at the moment of a step. Every text is written once, so it identifies
 // a content.
 
+import { hasCause } from '../../../codec/causes/causes.ts';
+import type { Reason } from '../../../codec/errors.ts';
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import type { Claim } from '../../../daemon/copies/holder.ts';
 import { hashBytes } from '../../../daemon/disk/hash-bytes.ts';
-import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
 import { bundleOf } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
@@ -31,7 +32,7 @@ export function hashesOnDisks({ computers }: Sim): Set<string> {
 
 /** The paths of which the status says that no computer has their current version. */
 export function namedAsLost({ engine }: Computer): string[] {
-  const isLoss = ({ message }: { message: string }) => message === MESSAGES.lost || message === MESSAGES.missingThere;
+  const isLoss = (reason: Reason) => hasCause(reason, 'lost', 'missing_there');
   return engine!
     .status(0)
     .troubles.filter(isLoss)

@@ -1,7 +1,7 @@
 // The data plane between the simulated computers.
 import { MtError } from '../../../codec/errors.ts';
 import { hashBytes } from '../../../daemon/disk/hash-bytes.ts';
-import { noSeeders } from '../../../daemon/fetch/reasons.ts';
+import { NoSeeders } from '../../../daemon/fetch/reasons.ts';
 import type { EnginePorts } from '../../../daemon/folder/engine/workspace/engine-ports.ts';
 import { unpack } from './bundles.ts';
 import type { Computer } from './computer.ts';
@@ -36,7 +36,7 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
           const found = sources.flatMap(({ engine }) => engine?.view.holdings.read(hash) ?? []);
           const good = found.find((bytes) => hashBytes(bytes).hash === hash);
           if (good) onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });
-          else errors.set(index, noSeeders(fileName, null));
+          else errors.set(index, new NoSeeders(fileName));
         }
         return errors;
       },
@@ -44,7 +44,7 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
       async fetchToStaging({ fileName, hash, destination, signal }) {
         await process.gate();
         if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
-        if (!computer.isOnline) throw noSeeders(fileName, null);
+        if (!computer.isOnline) throw new NoSeeders(fileName);
         const bundle = sim.bundles.get(hash)!;
         process.step(`unpack ${hash.slice(0, 8)}`);
         const tree = unpack(computer.fs, bundle, destination.slice('/folder/'.length));

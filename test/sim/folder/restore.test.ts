@@ -1,8 +1,8 @@
 // Scripted cases in which the trackers go back in time beside every mode: no rule, no file and no newer text is lost.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { because } from '../../../codec/causes/causes.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
-import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
 import { withFreedFile } from '../../../daemon/folder/core/selection.ts';
 import { makeLink, standing } from './links.ts';
 import { type Desk, type Script, scripted } from './script.ts';
@@ -205,7 +205,7 @@ playKeeper(
   async (script) => {
     const { sim, ann, bob } = script;
     await restore(script);
-    assert.equal(bob.status().troubles, [{ file: 'd/old', message: MESSAGES.lostAtKeeper }]);
+    assert.equal(bob.status().troubles, [{ file: 'd/old', ...because('lost_at_keeper') }]);
     await ann.configure(EVERYTHING);
     await write(script, ann, { 'd/new': 'edited' });
     const { publisher } = sim.trackers.tree().find(({ path }) => path === 'd/new')!;
@@ -256,7 +256,7 @@ playKeeper(
     await restore(script);
     await bob.configure({ keep: { roomBytes: 1, copies: null, versions: 0 } });
     await script.daysPass(40);
-    const named = bob.status().troubles.flatMap(({ file, message }) => (message === MESSAGES.lostAtKeeper ? file : []));
+    const named = bob.status().troubles.flatMap(({ file, cause }) => (cause === 'lost_at_keeper' ? file : []));
     assert.equal([bob.content(), named, bob.status().status], [KEPT, ['d/new', 'd/old'], 'attention']);
     sim.trackers.setRole('bob', 'member');
     await ann.configure(EVERYTHING);

@@ -15,7 +15,7 @@ import { mkdirSync, renameSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
+import { because } from '../../../codec/causes/causes.ts';
 import { ARCHIVE, Folder, Scene } from '../../harness/folders.ts';
 import { Gateway } from '../../harness/gateway.ts';
 import { describe, parseError } from '../../harness/mt.ts';
@@ -260,7 +260,7 @@ async function waitFor(folder: Folder): Promise<number> {
 
 /** Follows the status's advice about versions that went with the lost folder. @returns whether there were any. */
 async function removeLost(folder: Folder): Promise<boolean> {
-  const lost = (await folder.status()).troubles.filter(({ message }) => message === MESSAGES.lost);
+  const lost = (await folder.status()).troubles.filter((trouble) => trouble.message === because('lost').message);
   for (const { file } of lost) await folder.member.mt('remove_file', folder.group, file!);
   if (lost.length > 0) console.log(`${folder.member.name} removed ${lost.length} files whose current version is lost`);
   return lost.length > 0;

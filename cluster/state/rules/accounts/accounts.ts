@@ -1,7 +1,8 @@
 // Accounts and sessions: which users exist, which daemon is logged in as which user, and its address. The receiving tracker has already
 // hashed or checked the password. A check counts here only if the password has not changed since.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { countFailure, forgive, requireNoWait } from '../../access/attempts.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -17,8 +18,8 @@ export const accountRules = {
     if (tx.state.users.has(user_id)) {
       throw new MtError(
         'USER_EXISTS',
-        `The user ${user_id} already exists`,
-        `If this is you, log in with: mt login ${user_id}. If not, choose another name.`,
+        worded(`The user ${user_id} already exists`, 'name_in_use'),
+        withCommand('If this is you, log in with: ', `mt login ${user_id}`, '. If not, choose another name.'),
       );
     }
     if (tx.state.policy.byInvitation) {
@@ -26,8 +27,12 @@ export const accountRules = {
         'FORBIDDEN',
         'New accounts need an invitation here',
         tx.state.users.size === 0 && tx.state.version >= CLOSED_SINCE
-          ? 'The first account is made on the server: mt join, or in a script: mt trackerd users add <user_id>'
-          : 'Ask a member for a code (they run mt invite), then run: mt join <code>',
+          ? withCommand(
+              'The first account is made on the server: ',
+              'mt join',
+              ', or in a script: mt trackerd users add <user_id>',
+            )
+          : withCommand('Ask a member for a code (they run ', 'mt invite', '), then run: mt join <code>'),
       );
     }
     requireRoomForUser(tx.state);
@@ -120,8 +125,8 @@ export function requireRoomForUser({ users, version }: State): void {
   if (users.size < USERS_MAX || version < 2) return;
   throw new MtError(
     'FORBIDDEN',
-    `No more accounts can be created: there are ${users.size}`,
-    'Ask the people who run the trackers to remove some: mt trackerd users remove <user_id>',
+    worded(`No more accounts can be created: there are ${users.size}`, 'raisable'),
+    withCommand('Ask the people who run the trackers to remove some: ', 'mt trackerd users remove <user_id>'),
   );
 }
 
@@ -130,7 +135,7 @@ function badCredentials(): MtError {
   return new MtError(
     'BAD_CREDENTIALS',
     'The user name or the password is wrong',
-    'If you have no account yet, create one with: mt create_user <user_id>',
+    withCommand('If you have no account yet, create one with: ', 'mt create_user <user_id>'),
   );
 }
 
@@ -150,8 +155,11 @@ function sessionToEvict(user: User): Session | null {
   if (oldest !== null) return oldest;
   throw new MtError(
     'FORBIDDEN',
-    `You are already logged in at ${SESSIONS_PER_USER_MAX} daemons, the most that are allowed`,
-    'Log out of one of them. List them with: mt sessions',
+    worded(
+      `You are already logged in at ${SESSIONS_PER_USER_MAX} daemons, the most that are allowed`,
+      'too_many_logins',
+    ),
+    withCommand('Log out of one of them. List them with: ', 'mt sessions'),
   );
 }
 

@@ -6,7 +6,8 @@
 //
 // One that is over still tells who came in by it before: joining twice ends as joining once.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireNoWait } from '../../access/attempts.ts';
 import {
   isBarred,
@@ -58,7 +59,7 @@ export const invitationRules = {
       throw new MtError(
         'INVALID_INVITATION',
         `You have made no invitation ${invitation_id}, or it has ended`,
-        'See which you have made: mt invitations',
+        withCommand('See which you have made: ', 'mt invitations'),
       );
     }
     if (invitation.group && managed.every((group) => isBarred(group, daemon))) requireNotBarred(managed[0]!, daemon);
@@ -104,8 +105,12 @@ export function requireInvitation(state: State, id: string, secretHash: string):
   if (invitation !== undefined && invitation.secretHash === secretHash) return invitation;
   throw new MtError(
     'INVALID_INVITATION',
-    'This invitation does not exist or has ended',
-    'Ask for a new one: its maker runs mt invite. If you are a member already, you need none: mt list_groups',
+    worded('This invitation does not exist or has ended', 'ask_for_invitation'),
+    withCommand(
+      'Ask for a new one: its maker runs ',
+      'mt invite',
+      '. If you are a member already, you need none: mt list_groups',
+    ),
   );
 }
 
@@ -120,8 +125,8 @@ export function requireUsable(state: State, invitation: Invitation, nowMs = 0): 
   if (!isOver(invitation, state.elapsed, nowMs)) return;
   throw new MtError(
     'INVALID_INVITATION',
-    usesLeft > 0 ? 'This invitation has expired' : 'This invitation was used up',
-    'Ask for a new one: its maker runs mt invite.',
+    worded(usesLeft > 0 ? 'This invitation has expired' : 'This invitation was used up', 'ask_for_invitation'),
+    withCommand('Ask for a new one: its maker runs ', 'mt invite', '.'),
   );
 }
 
@@ -132,8 +137,14 @@ function requireAdmits(state: State, invitation: Invitation, userId: string): vo
   const groupIds = invitation.groups.map(({ id }) => id);
   throw new MtError(
     'INVALID_INVITATION',
-    `This invitation no longer admits ${userId}: it was made before ${userId} was removed from ${groupIds.join(' or ')} or given another role`,
-    `Ask for a new one, or ask to join: mt join_group ${groupIds.length === 1 ? groupIds[0] : '<group_id>'}`,
+    worded(
+      `This invitation no longer admits ${userId}: it was made before ${userId} was removed from ${groupIds.join(' or ')} or given another role`,
+      'ask_for_invitation',
+    ),
+    withCommand(
+      'Ask for a new one, or ask to join: ',
+      `mt join_group ${groupIds.length === 1 ? groupIds[0] : '<group_id>'}`,
+    ),
   );
 }
 
@@ -192,6 +203,10 @@ function invitationToForget({ state }: Transaction, user: User): Invitation | nu
   throw new MtError(
     'FORBIDDEN',
     `You have ${INVITATIONS_PER_USER_MAX} invitations that can still be used, the most that are allowed`,
-    'End one: mt invitations, then mt revoke_invitation <invitation_id>. One invitation can be for many: --uses N',
+    withCommand(
+      'End one: ',
+      'mt invitations',
+      ', then mt revoke_invitation <invitation_id>. One invitation can be for many: --uses N',
+    ),
   );
 }

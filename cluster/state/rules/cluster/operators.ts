@@ -1,6 +1,6 @@
 // Commands of the operators of the cluster, who hold its key: they add an account, give a user a new password, and remove accounts and groups.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { forgiveUser } from '../../access/attempts.ts';
 import { requireGroup } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -18,7 +18,7 @@ export const operatorRules = {
     const known = tx.state.users.get(user_id);
     if (known?.password.hash === storedPassword(password, tx.index).hash) return {};
     if (known) {
-      const advice = `To give it a new password: mt trackerd users reset_password ${user_id}`;
+      const advice = withCommand('To give it a new password: ', `mt trackerd users reset_password ${user_id}`);
       throw new MtError('USER_EXISTS', `The user ${user_id} already exists`, advice);
     }
     requireRoomForUser(tx.state);
@@ -79,5 +79,9 @@ function endSessions(tx: Transaction, user: User, except?: 'spool'): void {
 function requireUser(state: State, userId: string): User {
   const user = state.users.get(userId);
   if (user !== undefined && !isClosing(state, user)) return user;
-  throw new MtError('NO_SUCH_MEMBER', `There is no user "${userId}"`, 'List all users: mt trackerd users list');
+  throw new MtError(
+    'NO_SUCH_MEMBER',
+    `There is no user "${userId}"`,
+    withCommand('List all users: ', 'mt trackerd users list'),
+  );
 }

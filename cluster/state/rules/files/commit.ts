@@ -1,6 +1,7 @@
 // The command `commit` (codec/tracker/tree-rpc.ts): a folder's report, its steps, and what it holds, in one atomic log entry.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { isProtectedFrom } from '../../access/access.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
@@ -235,7 +236,7 @@ function wentBack(): MtError {
 function replacedGroup({ id }: Group): MtError {
   return new MtError(
     'NO_SUCH_GROUP',
-    `The group ${id} was deleted, and another group has its name now`,
-    `To sync with the new one: mt sync ${id} <directory>`,
+    worded(`The group ${id} was deleted, and another group has its name now`, 'group_ended', { group: id }),
+    withCommand('To sync with the new one: ', `mt sync ${id} <directory>`),
   );
 }

@@ -2,7 +2,8 @@
 // a daemon that is still downloading is a sharer in part. Content never comes here, only what the manifest says. What follows from a
 // file's having versions is in versions.ts.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { pathOfFileName } from '../../../../codec/group-path.ts';
 import { isValidFileName } from '../../../../codec/ids.ts';
 import { isProtectedFrom } from '../../access/access.ts';
@@ -10,7 +11,7 @@ import { requireFile, requireGroup, requireMember, requireMemberNamed } from '..
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { CONFIRMERS_SINCE } from '../../base/limits.ts';
-import { quotedName } from '../../base/quoting.ts';
+import { fileRefusal } from '../../base/quoting.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../../model/records.ts';
@@ -41,6 +42,7 @@ import {
   requireEditor,
   requirePublisher,
   retire,
+  STOP_SHARING,
   succeed,
   VERSIONS_SINCE,
   versionMeant,
@@ -61,17 +63,20 @@ export const fileRules = {
       return { new_file: true };
     }
     if (listed.content.manifestHash !== manifestHash) {
-      throw new MtError(
+      throw fileRefusal(
         'FILE_EXISTS',
-        `The group ${group.id} already has a different file named "${listed.name}", published by ${listed.publisher.id}`,
-        `Rename your file, or remove the other one first: mt remove_file ${group.id} ${quotedName(listed.name)}`,
+        worded(
+          `The group ${group.id} already has a different file named "${listed.name}", published by ${listed.publisher.id}`,
+          'file_exists',
+          { group: group.id, file: listed.name },
+        ),
       );
     }
     if (listed.sharers.get(daemon)?.complete) {
       throw new MtError(
         'ALREADY_SHARED',
         `You already share "${listed.name}" in ${group.id} from here`,
-        'List your shares with: mt show_shares',
+        withCommand('List your shares with: ', 'mt show_shares'),
       );
     }
     haveWhole(tx, listed, daemon);
@@ -121,7 +126,7 @@ export const fileRules = {
       throw new MtError(
         'NO_SUCH_FILE',
         `"${group.id}" has no file "${file_name}", and no removed one that can be brought back`,
-        `See which can be: mt list_files ${group.id} --removed`,
+        withCommand('See which can be: ', `mt list_files ${group.id} --removed`),
       );
     }
     const target = versionMeant(tx.state, { group, name: file_name, version }, daemon.user);
@@ -129,10 +134,12 @@ export const fileRules = {
     if (target === undefined) throw noSuchVersion(newest, version);
     if (listed && target.content.manifestHash === listed.content.manifestHash) return { version: listed.version };
     if (!hasCopies(all, target)) {
-      throw new MtError(
+      throw fileRefusal(
         'NO_SEEDERS',
-        `Nobody has version ${target.version} of "${file_name}" any more`,
-        `See who has which: mt list_versions ${group.id} ${quotedName(file_name)}`,
+        worded(`Nobody has version ${target.version} of "${file_name}" any more`, 'version_lost', {
+          group: group.id,
+          file: file_name,
+        }),
       );
     }
     const { publisher } = listed ?? target;
@@ -186,7 +193,7 @@ export const fileRules = {
       throw new MtError(
         'NO_SUCH_SHARE',
         `You do not share "${file.name}" in ${group.id} from here`,
-        'List your shares with: mt show_shares',
+        withCommand('List your shares with: ', 'mt show_shares'),
       );
     }
     tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
@@ -220,7 +227,7 @@ export const fileRules = {
     if (!hasMetadataRoom(tx.state, user, file.content)) {
       throw new MtError(
         'FORBIDDEN',
-        `The trackers have no room for more files of ${user.id}`,
+        worded(`The trackers have no room for more files of ${user.id}`, 'server_limit'),
         `Choose another member, or ask ${user.id} to remove files that nobody needs.`,
       );
     }
@@ -282,8 +289,7 @@ function bringBack(state: State, file: File): void {
 }
 
 function remove(tx: Transaction, file: File, daemon: Daemon): void {
-  const own = file.sharers.has(daemon) ? `mt stop_share ${file.group.id} ${quotedName(file.name)}` : undefined;
-  requireEditor(file, daemon, 'remove it', own && `You can stop sharing it yourself: ${own}`);
+  requireEditor(file, daemon, 'remove it', file.sharers.has(daemon) ? STOP_SHARING : undefined);
   dropAndPrune(tx, file, 'removed');
 }
 
@@ -364,28 +370,36 @@ export function tellVersion(
 }
 
 function conflict({ group, name, version, by }: File): MtError {
-  return new MtError(
+  return fileRefusal(
     'VERSION_CONFLICT',
-    `"${name}" in "${group.id}" was replaced meanwhile: ${by} published version ${version}, which this daemon has not had`,
-    `Look at it first: mt download_file ${group.id} ${quotedName(name)} <destination_path>. Or replace it all the same, with --force.`,
+    worded(
+      `"${name}" in "${group.id}" was replaced meanwhile: ${by} published version ${version}, which this daemon has not had`,
+      'replaced_meanwhile',
+      { group: group.id, file: name, user: by },
+    ),
   );
 }
 
 function nameTaken({ group, name, by }: File): MtError {
-  return new MtError(
+  return fileRefusal(
     'FILE_EXISTS',
-    `"${group.id}" now has a different file "${name}", published by ${by}`,
-    `For an earlier version of that one: mt restore_file ${group.id} ${quotedName(name)} --version <number>`,
+    worded(`"${group.id}" now has a different file "${name}", published by ${by}`, 'name_reused', {
+      group: group.id,
+      file: name,
+    }),
   );
 }
 
 function noSuchVersion({ group, name, version }: File, asked: number | null): MtError {
-  return new MtError(
+  return fileRefusal(
     'NO_SUCH_FILE',
-    asked === null
-      ? `"${name}" in "${group.id}" has no earlier version that could be restored`
-      : `"${name}" in "${group.id}" has no version ${asked}; the newest is ${version}`,
-    `See which there are: mt list_versions ${group.id} ${quotedName(name)}`,
+    worded(
+      asked === null
+        ? `"${name}" in "${group.id}" has no earlier version that could be restored`
+        : `"${name}" in "${group.id}" has no version ${asked}; the newest is ${version}`,
+      'no_such_version',
+      { group: group.id, file: name },
+    ),
   );
 }
 
@@ -429,10 +443,13 @@ function contentOf(
   const isKnown = meant?.sharers.get(daemon)?.complete && isRemoved(tx.state, meant);
   if (meant !== undefined && !isKnown && mayHave(tx.state, meant, daemon)) return { daemon, file: meant };
   const file = requireFile(tx.state, group, payload.file_name);
-  throw new MtError(
+  throw fileRefusal(
     'NO_SUCH_FILE',
-    `"${file.name}" in ${group.id} is a different file now, published by ${file.publisher.id}`,
-    `Fetch the new one with: mt download_file ${group.id} ${quotedName(file.name)} <destination_path>`,
+    worded(
+      `"${file.name}" in ${group.id} is a different file now, published by ${file.publisher.id}`,
+      'different_file',
+      { group: group.id, file: file.name },
+    ),
   );
 }
 
@@ -441,7 +458,7 @@ function requireRoom(tx: Transaction, daemon: Daemon): void {
   if (daemon.user.shareCount < filesPerUser) return;
   throw new MtError(
     'FORBIDDEN',
-    `You already share ${daemon.user.shareCount} files, and at most ${filesPerUser} are allowed`,
-    'Stop sharing some of them: mt stop_share <group_id> <file_name>',
+    worded(`You already share ${daemon.user.shareCount} files, and at most ${filesPerUser} are allowed`, 'raisable'),
+    withCommand('Stop sharing some of them: ', 'mt stop_share <group_id> <file_name>'),
   );
 }

@@ -1,6 +1,6 @@
 // The keepers' commands: keeping a group, and evicting a copy. An eviction goes through the log, so that of two keepers
 // that see each other's copy at the same moment, only one may drop its own.
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { CONFIRMERS_SINCE, KEEPERS_PER_MEMBER_MAX } from '../../base/limits.ts';
@@ -79,7 +79,7 @@ function makeRoom(state: State, group: Group, { user }: Daemon): void {
   throw new MtError(
     'FORBIDDEN',
     `${own.length} of your computers already keep "${group.id}", the most that are allowed`,
-    `End it on one of them: mt unkeep ${group.id}`,
+    withCommand('End it on one of them: ', `mt unkeep ${group.id}`),
   );
 }
 

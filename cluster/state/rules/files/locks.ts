@@ -1,7 +1,7 @@
 // File locks. A lock names the id of the file's entry, so it follows a move and ends with a removal. It is in force until a log entry ends
 // it: the leader logs `expire` once the log's clock has passed its end, so no tracker or daemon judges a lock by its own clock.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { lockOf, requireUnlocked } from '../../access/access.ts';
 import { requireFile, requireManager, requireTreeRules } from '../../access/guards.ts';
@@ -32,7 +32,12 @@ export const lockRules = {
     const { user } = daemon;
     const entry = requireFileEntry(tx.state, group, path);
     requireUnlocked(entry, user);
-    requireEditor(entry, daemon, 'lock it', `The owner can let everybody edit: mt allow_edits ${group.id} everyone`);
+    requireEditor(
+      entry,
+      daemon,
+      'lock it',
+      withCommand('The owner can let everybody edit: ', `mt allow_edits ${group.id} everyone`),
+    );
     const tree = group.tree!;
     const before = lockOf(entry);
     if (before === undefined) {
@@ -114,7 +119,7 @@ function requireFileEntry(state: State, group: Group, path: string): File {
   throw new MtError(
     'INVALID_ARGUMENT',
     `"${path}" is a ${entry.kind} in ${group.id}, and only files have locks`,
-    `List the files with: mt list_files ${group.id}`,
+    withCommand('List the files with: ', `mt list_files ${group.id}`),
   );
 }
 
@@ -122,6 +127,6 @@ function tooManyLocks({ id }: Group): MtError {
   return new MtError(
     'FORBIDDEN',
     `${id} has ${LOCKS_PER_GROUP_MAX} locked files, the most that are allowed`,
-    `Unlock some of them first: mt list_locks ${id}`,
+    withCommand('Unlock some of them first: ', `mt list_locks ${id}`),
   );
 }

@@ -1,5 +1,5 @@
 // The command `remove_directory`. Each one checks the rights to all that is left, and removes a bounded part, deepest entries first.
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { isBelow } from '../../../../codec/group-path.ts';
 import { requireUnlocked } from '../../access/access.ts';
 import { requirePeopleRules } from '../../access/guards.ts';
@@ -26,7 +26,7 @@ export const removalRules = {
       throw new MtError(
         'NO_SUCH_FILE',
         `${group.id} has no directory "${path}"`,
-        `List its files with: mt list_files ${group.id}`,
+        withCommand('List its files with: ', `mt list_files ${group.id}`),
       );
     }
     requireRights(state, root, daemon.user);

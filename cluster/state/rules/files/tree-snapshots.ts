@@ -1,6 +1,7 @@
 // Named snapshots of a group's tree. A snapshot is only a pinned revision (timeline.ts), so taking one costs the same for any tree.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { SnapshotEntry } from '../../../../codec/tracker/rewind-rpc.ts';
 import { manages, requireTreeRules } from '../../access/guards.ts';
 import type { Rules } from '../../access/transaction.ts';
@@ -28,27 +29,30 @@ export const snapshotRules = {
     requireTreeRules(state, 'A snapshot');
     const { group } = memberOf(tx, group_id);
     const snapshots = group.tree?.snapshots ?? [];
-    const advice = `remove one with: mt remove_snapshot ${group.id} <name>`;
+    const remove = `mt remove_snapshot ${group.id} <name>`;
     if (snapshots.some((one) => one.name === name)) {
       const message = `${group.id} already has a snapshot named ${name}`;
-      throw new MtError('SNAPSHOT_EXISTS', message, `Choose another name, or ${advice}`);
+      throw new MtError('SNAPSHOT_EXISTS', message, withCommand('Choose another name, or remove one with: ', remove));
     }
     if (snapshots.length >= SNAPSHOTS_PER_GROUP_MAX) {
       throw new MtError(
         'FORBIDDEN',
         `A group may have at most ${SNAPSHOTS_PER_GROUP_MAX} snapshots`,
-        `First ${advice}`,
+        withCommand('First remove one with: ', remove),
       );
     }
     if (hasOldRules(state) && state.totals.pinnedSpans >= PINNED_SPANS_MAX) {
       const message = `The trackers keep at most ${PINNED_SPANS_MAX} earlier versions for snapshots`;
-      throw new MtError('FORBIDDEN', message, `First ${advice}`);
+      throw new MtError('FORBIDDEN', message, withCommand('First remove one with: ', remove));
     }
     if (!hasOldRules(state) && pinnedBytesOf(group) > state.policy.historyPerGroup) {
       throw new MtError(
         'FORBIDDEN',
-        `The snapshots of ${group.id} take all the room that the trackers have for its history`,
-        `First ${advice}. Or ask the people who run the trackers for more: mt trackerd limits --history-per-group SIZE`,
+        worded(`The snapshots of ${group.id} take all the room that the trackers have for its history`, 'server_limit'),
+        withCommand(
+          `First remove one with: ${remove}. Or ask the people who run the trackers for more: `,
+          'mt trackerd limits --history-per-group SIZE',
+        ),
       );
     }
     const tree = treeOf(state, group);

@@ -3,7 +3,8 @@
 // It ends when it is retired, or the computer or browser that made it; when its user's password changes, or the user leaves the group; when
 // its directory is deleted or replaced; when its time is over; and in a new cluster.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { APP_PASSWORDS_PER_USER_MAX } from '../../../../codec/limits.ts';
@@ -31,13 +32,21 @@ export const appPasswordRules = {
     const directory = path === '' ? null : requireDirectory(state, group, path);
     const { url } = state.gateway;
     if (url === null) {
-      const advice = 'Whoever runs the trackers starts one with: mt gateway';
-      throw new MtError('FORBIDDEN', 'An app password needs a gateway, and the trackers know of none', advice);
+      const advice = withCommand('Whoever runs the trackers starts one with: ', 'mt gateway');
+      throw new MtError(
+        'FORBIDDEN',
+        worded('An app password needs a gateway, and the trackers know of none', 'no_gateway'),
+        advice,
+      );
     }
     if (isWritable && !state.gateway.keys?.length) throw unknownGateway();
     if (state.appPasswords.of(user.id).length >= APP_PASSWORDS_PER_USER_MAX) {
       const message = `A user may have ${APP_PASSWORDS_PER_USER_MAX} app passwords`;
-      throw new MtError('FORBIDDEN', message, 'See them with mt computers, and end one with --forget.');
+      throw new MtError(
+        'FORBIDDEN',
+        message,
+        withCommand('See them with ', 'mt computers', ', and end one with --forget.'),
+      );
     }
     const secretHash = toHex(secret_hash);
     if (state.appPasswords.get(secretHash) || state.appPasswords.withKey(user.id, fingerprint).length > 0) {
@@ -102,7 +111,7 @@ function requireDirectory(state: State, group: Group, path: string): Entry {
   const entry = pathProblem(path) === null ? state.entries.at(group, path) : undefined;
   if (entry?.kind === 'directory') return entry;
   if (entry === undefined) {
-    const advice = `Make it first. If it is new, let it sync: mt wait ${group.id}`;
+    const advice = withCommand('Make it first. If it is new, let it sync: ', `mt wait ${group.id}`);
     throw new MtError('NO_SUCH_FILE', `${group.id} has no directory "${printable(path)}"`, advice);
   }
   const what = entry.kind === 'link' ? 'a symbolic link' : 'a file, or was shared as one item';

@@ -3,7 +3,9 @@
 // The trackers never see content, so they take an upload's manifest on trust, and a group has a content under every name that is published
 // with its hash. A member may read all of the group anyway. A sender who is confined to a directory, and who made up the manifest, would get
 // any content whose manifest it knows or guesses. So only a recorded gateway, which hashes the bytes that it received, publishes for one.
-import { MtError } from '../../../../codec/errors.ts';
+
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { GatewayKeys } from '../../model/gateway-records.ts';
 import type { State } from '../../model/state.ts';
 
@@ -27,6 +29,14 @@ export function countsAsGateway({ gateway }: State, fingerprint: string): boolea
 }
 
 export function unknownGateway(): MtError {
-  const advice = 'Whoever runs the gateway records it with the command that mt gateway prints at its start.';
-  return new MtError('FORBIDDEN', "The trackers do not know the gateway's key, so it cannot take uploads", advice);
+  const advice = withCommand(
+    'Whoever runs the gateway records it with the command that ',
+    'mt gateway',
+    ' prints at its start.',
+  );
+  return new MtError(
+    'FORBIDDEN',
+    worded("The trackers do not know the gateway's key, so it cannot take uploads", 'unknown_gateway'),
+    advice,
+  );
 }

@@ -8,7 +8,8 @@
 // A link that shows later content or takes uploads is suspended when its computer is retired, and in a recovery. link-targets.ts has what
 // happens to it when its entry is deleted, moved or replaced.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limits.ts';
@@ -54,8 +55,12 @@ export const linkRules = {
     const isDirectory = requireLinkable(tx, group, path, mode);
     const { url } = state.gateway;
     if (url === null) {
-      const advice = 'Whoever runs the trackers starts one with: mt gateway';
-      throw new MtError('FORBIDDEN', 'A link needs a gateway, and the trackers know of none', advice);
+      const advice = withCommand('Whoever runs the trackers starts one with: ', 'mt gateway');
+      throw new MtError(
+        'FORBIDDEN',
+        worded('A link needs a gateway, and the trackers know of none', 'no_gateway'),
+        advice,
+      );
     }
     const secretHash = toHex(link.secret_hash);
     const id = secretHash.slice(0, LINK_ID_LENGTH);
@@ -258,14 +263,17 @@ function requireRightToLink(state: State, group: Group, user: User): void {
   const { gateway } = state;
   if (!mayLink(state, group, user)) {
     const who = gateway.makersIn(group.id) === 'nobody' ? 'Nobody may' : 'Only the owner and admins may';
-    const advice = `Its owner, ${group.owner.id}, can change that: mt link ${group.id} --allow members`;
+    const advice = withCommand(
+      `Its owner, ${group.owner.id}, can change that: `,
+      `mt link ${group.id} --allow members`,
+    );
     throw new MtError('FORBIDDEN', `${who} make links in ${group.id}`, advice);
   }
   if (gateway.linksIn(group.id).length < LINKS_PER_GROUP_MAX && gateway.linkCountOf(user) < LINKS_PER_USER_MAX) return;
   throw new MtError(
     'FORBIDDEN',
     `A group may have ${LINKS_PER_GROUP_MAX} links, and a user ${LINKS_PER_USER_MAX}`,
-    `Revoke one: mt link ${group.id} --revoke <link_id>`,
+    withCommand('Revoke one: ', `mt link ${group.id} --revoke <link_id>`),
   );
 }
 
@@ -275,7 +283,7 @@ function requireLinkable(tx: Transaction, group: Group, path: string, mode: Link
   const { entry } = findEntry(tx.state, tx.actor, { group_id: group.id, path, revision: null });
   if (entry === null || (entry.kind === 'file' && entry.path !== path)) {
     const message = `${group.id} has no file or directory "${printable(path)}"`;
-    throw new MtError('NO_SUCH_FILE', message, `If it is new, let it sync first: mt wait ${group.id}`);
+    throw new MtError('NO_SUCH_FILE', message, withCommand('If it is new, let it sync first: ', `mt wait ${group.id}`));
   }
   if (entry.kind === 'link') {
     throw new MtError('INVALID_ARGUMENT', `"${entry.path}" is a symbolic link`, 'Name the path that it leads to.');
@@ -283,7 +291,7 @@ function requireLinkable(tx: Transaction, group: Group, path: string, mode: Link
   // A ticket grants a whole content.
   if (entry.kind === 'bundle' && (entry.path !== path || mode === 'upload')) {
     const message = `"${entry.path}" was shared as one item, so a link can only show all of it`;
-    throw new MtError('INVALID_ARGUMENT', message, 'Link to that directory, without --upload.');
+    throw new MtError('INVALID_ARGUMENT', message, withCommand('Link to that directory, without ', '--upload', '.'));
   }
   if (entry.kind === 'file' && mode === 'upload') {
     throw new MtError('INVALID_ARGUMENT', `"${path}" is a file, and uploads need a directory`, 'Name a directory.');

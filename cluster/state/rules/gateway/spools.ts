@@ -1,6 +1,6 @@
 // Spools: a gateway as the holder of one user's uploads. A spool is a session, so that peers find it as they find any daemon, but nothing
 // accepts its id. Its key may only report presence, ask about what it holds, and give that up.
-import { isMtError, MtError } from '../../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../../codec/errors.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import { SPOOLED_PATHS_MAX, type SpoolClaim } from '../../../../codec/tracker/gateway-rpc.ts';
 import { SPOOL_NAME } from '../../../../codec/tracker/link-api.ts';
@@ -67,7 +67,7 @@ export function requireRoomForSpool(state: State, user: User, fingerprint: strin
   requireUnusedKey(state, user, fingerprint);
   const spools = [...user.daemons.values()].filter(({ session }) => session?.gateway?.kind === 'spool');
   if (spools.length < SPOOLS_MAX[by]) return;
-  const advice = 'See them with mt computers, and retire some with --forget.';
+  const advice = withCommand('See them with ', 'mt computers', ', and retire some with --forget.');
   throw new MtError('FORBIDDEN', `${spools.length} gateways hold uploads of ${user.id} already`, advice);
 }
 

@@ -1,7 +1,7 @@
 // Adding an existing account to a group, without an invitation. The membership records who did it: the person is told, and a group from
 // a stranger does not appear on the person's computers unasked.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireGroup, requireManager } from '../../access/guards.ts';
 import { isAccepted, requirePerson } from '../../access/people.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -20,7 +20,11 @@ export const additionRules = {
       throw new MtError(
         'FORBIDDEN',
         'Anybody can create an account on this server, so only its operator can add people without asking them',
-        `Send ${user.id} an invitation: mt invite ${group.id}. Or the operator runs: mt trackerd groups add_member ${group.id} ${user.id}`,
+        withCommand(
+          `Send ${user.id} an invitation: `,
+          `mt invite ${group.id}`,
+          `. Or the operator runs: mt trackerd groups add_member ${group.id} ${user.id}`,
+        ),
       );
     }
     add(tx, { group, user, role }, author);

@@ -1,7 +1,7 @@
 // Retiring a computer: a group forgets its folders and copies, so that nobody waits for it. Unlike a member's leaving, it changes no file,
 // also where the last copy goes. The computer's next login finds another `joined` in the change feed, and declares its copies again.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import {
   noSuchComputer,
   requireComputer,
@@ -63,7 +63,11 @@ export const computerRules = {
     const session = tx.state.sessions.get(target);
     const { user } = tx.session().daemon;
     if (session?.daemon.user !== user) {
-      throw new MtError('INVALID_ARGUMENT', 'You have no such session', 'List your sessions with: mt sessions');
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        'You have no such session',
+        withCommand('List your sessions with: ', 'mt sessions'),
+      );
     }
     return retireOwn(tx, session.daemon);
   },

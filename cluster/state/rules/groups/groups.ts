@@ -1,6 +1,7 @@
 // Groups: creating them, asking to join, accepting, leaving. When a membership ends, the member's shares in this group end too.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { worded } from '../../../../codec/causes/causes.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type LastCopies, pathChecksum } from '../../../../codec/tracker/last-copies.ts';
 import {
   requireGroup,
@@ -37,16 +38,20 @@ export const groupRules = {
     if (state.groups.has(group_id)) {
       throw new MtError(
         'GROUP_EXISTS',
-        `The group ${group_id} already exists`,
-        `Ask to join it with mt join_group ${group_id}, or choose another name.`,
+        worded(`The group ${group_id} already exists`, 'name_in_use'),
+        withCommand('Ask to join it with ', `mt join_group ${group_id}`, ', or choose another name.'),
       );
     }
     const { groupsPerUser } = state.limits;
     if (user.ownedGroups >= groupsPerUser) {
       throw new MtError(
         'FORBIDDEN',
-        `You already own ${user.ownedGroups} groups, and at most ${groupsPerUser} are allowed`,
-        'Leave one that you no longer need (mt leave_group <group_id>), or ask the operators of the trackers for more: mt trackerd limits --groups-per-user N',
+        worded(`You already own ${user.ownedGroups} groups, and at most ${groupsPerUser} are allowed`, 'raisable'),
+        withCommand(
+          'Leave one that you no longer need (',
+          'mt leave_group <group_id>',
+          '), or ask the operators of the trackers for more: mt trackerd limits --groups-per-user N',
+        ),
       );
     }
     if (display_name !== undefined) requireFreeName(state, group_id, display_name);
@@ -119,7 +124,7 @@ export const groupRules = {
       throw new MtError(
         'INVALID_ARGUMENT',
         'You own this group, so you cannot remove yourself',
-        `You can leave the group, and its oldest member then owns it: mt leave_group ${group.id}`,
+        withCommand('You can leave the group, and its oldest member then owns it: ', `mt leave_group ${group.id}`),
       );
     }
     requireLastCopiesKnown(tx, member, last_copies);
@@ -149,7 +154,7 @@ export const groupRules = {
       throw new MtError(
         'INVALID_ARGUMENT',
         `You already own ${group.id}`,
-        `List its members with: mt list_members ${group.id}`,
+        withCommand('List its members with: ', `mt list_members ${group.id}`),
       );
     }
     const { groupsPerUser } = tx.state.limits;
@@ -185,7 +190,7 @@ function requireRequest(tx: Transaction, { group_id, user_id }: OfMember): Reque
     group.members.has(user_id)
       ? `${user_id} is already a member of ${group.id}`
       : `${user_id} has not asked to join ${group.id}`,
-    `List the requests with: mt list_requests ${group.id}`,
+    withCommand('List the requests with: ', `mt list_requests ${group.id}`),
   );
 }
 

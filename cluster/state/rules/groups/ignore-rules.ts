@@ -1,5 +1,5 @@
 // A group's ignore rules: an ordered list of patterns that the owner and admins edit. Daemons apply them; the trackers only store them.
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { IGNORE_RULES_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { requireGroup, requireManager, requireTreeRules } from '../../access/guards.ts';
 import type { Rules } from '../../access/transaction.ts';
@@ -28,7 +28,7 @@ export const ignoreRules = {
       throw new MtError(
         'INVALID_ARGUMENT',
         `A group may have at most ${IGNORE_RULES_MAX} ignore rules, with ${IGNORE_RULES_LENGTH_MAX} characters in all`,
-        `Remove some first: mt ignore ${group.id} --remove <pattern>`,
+        withCommand('Remove some first: ', `mt ignore ${group.id} --remove <pattern>`),
       );
     }
     if (after.join('\n') === before.join('\n')) return {};

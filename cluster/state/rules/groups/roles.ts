@@ -1,6 +1,6 @@
 // The commands that set a member's role. access.ts enforces the reader's, and guards.ts the admin's.
 // Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its owner or one of its admins.
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireGroup, requireManaged, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import type { Payloads, Role } from '../../log/types.ts';
@@ -31,7 +31,7 @@ function assignRole(tx: Transaction, { group_id, user_id }: Payloads['make_admin
     throw new MtError(
       'INVALID_ARGUMENT',
       `You own ${group.id}, so you cannot change your own role`,
-      `Hand the group over first: mt transfer_ownership ${group.id} <user_id>`,
+      withCommand('Hand the group over first: ', `mt transfer_ownership ${group.id} <user_id>`),
     );
   }
   if (role !== 'admin') endInvitationsInto(tx, group, member.user);

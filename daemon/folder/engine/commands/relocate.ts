@@ -5,7 +5,7 @@
 
 import { rmdirSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
-import { MtError } from '../../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { join, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { shellWord } from '../../../../codec/system/base/shell-word.ts';
@@ -61,7 +61,10 @@ export class Relocation {
       throw new MtError(
         'PATH_NOT_FOUND',
         `The directory ${this.#from.path} went missing while its files were being moved`,
-        `Mount it. Or fetch the rest from the group: mt keep ${record.groupId} ${shellWord(record.path)}`,
+        withCommand(
+          'Mount it. Or fetch the rest from the group: ',
+          `mt keep ${record.groupId} ${shellWord(record.path)}`,
+        ),
       );
     }
     await this.#source.open();

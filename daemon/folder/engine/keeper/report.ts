@@ -1,5 +1,7 @@
 // Computes the figures of `mt show_kept` and of the keeper's metrics.
 
+import { worded } from '../../../../codec/causes/causes.ts';
+import type { Reason } from '../../../../codec/errors.ts';
 import type { Row } from '../../core/entries.ts';
 import type { Loss } from '../apply/lost-versions.ts';
 import type { Parts } from '../round/parts.ts';
@@ -46,11 +48,13 @@ export function keptTotals(
 }
 
 /** @returns null if nothing is left out. */
-export function describeShortfall({ short, isDiskFull, sourceless }: Shortfall): string | null {
+export function describeShortfall({ short, isDiskFull, sourceless }: Shortfall): Reason | null {
   const files = (count: number): string => (count === 1 ? '1 file' : `${count} files`);
   const reasons = [
     ...(short > 0 ? [`There is no room for ${files(short)}${isDiskFull ? ' on the disk. Free some space' : ''}`] : []),
     ...(sourceless > 0 ? [`Nobody who has ${files(sourceless)} can send now`] : []),
   ];
-  return reasons.length > 0 ? reasons.join('. ') : null;
+  const message = reasons.join('. ');
+  if (short > 0) return { message, cause: isDiskFull ? 'disk_full' : 'over_quota', args: { count: String(short) } };
+  return sourceless > 0 ? worded(message, 'no_source') : null;
 }

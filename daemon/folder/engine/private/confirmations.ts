@@ -7,7 +7,9 @@
 //
 // The last two are problems of their rows, and marks remember them, so that they follow the renames of other members.
 
+import { worded } from '../../../../codec/causes/causes.ts';
 import type { Waiting } from '../../../../codec/control/folder-api.ts';
+import type { Reason } from '../../../../codec/errors.ts';
 import type { PurgeVerdict } from '../../../../codec/tracker/purge-rpc.ts';
 import {
   isLostCopy,
@@ -62,7 +64,7 @@ export class Confirmations {
     const marks = { ...row.marks, ...this.markOfNew(row) };
     const reason = this.#reasonOf({ ...row, marks });
     if (!reason) return op === 'put' && this.#needsCheck(row) ? 'ask' : 'publish';
-    const problem: Problem = { code: CODE, message: `${reason.text}. ${this.#advice()}` };
+    const problem: Problem = { code: CODE, ...this.#withAdvice(reason.text) };
     this.#space.trees.update(row.path, { state: 'problem', problem, marks });
     return 'wait';
   }
@@ -92,10 +94,10 @@ export class Confirmations {
   }
 
   /** What the status names, apart from the rows' problems. */
-  *troubles(): Generator<{ file: string; message: string }> {
+  *troubles(): Generator<{ file: string } & Reason> {
     for (const { path, rule } of this.#exclusions.privateFiles.waiting()) {
       const reason = rule === MESSAGES.unappliedRule ? MESSAGES.onceUnapplied : MESSAGES.uncovered(rule);
-      yield { file: path, message: `${reason}. ${this.#advice()}` };
+      yield { file: path, ...this.#withAdvice(reason) };
     }
   }
 
@@ -155,9 +157,10 @@ export class Confirmations {
     return marks.preexisting === true || mayPredate(local!, seenAtMs);
   }
 
-  #advice(): string {
+  #withAdvice(why: string): Reason {
     const { groupId, mode } = this.#space.record;
-    return mode === 'send' ? MESSAGES.waitsInWatch : MESSAGES.waitsForConfirm(groupId);
+    const advice = mode === 'send' ? MESSAGES.waitsInWatch : MESSAGES.waitsForConfirm(groupId);
+    return worded(`${why}. ${advice}`, 'needs_confirmation', { why });
   }
 }
 

@@ -232,7 +232,9 @@ table('ignored in the group', { ignoredBy: () => 'f' }, [
   ['v1', 'v1', '-', 'ignore'],
 ]);
 
-table('a name that this system refuses', { nameProblem: () => 'reserved' }, [['-', '-', 'v1', 'INVALID_NAME']]);
+table('a name that this system refuses', { nameProblem: () => ({ message: 'reserved' }) }, [
+  ['-', '-', 'v1', 'INVALID_NAME'],
+]);
 
 const is = (state: Row['state']) => ({ state });
 const SEVERAL: readonly (readonly [string, Record<string, Entry>, string])[] = [
