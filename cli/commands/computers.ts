@@ -82,7 +82,7 @@ function tableOf(computers: readonly ComputerRow[], isOfGroup: boolean): string 
   const hasApps = computers.some(({ app_password }) => app_password);
   const rows = computers.map((one) => [
     one.computer_id,
-    ...(isOfGroup ? [one.user_id] : []),
+    ...(isOfGroup ? [one.store ? '(the server)' : one.user_id] : []),
     one.name || '-',
     one.this_computer ? 'this one' : presenceOf(one),
     ...(isOfGroup ? [one.status?.replaceAll('_', ' ') ?? '-'] : []),

@@ -9,7 +9,7 @@ import { explicitGroupArg } from '../input/arguments.ts';
 export default class CreateGroup extends BaseCommand {
   static override description = `Creates a group. You become its owner and its first member.
 
-With --team, the group is set up for a shared folder: every member may edit every file, and hidden files sync too. Without it, only a file's publisher, the owner and admins may change the file.`;
+With --team, the group is set up for a shared folder: every member may edit every file, and hidden files sync too. The server stores it, unless you add --no-store. Without --team, only a file's publisher, the owner and admins may change the file.`;
   static override examples = [
     'mt create_group lab',
     { description: 'For a shared folder:', command: 'mt create_group lab --team' },
@@ -17,6 +17,7 @@ With --team, the group is set up for a shared folder: every member may edit ever
   static override args = { group_id: explicitGroupArg };
   static override flags = {
     team: Flags.boolean({ description: 'Let every member edit, and sync hidden files' }),
+    'no-store': Flags.boolean({ description: 'Keep a team group off the server' }),
   };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'GROUP_EXISTS'] as const;
   static override subject = 'GROUPS' as const;
@@ -28,7 +29,11 @@ With --team, the group is set up for a shared folder: every member may edit ever
       const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
       throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --team', suggestion);
     }
-    await this.ask('create_group', { group_id, ...(flags.team && { team: true }) });
+    await this.ask('create_group', {
+      group_id,
+      ...(flags.team && { team: true }),
+      ...(flags['no-store'] && { store: false }),
+    });
     const next = flags.team ? ` Sync a folder with it: mt sync ${group_id} <directory>` : '';
     this.done({ group_id }, `Created ${flags.team ? 'team ' : ''}group ${group_id}.${next}`);
   }

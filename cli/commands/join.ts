@@ -7,9 +7,11 @@ import {
   INVITATION_TEXT_LENGTH_MAX,
   isServerCode,
 } from '../../codec/auth/invitation.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { idSchema, requireId, similarUserExists } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
+import type { Result } from '../../codec/wire/rpc-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
@@ -86,13 +88,15 @@ It starts the daemon, creates your account and makes you a member of the group. 
     const name = args.user_id === undefined ? undefined : requireId('user', args.user_id);
     const here = await this.#userHere(cluster, flags);
     const isHere = here !== null && (name ?? here) === here;
+    const isLogin = invitation !== null && isServerCode(invitation);
+    const opened = code === null || isLogin ? null : await this.ask('open_invitation', { code });
+    if (opened?.store) return this.#joinAsStore(code!);
     if (!isHere && name === undefined) {
       requireTerminal('A name', flags['no-input'], 'Say who joins: mt join <code> <user_id>');
     }
-    const isLogin = invitation !== null && isServerCode(invitation);
     // The daemon learns the server's addresses from the code, and then refuses it as an invitation.
     if (isLogin) await this.ask('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
-    else if (code !== null) await this.#announce(code, isHere || name !== undefined);
+    else if (opened) this.#announce(opened, isHere || name !== undefined);
     const user = isHere ? null : await this.#readUser(name, password, { argument: args.password, fromStdin }, isLogin);
     const join = (user: { user_id: string; password: string } | null) => {
       if (isLogin) return this.#logIn(user, here);
@@ -110,6 +114,13 @@ It starts the daemon, creates your account and makes you a member of the group. 
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
     if (!flags.json) await monitorIfAtDesktop(this.ask.bind(this), this.socket!, (text) => this.note(text));
     await offerAtLogin({ after: 'join', flags, status: () => this.ask('status', {}), signal: this.signal });
+  }
+
+  /** With the code of `mt trackerd store_code`, which needs no name and no password. */
+  async #joinAsStore(code: string): Promise<void> {
+    const { user_id } = await this.ask('join_as_store', { code });
+    const text = 'This computer is the store now. Say where it keeps the groups: mt top_folder <directory>';
+    this.done({ user_id, group_id: null }, text);
   }
 
   /** Somebody who logs in again, as after a restore, has groups already. */
@@ -140,8 +151,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
   }
 
   /** Prints the invitation's author and group. @throws MtError INVALID_INVITATION before the user is prompted. */
-  async #announce(code: string, isNamed: boolean): Promise<void> {
-    const { user_id, group_id, is_over } = await this.ask('open_invitation', { code });
+  #announce({ user_id, group_id, is_over }: Result<ControlApi, 'open_invitation'>, isNamed: boolean): void {
     if (is_over && !isNamed) throw overError();
     this.note(`${user_id} invites you${group_id === null ? '' : ` to the group ${group_id}`}.`);
   }

@@ -20,7 +20,7 @@ export default class ListSeeders extends BaseCommand {
     if (seeders.length === 0) this.note(`Nobody who has ${escapeForTerminal(path)} is online.`);
     else if (!args.file_name.startsWith(path)) this.note(`Who can send ${escapeForTerminal(path)}:`);
     const rows = seeders.map((seeder) => [
-      seeder.user_id,
+      seeder.store ? '(the server)' : seeder.user_id,
       String(seeder.pieces),
       seeder.complete ? 'complete' : 'partly',
       seeder.open === false ? 'dials you when asked' : seeder.open ? 'directly' : '',

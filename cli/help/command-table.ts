@@ -96,6 +96,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       ],
       ['list_members remove_member', "A group's members"],
       ['change_role allow_edits transfer_ownership', 'Who may do what'],
+      ['store', 'Whether the server stores a group'],
     ],
   },
   ONE_WAY: {

@@ -37,7 +37,7 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   'link --revoke': ['unlink', 'revoke_link'],
   revoke_invitation: ['uninvite', 'revoke_invite'],
   watch: ['auto', 'watch_directory'],
-  keep: ['mirror', 'replicate', 'backup', 'store', 'hoard'],
+  keep: ['mirror', 'replicate', 'backup', 'hoard'],
   unkeep: ['stop_keeping', 'unmirror'],
   show_kept: ['kept', 'keeps', 'list_kept'],
   ls: ['du', 'sizes', 'copies'],

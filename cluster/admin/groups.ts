@@ -1,13 +1,15 @@
-// mt-trackerd groups: lists all groups, or removes one. It needs the cluster key.
+// mt-trackerd groups: lists all groups, removes one, or admits one to the store. It needs the cluster key.
+
 import { requireId } from '../../codec/ids.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
 import { inColumns } from './in-columns.ts';
+import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const groups: Subcommand = {
-  usage: `list | remove GROUP   ${CLUSTER_USAGE}`,
-  summary: 'show all groups, or end one for all of its members',
+  usage: `list | remove GROUP | store GROUP   ${CLUSTER_USAGE}`,
+  summary: 'show all groups, end one for all of its members, or let the server store one',
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, CLUSTER_OPTIONS);
     const [verb, name, ...more] = positionals;
@@ -17,17 +19,37 @@ export const groups: Subcommand = {
       const rows = await withCluster(values, env, (cluster) =>
         listAll((page) => cluster.call('groups', page, options).then(({ groups: all, next }) => ({ rows: all, next }))),
       );
-      const lines = rows.map(({ group_id, owner, members, files }) => [group_id, owner, `${members}`, `${files}`]);
-      const text = json ? JSON.stringify({ groups: rows }) : inColumns(['group', 'owner', 'members', 'files'], lines);
+      const lines = rows.map(({ group_id, owner, members, files, stored = '-' }) => [
+        group_id,
+        owner,
+        `${members}`,
+        `${files}`,
+        stored,
+      ]);
+      const text = json
+        ? JSON.stringify({ groups: rows })
+        : inColumns(['group', 'owner', 'members', 'files', 'stored'], lines);
       return void process.stdout.write(`${text}\n`);
     }
-    if (more.length > 0 || verb !== 'remove' || name === undefined) {
-      throw usage('Say what to do: groups list, or groups remove GROUP');
+    if (more.length > 0 || (verb !== 'remove' && verb !== 'store') || name === undefined) {
+      throw usage('Say what to do: groups list, groups remove GROUP, or groups store GROUP');
     }
     const group_id = requireId('group', name);
-    await withCluster(values, env, (cluster) => cluster.call('remove_group', { group_id }, options));
+    if (verb === 'store') {
+      const { stored } = await withCluster(values, env, (cluster) =>
+        cluster.call('admit_group', { group_id }, options),
+      );
+      const text =
+        stored === 'on'
+          ? `The server stores ${group_id}.`
+          : `${group_id} is admitted, but the store has no computer now.`;
+      return void process.stdout.write(`${json ? JSON.stringify({ group_id, stored }) : text}\n`);
+    }
+    const copies = await withCluster(values, env, (cluster) => cluster.call('remove_group', { group_id }, options));
     process.stdout.write(
-      json ? `${JSON.stringify({ group_id })}\n` : `Removed ${group_id}. Files on people's disks stay.\n`,
+      json
+        ? `${JSON.stringify({ group_id, ...copies })}\n`
+        : `Removed ${group_id}. Files on people's disks stay.${storeCopiesText(copies)}\n`,
     );
   },
 };

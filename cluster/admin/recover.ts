@@ -106,7 +106,7 @@ export function inspect(archive: Archive, dataDir: string, before?: number): Fou
     lastAt: state.now,
     openLinkCount: [...state.gateway.links.values()].filter(({ terms }) => terms.mode !== 'fixed').length,
     appPasswordCount: state.appPasswords.all().length,
-    counts: Object.entries({ user: state.users.size, group: state.groups.size, file: state.totals.files })
+    counts: Object.entries({ user: state.personCount, group: state.groups.size, file: state.totals.files })
       .map(([noun, count]) => `${count} ${noun}${count === 1 ? '' : 's'}`)
       .join(', '),
   };

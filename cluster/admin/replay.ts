@@ -60,11 +60,13 @@ function dump(state: State, anchor: number) {
     state_hash: Buffer.from(stateHash(state, sha256)).toString('hex'),
     state_version: state.version,
     sessions: state.sessions.size,
-    users: [...state.users.values()].map(({ id, createdAt, onlineCount }) => ({
-      user_id: id,
-      created_at: createdAt,
-      online: onlineCount > 0,
-    })),
+    users: [...state.users.values()]
+      .filter(({ isStore }) => !isStore)
+      .map(({ id, createdAt, onlineCount }) => ({
+        user_id: id,
+        created_at: createdAt,
+        online: onlineCount > 0,
+      })),
     groups: [...state.groupsInOrder.values()].map((group) => dumpGroup(state, group)),
   };
 }

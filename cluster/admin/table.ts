@@ -1,4 +1,5 @@
 // The subcommands of mt-trackerd: one file each, listed here.
+
 import { backup } from './backup.ts';
 import { events } from './events.ts';
 import { groups } from './groups.ts';
@@ -10,6 +11,7 @@ import { recover } from './recover.ts';
 import { relay } from './relay.ts';
 import { replayCommand } from './replay.ts';
 import { restore } from './restore.ts';
+import { retireStore, storeCode } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 import { transferLeader } from './transfer-leader.ts';
 import { users } from './users.ts';
@@ -20,6 +22,8 @@ export const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   members,
   users,
   groups,
+  store_code: storeCode,
+  retire_store: retireStore,
   limits,
   'transfer-leader': transferLeader,
   events,

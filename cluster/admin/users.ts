@@ -1,4 +1,5 @@
 // mt-trackerd users: lists the accounts and their sizes, adds or removes one, or gives a user a new password. It needs the cluster key.
+
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { requireId, requirePassword } from '../../codec/ids.ts';
@@ -6,6 +7,7 @@ import { decodePassword } from '../../codec/text/typed-text.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
 import { inColumns } from './in-columns.ts';
+import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 
 /** 16 letters and digits: nobody guesses it, and it can be read out on the phone. */
@@ -32,8 +34,11 @@ export const users: Subcommand = {
       throw usage('Say what to do: users list, add USER, remove USER, or reset_password USER');
     const user_id = requireId('user', name);
     if (verb === 'remove') {
-      await withCluster(values, env, (cluster) => cluster.call('remove_user', { user_id }, options));
-      return void say({ user_id }, `Removed ${user_id}. Sessions, shares, memberships and invitations have ended.`);
+      const copies = await withCluster(values, env, (cluster) => cluster.call('remove_user', { user_id }, options));
+      return void say(
+        { user_id, ...copies },
+        `Removed ${user_id}. Sessions, shares, memberships and invitations have ended.${storeCopiesText(copies)}`,
+      );
     }
     if (verb !== 'add' && verb !== 'reset_password') throw usage(`users ${verb}: there is no such thing`);
     const isGiven = values['password-stdin'] === true;

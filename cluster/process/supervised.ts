@@ -27,6 +27,7 @@ const ACCESS_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'contents_purged',
   'ignore_rules_changed',
   'limits_changed',
+  'storing_changed',
   'group_created',
   'member_joined',
 ]);

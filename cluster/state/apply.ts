@@ -39,6 +39,7 @@ import { rememberEvents } from './rules/groups/history.ts';
 import { ignoreRules } from './rules/groups/ignore-rules.ts';
 import { purgeRules } from './rules/groups/purge.ts';
 import { roleRules } from './rules/groups/roles.ts';
+import { storeRules } from './rules/groups/store.ts';
 import { enforceHistoryQuotas } from './tree/expiry.ts';
 
 const RULES: Rules = {
@@ -58,6 +59,7 @@ const RULES: Rules = {
   ...purgeRules,
   ...removalRules,
   ...roleRules,
+  ...storeRules,
   ...linkRules,
   ...editRules,
   ...appPasswordRules,

@@ -15,11 +15,11 @@ import { peerInfo, type ShortfallOf } from './queries/queries.ts';
 export { isKnownDevice, loginWaitMs, tooManyAttempts } from './access/attempts.ts';
 export { elapsedAfter } from './model/clock.ts';
 
-/** What a password is verified against; pass `version` on as password_version. Null for an unknown user. */
+/** What a password is verified against; pass `version` on as password_version. Null for an unknown user, and for the store. */
 export function credentials(state: State, userId: string): (PasswordHash & { readonly version: number }) | null {
-  const stored = state.users.get(userId)?.password;
-  if (stored === undefined) return null;
-  const { n, r, p, salt, hash, version } = stored;
+  const user = state.users.get(userId);
+  if (user === undefined || user.isStore) return null;
+  const { n, r, p, salt, hash, version } = user.password;
   return { n, r, p, salt: fromHex(salt), hash: fromHex(hash), version };
 }
 
@@ -61,13 +61,18 @@ export function* groupsOf(
 }
 
 export function isMember(state: State, groupId: string, userId: string): boolean {
-  return state.groups.get(groupId)?.members.has(userId) ?? false;
+  return state.groups.get(groupId)?.memberOrSeat(userId) !== undefined;
 }
 
 /** Whether the session's user is a member, and its computer was not retired from the group. */
 export function mayUse(state: State, groupId: string, actor: Actor): boolean {
   const [group, daemon] = [state.groups.get(groupId), findSession(state, actor)?.daemon];
-  return group !== undefined && daemon !== undefined && group.members.has(daemon.user.id) && !isBarred(group, daemon);
+  return (
+    group !== undefined &&
+    daemon !== undefined &&
+    group.memberOrSeat(daemon.user.id) !== undefined &&
+    !isBarred(group, daemon)
+  );
 }
 
 /** Whether whoever holds a ticket of this group on that daemon is still logged in there, and a member. A link or an app password counts as its maker's login. */

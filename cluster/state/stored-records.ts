@@ -33,6 +33,7 @@ import {
   User,
 } from './model/records.ts';
 import type { State } from './model/state.ts';
+import { StoreAccount, StoreChoice } from './model/store-records.ts';
 import { Day, Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './model/tree-records.ts';
 import { addLock } from './rules/files/locks.ts';
 import { addSnapshot } from './rules/files/tree-snapshots.ts';
@@ -128,6 +129,14 @@ export const RECORD_LOADERS: readonly Loader[] = [
     8,
   ),
   loader(
+    TABLE.storeAccount,
+    ['text', 'text', 'text', 'count', 'text'],
+    (found, [, user, codeId, secretHash, endsAt, beside]) => {
+      const account = Object.assign(new StoreAccount(found.user(user)), { codeId, secretHash, endsAt, beside });
+      return added(account, (one) => found.state.addStore(one));
+    },
+  ),
+  loader(
     TABLE.daemon,
     ['text', 'text', 'count', 'text', 'count'],
     (found, [, user, fingerprint, shareCount, name = '', seenAt = 0]) =>
@@ -168,6 +177,10 @@ export const RECORD_LOADERS: readonly Loader[] = [
     },
     3,
   ),
+  loader(TABLE.storeChoice, ['text', 'flag', 'flag'], (found, [, group, isDeclined, isAdmitted]) => {
+    const choice = Object.assign(new StoreChoice(found.group(group)), { isDeclined, isAdmitted });
+    return added(choice, (one) => found.state.addStoreChoice(one));
+  }),
   loader(TABLE.request, ['text', 'text', 'count'], (found, [, group, user, at]) =>
     added(new Request(found.group(group), found.user(user), at), (one) => found.state.addRequest(one)),
   ),

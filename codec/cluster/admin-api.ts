@@ -1,11 +1,14 @@
 // The RPC API between `mt-trackerd <subcommand>` and any tracker, for administering the cluster. It requires the
 // cluster key: the client presents a certificate for tracker number 0, and real trackers count from 1. A follower
 // forwards actions to the leader (tracker-channel.ts).
+
 import * as v from 'valibot';
-import { addressSchema, countSchema, fingerprintSchema, idSchema, passwordSchema } from '../ids.ts';
+import { invitationIdSchema } from '../auth/invitation.ts';
+import { addressSchema, countSchema, fingerprintSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
 import { gatewayUrlSchema } from '../tracker/link-api.ts';
 import { addingEntries, namingEntries, optionalName } from '../tracker/people-api.ts';
+import { storeCopiesSchema, storedSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
 
@@ -101,18 +104,30 @@ export const adminApi = {
         members: countSchema,
         files: countSchema,
         display_name: optionalName,
+        stored: v.optional(storedSchema),
       }),
     ),
   }),
   add_user: { params: v.strictObject({ user_id: idSchema, password: passwordSchema }), result: v.strictObject({}) },
-  remove_user: { params: v.strictObject({ user_id: idSchema }), result: v.strictObject({}) },
+  remove_user: { params: v.strictObject({ user_id: idSchema }), result: storeCopiesSchema },
   reset_password: {
     params: v.strictObject({ user_id: idSchema, password: passwordSchema }),
     result: v.strictObject({}),
   },
   grant_membership: { params: v.strictObject(addingEntries), result: v.strictObject({}) },
   assign_display_name: { params: v.strictObject(namingEntries), result: v.strictObject({}) },
-  remove_group: { params: v.strictObject({ group_id: idSchema }), result: v.strictObject({}) },
+  remove_group: { params: v.strictObject({ group_id: idSchema }), result: storeCopiesSchema },
+  /** Records the store's next login code. `beside`: the key of a member's daemon on the store's computer. */
+  store_code: {
+    params: v.strictObject({
+      invitation_id: invitationIdSchema,
+      secret_hash: sha256Schema,
+      beside: v.optional(fingerprintSchema),
+    }),
+    result: v.strictObject({ user_id: idSchema }),
+  },
+  admit_group: { params: v.strictObject({ group_id: idSchema }), result: v.strictObject({ stored: storedSchema }) },
+  retire_store: { params: v.strictObject({ force: v.boolean() }), result: storeCopiesSchema },
   /** A relay's periodic registration. With a null host, the tracker uses the address that it sees. */
   offer_relay: {
     params: v.strictObject({

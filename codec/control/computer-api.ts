@@ -5,6 +5,7 @@ import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { appPasswordRowSchema, newAppPasswordEntries } from '../tracker/app-rpc.ts';
 import { onlyCopySchema } from '../tracker/computer-rpc.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
+import { isStoreSchema } from '../tracker/store-api.ts';
 import { change, read } from './control-method.ts';
 
 export const COMPUTER_ID_LENGTH = 12;
@@ -23,6 +24,7 @@ const computerRowSchema = v.strictObject({
   this_computer: v.boolean(),
   /** It is no computer, but an app password. `last_seen` is then 0 before its first use. */
   app_password: v.optional(appPasswordRowSchema),
+  store: isStoreSchema,
 });
 export type ComputerRow = v.InferOutput<typeof computerRowSchema>;
 

@@ -17,6 +17,7 @@ import {
   optionalName,
 } from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
+import { storedSchema } from '../tracker/store-api.ts';
 import {
   dialVerdictSchema,
   invitationRowSchema,
@@ -134,6 +135,8 @@ export const controlApi = {
     { code: v.string(), user: v.nullable(v.strictObject({ user_id: idSchema, password: passwordSchema })) },
     v.strictObject({ user_id: idSchema, ...ofGroups }),
   ),
+  /** Logs in with a code of `mt-trackerd store_code`. */
+  join_as_store: change({ code: v.string() }, v.strictObject({ user_id: idSchema })),
   list_invitations: read(
     { group_id: v.nullable(idSchema) },
     v.strictObject({ invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema }),
@@ -217,6 +220,8 @@ export const controlApi = {
           standing: v.picklist(['owner', 'member', 'requested', 'none']),
           /** An admin's standing is `member`. */
           admin: v.optional(v.boolean()),
+          /** Only for a team group. */
+          stored: v.optional(storedSchema),
           display_name: optionalName,
           added: v.optional(additionSchema),
         }),
@@ -237,6 +242,11 @@ export const controlApi = {
       ),
       /** Every member may replace, restore and remove the group's files. */
       everyone_edits: v.optional(v.boolean()),
+      stored: v.optional(storedSchema),
+      /** Since rules 7. */
+      is_team: v.optional(v.boolean()),
+      /** The store no longer has a seat, but its directory of the group may remain. */
+      was_stored: v.optional(v.literal(true)),
     }),
   ),
   /** Without a group: of all groups of which the user is the owner or an admin, each row with its group. */

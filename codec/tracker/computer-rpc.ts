@@ -6,6 +6,7 @@ import { countSchema, fingerprintSchema, idSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { appPasswordRowSchema } from './app-rpc.ts';
 import { listing } from './file-reads.ts';
+import { isStoreSchema } from './store-api.ts';
 import { folderStateSchema } from './tree-rpc.ts';
 
 /** A current version of which one computer has the only complete copy. */
@@ -25,6 +26,7 @@ const computerSchema = v.strictObject({
   state: v.nullable(folderStateSchema),
   /** Since protocol 6: it is no computer. `last_seen` is then 0 before its first use. */
   app_password: v.optional(appPasswordRowSchema),
+  store: isStoreSchema,
 });
 export type TrackedComputer = v.InferOutput<typeof computerSchema>;
 

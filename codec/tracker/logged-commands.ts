@@ -28,6 +28,7 @@ import { addingEntries, displayNameSchema, furtherGroupsSchema, NAMES_SINCE, nam
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
+import { STORE_SINCE, storeCopiesEntries, storedSchema } from './store-api.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
 
 /**
@@ -74,12 +75,18 @@ function command<const E extends v.ObjectEntries, R extends Schema = typeof noth
 /** The commands that users issue with `mt`. */
 export const userCommands = {
   remove_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
-  /** `team`: a group for a shared folder, in which every member may edit. */
+  /** `team`: a group for a shared folder, in which every member may edit. `store`: its creator declines the store. */
   create_group: command({
     ...ofGroup,
     team: since(3, v.optional(v.boolean())),
     display_name: since(NAMES_SINCE, v.optional(displayNameSchema)),
+    store: since(STORE_SINCE, v.optional(v.literal(false))),
   }),
+  /** The owner's choice. Without `force`, it is not turned off while the store has the only copy of a current file. */
+  store_group: command(
+    { ...ofGroup, on: v.boolean(), force: v.optional(v.boolean()) },
+    { since: STORE_SINCE, result: v.strictObject({ stored: storedSchema, ...storeCopiesEntries }) },
+  ),
   join_group: command(ofGroup),
   /** Makes an existing account a member at once. */
   add_member: command(addingEntries, { since: NAMES_SINCE }),

@@ -1,7 +1,9 @@
 // The schemas of display names, additions and invitations to several groups, which the log and both APIs share.
+
 import * as v from 'valibot';
 import { countSchema, idSchema } from '../ids.ts';
 import { DISPLAY_NAME_LENGTH_MAX, displayNameProblem } from '../text/display-name.ts';
+import { isStoreSchema } from './store-api.ts';
 
 /** The log rules that brought all of this. */
 export const NAMES_SINCE = 7;
@@ -69,5 +71,7 @@ export const openedInvitationSchema = v.strictObject({
   display_name: optionalName,
   /** Those of its groups that have a name. */
   group_names: v.optional(v.array(v.strictObject({ group_id: idSchema, display_name: displayNameSchema }))),
+  /** It is the store's login code. */
+  store: isStoreSchema,
 });
 export type OpenedInvitation = v.InferOutput<typeof openedInvitationSchema>;

@@ -1,5 +1,6 @@
 // The schemas of reachability: the addresses that daemons report, and the connection reversal requests that trackers
 // forward.
+
 import * as v from 'valibot';
 import { PASS_BYTES_MAX } from '../auth/relay.ts';
 import { TICKET_BYTES_MAX } from '../auth/ticket.ts';
@@ -14,6 +15,7 @@ import {
 } from '../ids.ts';
 import { OTHER_ADDRESSES_MAX } from '../limits.ts';
 import { ofFile } from './logged-commands.ts';
+import { isStoreSchema } from './store-api.ts';
 
 /** The protocol that brought the relay on a tracker's port, and the tunnel. */
 export const ONE_PORT_PROTOCOL = 7;
@@ -83,6 +85,7 @@ export type PeerCall = v.InferOutput<typeof callSchema>;
 /** A row of list_seeders. */
 export const seederSchema = v.strictObject({
   user_id: idSchema,
+  store: isStoreSchema,
   pieces: countSchema,
   complete: v.boolean(),
   /** Whether others can dial it. If false, they use connection reversal; null if unknown. Older trackers omit it. */

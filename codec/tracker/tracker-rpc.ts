@@ -39,6 +39,7 @@ import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
+import { storedSchema } from './store-api.ts';
 import { eventMethods, ofVersion } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
 
@@ -163,6 +164,11 @@ export const trackerApi = {
     params: v.strictObject({ ...ofSession, ...ofInvitation }),
     result: v.strictObject(ofGroups),
   },
+  /** Logs in as the store, with a code of `mt-trackerd store_code`. It retires the store's other computers. */
+  store_login: {
+    params: v.strictObject({ request: requestIdSchema, ...ofInvitation, address: addressSchema }),
+    result: v.strictObject({ session: tokenSchema, epoch: countSchema }),
+  },
   /**
    * Describes an invitation: its author and group. `is_over`: it admits no new members. The secret replaces a session.
    */
@@ -229,6 +235,8 @@ export const trackerApi = {
           admin,
           display_name: optionalName,
           added: v.optional(additionSchema),
+          /** Only for a team group, since rules 7. */
+          stored: v.optional(storedSchema),
         }),
       ),
     },
@@ -248,6 +256,11 @@ export const trackerApi = {
     created_at: v.optional(countSchema),
     /** Every member may replace, restore and remove its files. */
     everyone_edits: v.optional(v.boolean()),
+    stored: v.optional(storedSchema),
+    /** Since rules 7. */
+    is_team: v.optional(v.boolean()),
+    /** The store no longer has a seat, but its directory of the group may remain. */
+    was_stored: v.optional(v.literal(true)),
   }),
   list_locks: listing(ofGroup, { locks: v.array(lockRowSchema) }),
   list_requests: listing(ofGroup, {

@@ -50,6 +50,7 @@ export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof
           logged_in,
           this_computer,
           ...(app_password && { app_password }),
+          ...(computer.store && { store: true }),
         };
       });
       return { computers: rows.sort((a, b) => a.user_id.localeCompare(b.user_id) || b.last_seen - a.last_seen) };

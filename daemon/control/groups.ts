@@ -1,7 +1,9 @@
 // Control methods that list groups, their members and their requests, and read display names.
+
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { peopleControl } from '../../codec/control/people-control.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
+import type { Result } from '../../codec/wire/rpc-types.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 /** In the order of the listing. */
@@ -22,7 +24,7 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
     list_members: async ({ group_id, ...rest }, { signal }) => {
       const wait = waitOf(rest, signal);
       const members = [];
-      let everyone_edits = false;
+      let about: Omit<Result<ControlApi, 'list_members'>, 'members'> = {};
       for await (const page of client.pages('list_members', { group_id }, wait)) {
         for (const { reader, admin, ...member } of page.members) {
           members.push({
@@ -30,9 +32,15 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
             role: member.owner ? 'owner' : admin ? 'admin' : reader ? 'reader' : 'member',
           } as const);
         }
-        everyone_edits = page.everyone_edits ?? false;
+        const { everyone_edits = false, stored, is_team, was_stored } = page;
+        about = {
+          everyone_edits,
+          ...(stored && { stored }),
+          ...(is_team !== undefined && { is_team }),
+          ...(was_stored && { was_stored }),
+        };
       }
-      return { members, everyone_edits };
+      return { members, ...about };
     },
     list_own_groups: async (params, { signal }) => ({
       groups: await client.listAll('list_own_groups', {}, waitOf(params, signal)),

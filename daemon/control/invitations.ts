@@ -29,7 +29,7 @@ const PROBE_MS_MAX = 2_500;
 /** `mt` waits 3 s beyond its --timeout, and must get the code by then. */
 const GATEWAY_URL_MS_MAX = 2_500;
 
-type Method = 'invite' | 'open_invitation' | 'join' | 'list_invitations';
+type Method = 'join_as_store' | 'invite' | 'open_invitation' | 'join' | 'list_invitations';
 
 export function invitationHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Method> {
   const { client, session } = context;
@@ -40,6 +40,7 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
     ),
     open_invitation: ({ code, ...rest }, { signal }) =>
       client.read('open_invitation', secretOf(context, code), waitOf(rest, signal)),
+    join_as_store: ({ code, ...rest }) => joinAsStore(context, code, waitOf(rest)),
     join: async ({ code, user, ...rest }) => {
       const invitation = secretOf(context, code);
       const here = session.userId;
@@ -61,6 +62,23 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
       return { user_id: user.user_id, ...groups };
     },
   };
+}
+
+/** Logs in with a code of `mt-trackerd store_code`. @throws MtError INVALID_INVITATION, ALREADY_LOGGED_IN */
+export async function joinAsStore(
+  context: ControlContext,
+  code: string,
+  wait: ReturnType<typeof waitOf>,
+): Promise<{ user_id: string }> {
+  const { client, session } = context;
+  const secret = secretOf(context, code);
+  const { user_id, store } = await client.read('open_invitation', secret, wait);
+  if (!store) throw new MtError('INVALID_INVITATION', "This code is a person's invitation, not the store's code");
+  await session.begin(user_id, async (address) => ({
+    ...(await client.command('store_login', { ...secret, address }, wait)),
+    isStore: true,
+  }));
+  return { user_id };
 }
 
 /** The methods that a gateway offers too. */

@@ -41,6 +41,7 @@ interface NewSession {
   readonly session: string;
   /** Presence epoch. */
   readonly epoch: number;
+  readonly isStore?: true;
 }
 type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
 
@@ -89,6 +90,11 @@ export class Session {
 
   get userId(): string | null {
     return this.#current?.userId ?? null;
+  }
+
+  /** Whether this daemon is logged in as the server's store. */
+  get isStore(): boolean {
+    return this.#current?.isStore === true;
   }
 
   get token(): string | null {
@@ -185,8 +191,8 @@ export class Session {
       );
     }
     const address = localAddresses.main;
-    const { session, epoch } = await make(address);
-    const current = { userId, token: session };
+    const { session, epoch, isStore } = await make(address);
+    const current = { userId, token: session, ...(isStore && { isStore }) };
     settings.set('session', current);
     this.#noteAccepted();
     this.#loggedAddress = formatAddress(address);

@@ -6,7 +6,7 @@ import type { Sqlite } from './store.ts';
 
 /** Bytes a second; 0: none. */
 const limitSchema = v.nullable(countSchema);
-const sessionSchema = v.strictObject({ userId: idSchema, token: tokenSchema });
+const sessionSchema = v.strictObject({ userId: idSchema, token: tokenSchema, isStore: v.optional(v.literal(true)) });
 export type StoredSession = v.InferOutput<typeof sessionSchema>;
 
 const rules = v.pipe(v.array(v.string()), v.readonly());

@@ -11,6 +11,7 @@ import { type Address, formatAddress, plainHost } from '../../codec/ids.ts';
 import { HEARTBEAT_MS, PROTOCOL_VERSION_MAX, TEAMS_SINCE } from '../../codec/limits.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
 import { NAMES_PROTOCOL } from '../../codec/tracker/people-api.ts';
+import { STORE_PROTOCOL } from '../../codec/tracker/store-api.ts';
 import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
 import type { Every } from '../../codec/wire/keep-alive.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
@@ -172,6 +173,7 @@ export function explained(error: unknown, { rpc }: TrackerConnection, method: st
 /** An older tracker would ignore these fields, and so create an ordinary group or invite to one group only. @throws MtError PROTOCOL_VERSION */
 export function requireKnownFields({ rpc }: TrackerConnection, params: object): void {
   if ('team' in params && params.team === true && rpc.version < TEAMS_SINCE) throw unknownThere('team groups');
+  if ('store' in params && rpc.version < STORE_PROTOCOL) throw unknownThere("the server's store");
   if ('further_groups' in params && rpc.version < NAMES_PROTOCOL) throw unknownThere('invitations to several groups');
 }
 

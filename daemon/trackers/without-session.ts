@@ -4,6 +4,7 @@ export const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   'login',
   'create_user',
   'join',
+  'store_login',
   'open_invitation',
   'find_user',
   'read_server_name',

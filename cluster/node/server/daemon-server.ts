@@ -28,6 +28,7 @@ import { readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
 import { selfCheckHandlers } from './self-check.ts';
 import { spoolHandlers } from './spools.ts';
+import { storeHandlers } from './store.ts';
 import { treeHandlers } from './tree.ts';
 import { watchFile } from './watch-file.ts';
 import { watchSession } from './watch-session.ts';
@@ -46,6 +47,7 @@ const HANDLERS = {
   ...spoolHandlers,
   ...appPasswordHandlers,
   ...purgeHandlers,
+  ...storeHandlers,
   call_peer: callPeer,
   locate_batch: locateBatch,
   watch_file: watchFile,

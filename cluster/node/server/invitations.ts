@@ -10,6 +10,7 @@ import { toHex } from '../../state/base/bytes.ts';
 import type { Invitation } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
 import { isIn, requireInvitation, requireUsable } from '../../state/rules/accounts/invitations.ts';
+import { storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
 import { similarUser, throughGateway, verify } from './accounts.ts';
 import { proposeAs, requireRules } from './commands.ts';
@@ -81,6 +82,9 @@ const accept: Handler<'accept_invitation'> = async (context, caller, params, { t
 const open: Handler<'open_invitation'> = async (context, _caller, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
+  const store = storeWithCode(state, params.invitation_id, toHex(hashOf(params)));
+  if (store)
+    return { group_id: null, user_id: store.user.id, is_over: store.endsAt <= context.clock.elapsedMs, store: true };
   const invitation = find(state, params);
   const { groups, maker } = invitation;
   const group_names = groups.flatMap(({ id }) => {

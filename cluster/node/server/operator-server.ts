@@ -4,15 +4,24 @@
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
 import { GATEWAY_KEYS_SINCE, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import { NAMES_SINCE } from '../../../codec/tracker/people-api.ts';
+import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
 import type { CallContext, Handlers } from '../../../codec/wire/rpc.ts';
+import { requireGroup } from '../../state/access/guards.ts';
 import { BOUNDED_SINCE, CLOSED_SINCE, hasOldRules } from '../../state/base/limits.ts';
 import type { CommandType, Payloads } from '../../state/log/types.ts';
+import type { Group } from '../../state/model/records.ts';
+import type { State } from '../../state/model/state.ts';
 import { TREE_SINCE } from '../../state/model/tree-records.ts';
+import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
 import { everyGroup, everyUser } from '../../state/queries/operator-queries.ts';
+import { storedOf } from '../../state/queries/store-queries.ts';
 import { requireRules, resultOf } from './commands.ts';
 import type { ServerContext } from './context.ts';
 
 type Method =
+  | 'store_code'
+  | 'admit_group'
+  | 'retire_store'
   | 'grant_membership'
   | 'assign_display_name'
   | 'limits'
@@ -22,12 +31,20 @@ type Method =
   | 'remove_user'
   | 'reset_password'
   | 'remove_group';
-type ClusterCommand = 'set_limits' | 'remove_user' | 'reset_password' | 'remove_group';
+type ClusterCommand =
+  | 'set_limits'
+  | 'remove_user'
+  | 'reset_password'
+  | 'remove_group'
+  | 'store_code'
+  | 'admit_group'
+  | 'retire_store';
 type Log = Pick<ServerContext, 'engine' | 'state'>;
 type Call = Pick<CallContext, 'timeoutMs'>;
 
 /** The password hashing queue has a lane per address, and this one for operators. */
 const OPERATOR = 'operator';
+const STORE_CODE_LIFE_MS = 3_600_000;
 
 export function operatorHandlers(context: () => ServerContext): Pick<Handlers<AdminApi>, Method> {
   const read = async <T>({ timeoutMs }: Call, query: (from: ServerContext) => T): Promise<T> => {
@@ -38,6 +55,12 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
     await requireRules(context(), 2, type, timeoutMs);
     return proposeForCluster(context(), type, payload, timeoutMs);
   };
+  const changeStore = async <T extends CommandType>(type: T, payload: Payloads[T], { timeoutMs }: Call) => {
+    await requireRules(context(), STORE_SINCE, 'The store', timeoutMs);
+    return proposeForCluster(context(), type, payload, timeoutMs);
+  };
+  const storeCopies = (call: Call, groupsIn: (state: State) => Iterable<Group>) =>
+    read(call, ({ state }) => storeCopiesIn(state(), groupsIn(state())));
   return {
     users: (page, call) => read(call, ({ state }) => everyUser(state(), page, Date.now())),
     groups: (page, call) => read(call, ({ state }) => everyGroup(state(), page)),
@@ -46,8 +69,31 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
       const stored = await context().passwords.hash(password, { asker: OPERATOR, subject: user_id });
       return proposeForCluster(context(), 'add_user', { user_id, password: stored }, call.timeoutMs);
     },
-    remove_user: (payload, call) => change('remove_user', payload, call),
-    remove_group: (payload, call) => change('remove_group', payload, call),
+    remove_user: async (payload, call) => {
+      const copies = await storeCopies(call, ({ users }) =>
+        [...(users.get(payload.user_id)?.groups ?? [])].filter(({ members }) => members.size === 1),
+      );
+      return { ...(await change('remove_user', payload, call)), ...copies };
+    },
+    remove_group: async (payload, call) => {
+      const copies = await storeCopies(call, ({ groups }) => [groups.get(payload.group_id) ?? []].flat());
+      return { ...(await change('remove_group', payload, call)), ...copies };
+    },
+    store_code: async (params, call) => {
+      await changeStore('store_code', { ...params, life_ms: STORE_CODE_LIFE_MS }, call);
+      return read(call, ({ state }) => ({ user_id: state().store!.user.id }));
+    },
+    admit_group: async (payload, call) => {
+      await changeStore('admit_group', payload, call);
+      return read(call, ({ state }) => {
+        const group = requireGroup(state(), payload.group_id);
+        return { stored: storedOf(state(), group) ?? 'off' };
+      });
+    },
+    retire_store: async (payload, call) => {
+      const copies = await storeCopies(call, ({ store }) => store?.user.groups ?? []);
+      return { ...(await changeStore('retire_store', payload, call)), ...copies };
+    },
     grant_membership: async (payload, { timeoutMs }) => {
       await requireRules(context(), NAMES_SINCE, 'Adding a member', timeoutMs);
       return proposeForCluster(context(), 'grant_membership', payload, timeoutMs);

@@ -161,7 +161,7 @@ const checkSenders: Handler<'check_senders'> = async (context, _caller, { sender
     const session = state.sessionsByFingerprint.get(fingerprint);
     if (session?.gateway?.kind !== 'browser' || !mayUse(state, group_id, { fingerprint, session: session.id }))
       return false;
-    return state.groups.get(group_id)!.members.get(session.daemon.user.id)!.role !== 'reader';
+    return state.groups.get(group_id)!.members.get(session.daemon.user.id)?.isReader === false;
   });
   return { allowed };
 };

@@ -183,7 +183,7 @@ export class WatchHub {
   }
 
   *#sessionsIn(groupId: string): Generator<SessionWatcher> {
-    for (const { user } of this.#state().groups.get(groupId)?.members.values() ?? []) yield* this.#byUser.of(user.id);
+    for (const { user } of this.#state().groups.get(groupId)?.membersAndSeat() ?? []) yield* this.#byUser.of(user.id);
   }
 
   /** The watchers of files in the user's groups. */

@@ -10,6 +10,7 @@ import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import type { Lock } from '../model/tree-records.ts';
 import { findSession, requireNotBarred } from './guards.ts';
+import { requireStoreRights } from './store-rights.ts';
 import type { Transaction } from './transaction.ts';
 
 type Passive = { readonly [T in CommandType]?: (payload: Payloads[T], group: Group, state: State) => boolean };
@@ -40,10 +41,12 @@ const PASSIVE: Passive = {
  * A commit names many paths, so commit-plan.ts checks their locks. Callers who are no members are left to the command's own rule.
  * @throws MtError FORBIDDEN to a reader or a retired computer, LOCKED if another member has locked the file that the command names.
  */
-export function requireAccess(tx: Transaction, { type, payload }: Command): void {
+export function requireAccess(tx: Transaction, command: Command): void {
+  requireStoreRights(tx, command);
+  const { type, payload } = command;
   const group = 'group_id' in payload && payload.group_id !== null && tx.state.groups.get(payload.group_id);
   const daemon = group && findSession(tx.state, tx.actor)?.daemon;
-  const member = group && daemon && group.members.get(daemon.user.id);
+  const member = group && daemon && group.memberOrSeat(daemon.user.id);
   if (!member) return;
   requireNotBarred(group, daemon);
   if (PASSIVE[type]?.(payload as never, group, tx.state)) return;
@@ -79,7 +82,8 @@ export function requireUnlocked(entry: Entry | undefined, user: User): void {
   );
 }
 
-/** Whether the file stays as it is when this user gives up its last copy: neither a reader nor a member without its lock changes it that way. */
+/** Whether the file stays as it is when this user gives up its last copy: a reader, the store and a member without its lock do not change it that way. */
 export function isProtectedFrom(file: File, user: Pick<User, 'id'>): boolean {
-  return file.group.members.get(user.id)?.isReader === true || isLockedAgainst(file, user);
+  const { members, seat } = file.group;
+  return members.get(user.id)?.isReader === true || seat?.user.id === user.id || isLockedAgainst(file, user);
 }

@@ -57,7 +57,7 @@ export function requireNotBarred(group: Group, daemon: Daemon): void {
 
 export function requireMember(group: Group, daemon: Daemon): Member {
   const { user } = daemon;
-  const member = group.members.get(user.id);
+  const member = group.memberOrSeat(user.id);
   if (member !== undefined) {
     requireNotBarred(group, daemon);
     return member;
@@ -79,12 +79,21 @@ export function requireMember(group: Group, daemon: Daemon): Member {
 export function requireMemberNamed(group: Group, userId: string): Member {
   const member = group.members.get(userId);
   if (member !== undefined) return member;
+  if (group.seat?.user.id === userId) throw notAPerson(userId);
   throw new MtError(
     'NO_SUCH_MEMBER',
     `${userId} is not a member of ${group.id}`,
     group.requests.has(userId)
       ? withCommand('There is a request. Accept it with: ', `mt accept_request ${group.id} ${userId}`)
       : withCommand('List its members with: ', `mt list_members ${group.id}`),
+  );
+}
+
+export function notAPerson(storeId: string): MtError {
+  return new MtError(
+    'FORBIDDEN',
+    `${storeId} is the server's store, not a person`,
+    withCommand("Name another account. A group's owner can keep the group off the server: ", 'mt store <group_id> off'),
   );
 }
 

@@ -4,11 +4,12 @@ import { MtError } from '../../../codec/errors.ts';
 import type { Named } from '../../../codec/tracker/people-api.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { requireGroup } from './guards.ts';
+import { notAPerson, requireGroup } from './guards.ts';
 
-/** @throws MtError NO_SUCH_MEMBER, also for an account that is being removed. */
+/** @throws MtError NO_SUCH_MEMBER, also for an account that is being removed; FORBIDDEN for the store. */
 export function requirePerson(state: State, userId: string): User {
   const user = state.users.get(userId);
+  if (user?.isStore) throw notAPerson(userId);
   if (user !== undefined && !state.jobs.byKey.has({ kind: 'bequeath', tree: 0, subject: userId })) return user;
   throw new MtError(
     'NO_SUCH_MEMBER',

@@ -28,6 +28,7 @@ import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/t
 import { loggedCommands, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
 import { addingEntries, NAMES_SINCE, namingEntries } from '../../../codec/tracker/people-api.ts';
 import { since } from '../../../codec/tracker/since.ts';
+import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
 import { CROWD_SINCE, EXPIRED_PER_COMMAND_MAX, REPORTS_MAX, SEEN_AT_SINCE } from '../base/limits.ts';
 
@@ -205,6 +206,30 @@ export const payloads = {
   /** As `add_member` and `set_display_name`, for any group and account. */
   grant_membership: since(NAMES_SINCE, v.strictObject(addingEntries)),
   assign_display_name: since(NAMES_SINCE, v.strictObject(namingEntries)),
+  /** From an operator: the store's next login code. The first one creates its account. */
+  store_code: since(
+    STORE_SINCE,
+    v.strictObject({
+      invitation_id: invitationIdSchema,
+      secret_hash: sha256Schema,
+      life_ms: countSchema,
+      beside: v.optional(fingerprintSchema),
+    }),
+  ),
+  /** The secret was hashed, and the session drawn, by the receiving tracker. */
+  store_login: since(
+    STORE_SINCE,
+    v.strictObject({
+      invitation_id: invitationIdSchema,
+      secret_hash: sha256Schema,
+      session: tokenSchema,
+      address: addressSchema,
+    }),
+  ),
+  /** From an operator: gives the store a seat in a group that waits. */
+  admit_group: since(STORE_SINCE, v.strictObject({ group_id: idSchema })),
+  /** From an operator: retires the store's computer. */
+  retire_store: since(STORE_SINCE, v.strictObject({ force: v.boolean() })),
   /** From the leader, once every member runs a program that knows these rules (RULES_VERSION). */
   upgrade: v.strictObject({ version: v.pipe(countSchema, v.minValue(1)) }),
 } as const;

@@ -17,9 +17,11 @@
  *   lookups.ts   what a tracker needs for itself: logins, leases, watches, manifest storage
  *   scrub.ts     verifies the stored rows, a few at a time
  */
+
 import type { ErrorWire } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { LinkMakers } from '../../../codec/tracker/link-api.ts';
+import type { Stored } from '../../../codec/tracker/store-api.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import type { CommandType, Payloads } from './payloads.ts';
@@ -148,6 +150,9 @@ export type StateEvent =
   /** Whether everyone may now change its files, or only their publishers and the owner. */
   | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & OfGroup)
   | ({ readonly type: 'group_ended' } & OfGroup)
+  /** By its owner or an operator. The store's seat begins with `member_joined`, and ends with `member_left`. */
+  | ({ readonly type: 'storing_changed'; readonly stored: Stored } & OfGroup)
+  | ({ readonly type: 'store_code_made' } & OfUser)
   | ({ readonly type: 'role_changed'; readonly role: Role } & OfGroup & OfUser)
   /** `user_id` is the lock holder. A lock that ends with its file has no event. */
   | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & OfGroup & OfUser)

@@ -14,6 +14,7 @@ import type { Role } from '../log/types.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
 import type { GatewaySession } from './gateway-records.ts';
+import type { StoreAccount, StoreChoice } from './store-records.ts';
 import type { Folder, Tree } from './tree-records.ts';
 
 /** The kinds of records, by the first number of each row. Never reuse a number: old-rules/snapshot-import.ts has those that are missing here. */
@@ -47,6 +48,8 @@ export const TABLE = {
   exclusion: 60,
   retirement: 61,
   gatewayKeys: 62,
+  storeAccount: 80,
+  storeChoice: 81,
   displayName: 70,
 } as const;
 
@@ -102,12 +105,18 @@ export class User extends StateRecord {
   /** Of computers only. */
   sessionCount = 0;
   onlineCount = 0;
+  /** Null for a person. */
+  store: StoreAccount | null = null;
 
   constructor(id: string, createdAt: number, password: StoredPassword) {
     super();
     this.id = id;
     this.createdAt = createdAt;
     this.password = password;
+  }
+
+  get isStore(): boolean {
+    return this.store !== null;
   }
 
   row(): Row {
@@ -130,6 +139,9 @@ export class Group extends StateRecord {
 
   /** Derived. */
   readonly members = new Ordered<Member, string>(byMember);
+  /** The store's place beside the members: it may read the group, and is in no list or count of them. */
+  seat: Member | null = null;
+  storeChoice: StoreChoice | null = null;
   requests = NO_REQUESTS;
   tree: Tree | null = null;
   /** By `keyOfDaemon`; null while there is none. */
@@ -143,6 +155,14 @@ export class Group extends StateRecord {
     this.createdAt = createdAt;
     this.owner = owner;
     this.epoch = epoch;
+  }
+
+  memberOrSeat(userId: string): Member | undefined {
+    return this.seat?.user.id === userId ? this.seat : this.members.get(userId);
+  }
+
+  membersAndSeat(): readonly Member[] {
+    return this.seat ? [...this.members.items(), this.seat] : this.members.items();
   }
 
   /** Made when they are first needed, because they would be a quarter of an empty group's memory. */

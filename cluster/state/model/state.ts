@@ -53,6 +53,7 @@ import {
 import { Revisions } from './revisions.ts';
 import { SharerSets } from './sharers.ts';
 import { Spans } from './spans.ts';
+import type { StoreAccount, StoreChoice } from './store-records.ts';
 import { Tallies } from './tallies.ts';
 import type { Day } from './tree-records.ts';
 import { byFolder, byLockEnd, type Folder, type FolderKey, type Lock } from './tree-records.ts';
@@ -82,7 +83,9 @@ export class State extends Callers {
   /** Null: as DEFAULT_POLICY says. */
   #policy: Policy | null = null;
 
+  /** With the store's account. */
   readonly users = new Map<string, User>();
+  store: StoreAccount | null = null;
   readonly groups = new Map<string, Group>();
   readonly groupsInOrder = new Ordered<Group, string>(byGroup);
   readonly groupsByNumber = new Map<number, Group>();
@@ -204,6 +207,22 @@ export class State extends Callers {
     this.records.insert(user);
   }
 
+  get personCount(): number {
+    return this.users.size - (this.store ? 1 : 0);
+  }
+
+  addStore(account: StoreAccount): void {
+    invariant(this.store === null, 'there is one store');
+    this.store = account;
+    account.user.store = account;
+    this.records.insert(account);
+  }
+
+  addStoreChoice(choice: StoreChoice): void {
+    choice.group.storeChoice = choice;
+    this.records.insert(choice);
+  }
+
   setPassword(user: User, password: StoredPassword): void {
     this.records.update(user);
     user.password = password;
@@ -275,6 +294,8 @@ export class State extends Callers {
   /** Members and requests must have gone before. Its rows in the tables are left to the caller. */
   removeGroup(group: Group): void {
     invariant(group.members.size + group.requests.size === 0, 'a group ends empty');
+    invariant(group.seat === null, 'a group ends without the store');
+    if (group.storeChoice) this.records.delete(group.storeChoice);
     for (const retirement of group.retirements?.values() ?? []) this.records.delete(retirement);
     this.records.delete(group);
     group.owner.ownedGroups--;
@@ -305,17 +326,19 @@ export class State extends Callers {
   }
 
   addMember(member: Member): void {
-    const { members } = member.group;
-    members.insert(member.user.id, member);
-    member.user.groups.add(member.group);
+    const { group, user } = member;
+    if (user.isStore) group.seat = member;
+    else group.members.insert(user.id, member);
+    user.groups.add(group);
     this.records.insert(member);
   }
 
   removeMember(member: Member): void {
     this.records.delete(member);
-    const { members } = member.group;
-    members.delete(member.user.id);
-    member.user.groups.delete(member.group);
+    const { group, user } = member;
+    if (user.isStore) group.seat = null;
+    else group.members.delete(user.id);
+    user.groups.delete(group);
   }
 
   addRequest(request: Request): void {

@@ -1,6 +1,7 @@
 // The reads of codec/tracker/computer-rpc.ts. Each checks who asks and changes nothing.
 
 import type { OnlyCopy, TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
+import type { StoreCopies } from '../../../codec/tracker/store-api.ts';
 import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
 import {
   isBarred,
@@ -79,7 +80,7 @@ function computersIn(state: State, group: Group, withLoggedIn: boolean): Daemon[
     state.keepers.get(group, daemon) !== undefined ||
     daemon.folders.some((folder) => folder.group === group && folder.mode !== 'off') ||
     (withLoggedIn && daemon.session !== null && !isBarred(group, daemon));
-  return group.members.items().flatMap(({ user }) => user.daemons.items().filter(isListed));
+  return group.membersAndSeat().flatMap(({ user }) => user.daemons.items().filter(isListed));
 }
 
 function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number): TrackedComputer {
@@ -94,6 +95,7 @@ function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number)
     online,
     last_seen: online ? nowMs : Math.max(daemon.seenAt, newest?.seenAt ?? 0, session?.since ?? 0) || user.seenAt,
     state: group && state.keepers.get(group, daemon) ? stateOf(daemon, group) : null,
+    ...(user.isStore && { store: true as const }),
   };
 }
 
@@ -176,12 +178,31 @@ export function lastCopiesOf(
 ): Alone {
   // A spool passes to the group's owner, and so stays while the group does.
   const stays = ({ session }: Daemon): boolean => session?.gateway?.kind === 'spool' && group.members.size > 1;
-  const own = user.daemons
-    .items()
+  // The store's seat ends with the last member.
+  const isLast = fingerprint === null && !user.isStore && group.members.size === 1;
+  const own = [user, ...(isLast && group.seat ? [group.seat.user] : [])]
+    .flatMap(({ daemons }) => daemons.items())
     .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
   const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
   const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
   return aloneIn(state, group, { own, absent }, shortfallOf, damagedIn);
+}
+
+/** The current files of these groups that only the store has. */
+export function storeCopiesIn(state: State, groups: Iterable<Group>, namedMax = ROWS_WITH_PATHS_MAX): StoreCopies {
+  const only_copies: OnlyCopy[] = [];
+  let count = 0;
+  for (const group of [...groups].sort((a, b) => compareText(a.id, b.id))) {
+    if (group.seat === null) continue;
+    const alone = lastCopiesOf(state, group, { user: group.seat.user, fingerprint: null });
+    count += alone.count;
+    for (const file of alone.files('')) {
+      if (only_copies.length === namedMax) break;
+      only_copies.push(onlyCopyOf(file));
+    }
+  }
+  if (count === 0) return {};
+  return { only_copies, ...(count > only_copies.length && { unnamed: count - only_copies.length }) };
 }
 
 /** Adds the files that may list a holder who has given their content up. There may be any number, so no command calls this. */

@@ -22,6 +22,7 @@ import type { Walk } from '../tree/walk.ts';
 import { flatBranches, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
 import {
+  holdersOf,
   leftOf,
   managedFrom,
   membersGroup,
@@ -32,6 +33,7 @@ import {
   type ShortfallOf,
   treeSizeRow,
 } from './queries.ts';
+import { onePerComputer } from './store-queries.ts';
 import { copiesIn, fileTallies } from './totals.ts';
 
 /** No log has this index. */
@@ -73,7 +75,7 @@ export function listContents(
         sha1: fromHex(sha1),
         listed: file.retired === 0,
         retired_at: file.retired === 0 ? null : Math.max(file.retiredAt, file.publishedAt),
-        copies: others.length,
+        copies: onePerComputer(others).length,
         seeders: others.filter(isOnline).length,
         keepers: kept.length,
         keepers_online: kept.filter(isOnline).length,
@@ -147,7 +149,7 @@ export function countCopies(
   others.delete(daemon);
   const keepers = state.keepers.of(group).filter((keeper) => keeper.daemon !== daemon && isOnline(keeper.daemon));
   const kept = keepers.filter((keeper) => others.has(keeper.daemon));
-  return { copies: others.size, keepers: keepers.length, kept: kept.length };
+  return { copies: onePerComputer([...others]).length, keepers: keepers.length, kept: kept.length };
 }
 
 /** Counts the listed files with one, two or more complete copies, and the keepers, online or not. */
@@ -167,15 +169,6 @@ export function copyNumbers(state: State) {
 
 function isOnline({ session }: Daemon): boolean {
   return session?.online ?? false;
-}
-
-/** Daemons that have all of it, online or not. */
-function holdersOf(file: File, shortfallOf: ShortfallOf): Daemon[] {
-  const holders: Daemon[] = [];
-  for (const share of file.sharers.values()) {
-    if (share.complete && leftOf(file, share, shortfallOf) === null) holders.push(share.daemon);
-  }
-  return holders;
 }
 
 /** Some daemons, whose copies are compared with those of all others. */

@@ -3,8 +3,9 @@
 import type { User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { nextOf, type PageParams } from './queries.ts';
+import { storedField } from './store-queries.ts';
 
-/** For operators: every account, by name. */
+/** For operators: every person's account, by name. */
 export function everyUser(state: State, { after, limit }: PageParams, nowMs: number) {
   const users = nextByName(state.users, after, limit);
   return {
@@ -25,12 +26,13 @@ export function everyUser(state: State, { after, limit }: PageParams, nowMs: num
 export function everyGroup(state: State, { after, limit }: PageParams) {
   const groups = state.groupsInOrder.page(after, limit);
   return {
-    groups: groups.map(({ id, owner, members, counts }) => ({
-      group_id: id,
-      owner: owner.id,
-      members: members.size,
-      files: counts.files,
-      ...state.displayNames.field('group', id),
+    groups: groups.map((group) => ({
+      group_id: group.id,
+      owner: group.owner.id,
+      members: group.members.size,
+      files: group.counts.files,
+      ...storedField(state, group),
+      ...state.displayNames.field('group', group.id),
     })),
     next: nextOf(groups, limit, ({ id }) => id),
   };
@@ -38,6 +40,6 @@ export function everyGroup(state: State, { after, limit }: PageParams) {
 
 /** Sorts them all for each page: operators seldom ask, and nobody else lists users. */
 function nextByName(users: ReadonlyMap<string, User>, after: string | null, limit: number): User[] {
-  const names = [...users.keys()].filter((id) => after === null || id > after).sort();
+  const names = [...users.keys()].filter((id) => (after === null || id > after) && !users.get(id)!.isStore).sort();
   return names.slice(0, limit).map((id) => users.get(id)!);
 }

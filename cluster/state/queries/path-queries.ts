@@ -15,6 +15,7 @@ import { directoryAt } from '../tree/tree.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
 import { fileMeant, type OfContent } from './locating.ts';
 import { noShortfall, type OfGroup, type ShortfallOf } from './queries.ts';
+import { computersWith } from './store-queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnown, sourceOf } from './timeline-queries.ts';
 import { totalsOf } from './totals.ts';
 import { syncedGroup } from './tree-queries.ts';
@@ -137,7 +138,7 @@ function rowAt(
     ...row,
     kind: isBundle(state, group, held, found) ? 'bundle' : 'file',
     hash: fromHex(content),
-    ...(isNow && { copies: found?.completeCount ?? 0 }),
+    ...(isNow && { copies: found ? computersWith(state.store, found.sharers) : 0 }),
     ...(source !== undefined && source !== fileNameOfPath(path) && { source }),
     ...(held.executable && { executable: true }),
     ...((spanAt(records, revision)?.exactUntil ?? revision + 1) <= revision && { thinned: true }),

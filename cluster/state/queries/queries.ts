@@ -5,6 +5,7 @@
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
+import { STORE_SINCE, type Stored } from '../../../codec/tracker/store-api.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import {
   isBarred,
@@ -28,6 +29,7 @@ import type { State } from '../model/state.ts';
 import type { Walk } from '../tree/walk.ts';
 import { flatBranches, walk } from '../tree/walk.ts';
 import { FilePage } from './file-pages.ts';
+import { computersWith, onePerComputer, storedField } from './store-queries.ts';
 
 /** Which page: behind the key `after` (null: from the start), `limit` rows at most. */
 export interface PageParams {
@@ -56,6 +58,7 @@ export interface GroupRow extends OfGroup {
   readonly members: number;
   readonly standing: GroupStanding;
   readonly admin?: boolean;
+  readonly stored?: Stored;
   readonly display_name?: string;
   readonly added?: Addition;
 }
@@ -74,6 +77,7 @@ export function listGroups(state: State, actor: Actor, { after, limit: asked }: 
         ...(group.members.get(user.id)?.role === 'admin' && { admin: true }),
         ...state.displayNames.field('group', group.id),
         ...additionOf(state, group.members.get(user.id)),
+        ...storedField(state, group),
       }),
     ),
     next: nextOf(groups, limit, (group) => group.id),
@@ -101,6 +105,9 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
     })),
     created_at: group.createdAt,
     everyone_edits: group.everyoneEdits,
+    ...storedField(state, group),
+    ...(state.version >= STORE_SINCE && { is_team: group.tree?.team ?? false }),
+    ...(group.storeChoice?.isAdmitted && group.seat === null && { was_stored: true as const }),
     next: nextOf(members, limit, ({ user }) => user.id),
   };
 }
@@ -240,6 +247,7 @@ export function listSeeders(
   return {
     seeders: rows.map(({ share: { complete, daemon }, left }) => ({
       user_id: daemon.user.id,
+      ...(daemon.user.isStore && { store: true as const }),
       pieces: complete ? (left ?? file.content.pieceCount) : piecesOf(daemon.fingerprint),
       complete: complete && left === null,
       ...openOf(daemon.session!.id),
@@ -300,7 +308,7 @@ export function managedFrom(daemon: Daemon): Group[] {
 
 function standingOf(group: Group, user: User): GroupStanding {
   if (group.owner === user) return 'owner';
-  if (group.members.has(user.id)) return 'member';
+  if (group.memberOrSeat(user.id)) return 'member';
   return group.requests.has(user.id) ? 'requested' : 'none';
 }
 
@@ -312,11 +320,19 @@ export function seedersOnline(file: File, shortfallOf: ShortfallOf): number {
   return count;
 }
 
-/** Daemons that have all of it, online or not. */
+/** How many computers have all of it, online or not. */
 export function copiesOf(file: File, shortfallOf: ShortfallOf): number {
-  let count = file.completeCount;
-  for (const share of file.sharers.values()) if (share.complete && leftOf(file, share, shortfallOf) !== null) count--;
-  return count;
+  if (shortfallOf === noShortfall) return computersWith(file.group.seat?.user.store, file.sharers);
+  return onePerComputer(holdersOf(file, shortfallOf)).length;
+}
+
+/** Daemons that have all of it, online or not. */
+export function holdersOf(file: File, shortfallOf: ShortfallOf): Daemon[] {
+  const holders: Daemon[] = [];
+  for (const share of file.sharers.values()) {
+    if (share.complete && leftOf(file, share, shortfallOf) === null) holders.push(share.daemon);
+  }
+  return holders;
 }
 
 /** A page that is not full was the last one. */

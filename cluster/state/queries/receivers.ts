@@ -29,8 +29,8 @@ export function isKeeper({ folders }: Daemon, group: Group): boolean {
 export function makeStaysOn(group: Group, isServer: IsServer): (holder: Daemon) => boolean {
   const staysOn = (daemon: Daemon): boolean =>
     daemon.session?.online === true && (isKeeper(daemon, group) || isServer(daemon.session.id));
-  const receivers = group.members
-    .items()
+  const receivers = group
+    .membersAndSeat()
     .flatMap(({ user }) => user.daemons.items())
     .filter(({ folders }) => folders.some((folder) => folder.group === group && receives(folder.mode)));
   const isSpoolEnough = receivers.length === 0 || receivers.some(staysOn);

@@ -12,6 +12,7 @@ import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { sizeOf, type Tally } from '../model/tallies.ts';
 import type { OfGroup } from './queries.ts';
+import { computersWith } from './store-queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
 /** @param directory undefined for one that has nothing. */
@@ -68,7 +69,7 @@ export function fileTallies(state: State, directory: Pick<Directory, 'id'> | und
 }
 
 export function copiesIn(state: State, { sharers }: Tally): number {
-  return state.sharerSets.get(sharers).completeCount;
+  return computersWith(state.store, state.sharerSets.get(sharers));
 }
 
 function sumOf(tallies: readonly Tally[]): { files: number; size: number } {

@@ -34,7 +34,9 @@ export function changes(
   const { role, joined: memberSince } = requireMember(group, daemon);
   const joined = Math.max(memberSince, group.retirements?.get(keyOfDaemon(daemon))?.index ?? 0);
   const rights = { ...(role === 'reader' && { reader: true }), ...(role === 'admin' && { admin: true }) };
-  const settings = request.after === null ? { ...settingsOf(group), ...rights } : null;
+  // The store gives back any member's lost file.
+  const ofStore = daemon.user.isStore && { everyone_edits: true };
+  const settings = request.after === null ? { ...settingsOf(group), ...rights, ...ofStore } : null;
   return {
     ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings },
     ...feedPage(state, group, request, rowsMax),

@@ -23,6 +23,7 @@ const WITHDRAWAL_SINCE = 6;
 
 /** How many current versions the user's daemons may share in all. */
 export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {
+  if (user.isStore) return Number.POSITIVE_INFINITY;
   return state.limits.filesPerUser * (keeps ? KEPT_FACTOR : 1);
 }
 

@@ -317,7 +317,7 @@ function looksAfter({ group, publisher }: Pick<File, 'group' | 'publisher'>, use
 }
 
 export function mayEdit(file: Pick<File, 'group' | 'publisher'>, user: User): boolean {
-  return file.group.everyoneEdits || looksAfter(file, user);
+  return file.group.everyoneEdits || user.isStore || looksAfter(file, user);
 }
 
 /**

@@ -140,10 +140,18 @@ const PAYLOADS: Payloads = {
   grant_membership: { ...G, user_id: 'bob', role: 'admin' },
   set_display_name: { of: { kind: 'user', id: 'alice' }, display_name: 'Alice Müller' },
   assign_display_name: { of: { kind: 'server' }, display_name: 'Müller & Söhne' },
+  store_code: { invitation_id: INVITATION, secret_hash: manifest_hash, life_ms: 3_600_000, beside: FINGERPRINT },
+  admit_group: G,
+  store_group: { ...G, on: false, force: true },
+  store_login: { invitation_id: INVITATION, secret_hash: manifest_hash, session: tokenOf('store'), address: ADDRESS },
+  retire_store: { force: true },
 };
 
 const CLUSTER: readonly CommandType[] = [
   'reports',
+  'store_code',
+  'admit_group',
+  'retire_store',
   'expire',
   'set_limits',
   'set_gateway_url',
@@ -157,7 +165,14 @@ const CLUSTER: readonly CommandType[] = [
   'remove_group',
   'remove_user',
 ];
-const WITHOUT_SESSION: readonly CommandType[] = ['register_client', 'create_user', 'login', 'login_failed', 'join'];
+const WITHOUT_SESSION: readonly CommandType[] = [
+  'register_client',
+  'create_user',
+  'login',
+  'login_failed',
+  'join',
+  'store_login',
+];
 
 export const EXAMPLES = Object.fromEntries(
   Object.entries(PAYLOADS).map(([name, payload], i) => {

@@ -80,6 +80,9 @@ type ClusterCommand =
   | 'retire_key'
   | 'reset_password'
   | 'add_user'
+  | 'store_code'
+  | 'admit_group'
+  | 'retire_store'
   | 'grant_membership'
   | 'assign_display_name'
   | 'remove_group';
@@ -208,6 +211,24 @@ export class World {
       session,
       address: { host: '127.0.0.1', port: 18_000 },
       remote: REMOTE,
+    });
+    if (applied.reply.ok) this.#sessions.set(daemon, session);
+    return applied;
+  }
+
+  /** Makes a code for the store. @param beside a member's daemon on its computer. */
+  storeCode(secret: string, beside?: string): Applied {
+    const code = { invitation_id: tokenOf(secret).slice(0, 12), secret_hash: secretHashOf(secret), life_ms: 3_600_000 };
+    return this.runCluster('store_code', { ...code, ...(beside && { beside: fingerprintOf(beside) }) });
+  }
+
+  storeLogin(daemon: string, secret: string): Applied {
+    const session = tokenOf(`session ${daemon} ${this.index}`);
+    const applied = this.run(daemon, 'store_login', {
+      invitation_id: tokenOf(secret).slice(0, 12),
+      secret_hash: secretHashOf(secret),
+      session,
+      address: { host: '127.0.0.1', port: 18_100 },
     });
     if (applied.reply.ok) this.#sessions.set(daemon, session);
     return applied;

@@ -26,7 +26,7 @@ export const accountRules = {
       throw new MtError(
         'FORBIDDEN',
         'New accounts need an invitation here',
-        tx.state.users.size === 0 && tx.state.version >= CLOSED_SINCE
+        tx.state.personCount === 0 && tx.state.version >= CLOSED_SINCE
           ? withCommand(
               'The first account is made on the server: ',
               'mt join',

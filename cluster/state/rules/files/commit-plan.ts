@@ -3,6 +3,7 @@
 
 import { isBelow, isInsideSymlink } from '../../../../codec/group-path.ts';
 import type { DirectoryContents, Refusal } from '../../../../codec/tracker/tree-rpc.ts';
+import { makerIn } from '../../access/store-rights.ts';
 import { toHex } from '../../base/bytes.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf, PIECE_METADATA_BYTES, REFUSALS_MAX } from '../../base/limits.ts';
 import type { LoggedStep } from '../../log/commit-payload.ts';
@@ -16,6 +17,7 @@ import { Overlay, type Slot } from '../../tree/overlay.ts';
 type Step<O extends LoggedStep['op']> = Extract<LoggedStep, { op: O }>;
 
 const stale = (message: string): Problem => ({ reason: 'stale', message });
+const ONLY_GIVES_BACK: Problem = { reason: 'forbidden', message: 'The store only gives back what the group has lost' };
 const DIRECTORY_BYTES = entrySizeOf({ target: '' });
 const NO_CONTENTS: DirectoryContents = { entries: 0, files: 0, pieces: 0 };
 
@@ -35,7 +37,10 @@ const CREDIT_SHARE_MAX = 1 / 2;
 
 /** Whose a new entry becomes. */
 export function publisherOf(group: Group, step: LoggedStep, author: User): User {
-  return (step.op === 'put' && step.publisher !== undefined && group.members.get(step.publisher)?.user) || author;
+  return (
+    (step.op === 'put' && step.publisher !== undefined && group.members.get(step.publisher)?.user) ||
+    makerIn(group, author)
+  );
 }
 
 /**
@@ -90,6 +95,7 @@ class Plan {
   }
 
   attempt(step: LoggedStep): Problem | null {
+    if (this.#user.isStore && (step.op === 'move' || step.op === 'remove')) return ONLY_GIVES_BACK;
     const ancestors = this.#overlay.along(step.path);
     const slot = ancestors.pop()!;
     const { node } = slot;
@@ -125,7 +131,7 @@ class Plan {
     const parents = before ? [] : missingParents(ancestors);
     if (parents === null) return stale('One of its parents is not a directory in the group');
     const node = this.#nodeOf(step, before);
-    const added = [...parents.map(() => directoryOf(this.#user)), node];
+    const added = [...parents.map(() => directoryOf(makerIn(this.#group, this.#user))), node];
     const contents = step.op === 'mkdir' ? step.contents : undefined;
     const problem = (before && this.#forbidden(before)) ?? this.#beyondLimit(added, before, contents);
     if (problem !== null) return problem;

@@ -5,6 +5,7 @@ import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { isProtectedFrom } from '../../access/access.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
+import { makerIn } from '../../access/store-rights.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { hasLost, NO_CONTENT, withPast } from '../../base/past-contents.ts';
@@ -65,9 +66,9 @@ export const commitRules = {
     // The last thing that can throw, and it does so before it changes anything.
     setKeeping(tx, group, daemon, keeps);
     const folder = known ?? newFolder(tx, group, daemon, report.id);
-    const publishers = new Set<User>([daemon.user]);
+    const publishers = new Set<User>([makerIn(group, daemon.user)]);
     // A reader publishes nothing, so what happens on its disk concerns no link and no app password.
-    if (commit.replaced && isExposed(state, group) && !group.members.get(daemon.user.id)!.isReader)
+    if (commit.replaced && isExposed(state, group) && !group.memberOrSeat(daemon.user.id)!.isReader)
       noteReplaced(
         tx,
         group,
@@ -129,9 +130,10 @@ export function applyStep(
   if (step.op === 'remove' && step.former && entry) addFormer(tx, entry, toHex(step.former));
   if (entry?.kind === 'file') dropFile(tx, entry as File, 'removed');
   else if (entry !== undefined) removeEntry(state, entry);
-  if (step.op === 'link') createLink(state, state.entries.ensurePlace(group, step.path), step.target, daemon.user);
+  const maker = makerIn(group, daemon.user);
+  if (step.op === 'link') createLink(state, state.entries.ensurePlace(group, step.path), step.target, maker);
   if (step.op !== 'mkdir') return;
-  createDirectory(state, state.entries.ensurePlace(group, step.path), { maker: daemon.user, origin: tx.index });
+  createDirectory(state, state.entries.ensurePlace(group, step.path), { maker, origin: tx.index });
   for (const { path, hash } of step.former ?? []) {
     if (isBelow(path, step.path) && state.entries.at(group, path) === undefined)
       addToPast(state, state.entries.ensurePlace(group, path), hash ? toHex(hash) : NO_CONTENT);

@@ -74,7 +74,7 @@ export const computerRules = {
 } satisfies Partial<Rules>;
 
 /** It may be lost or stolen, so it is also logged out and a stranger to the account again (attempts.ts). */
-function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_computer'> {
+export function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_computer'> {
   const { state } = tx;
   if (daemon.session !== null) endSession(tx, daemon.session, 'revoked');
   if (daemon.device !== null) state.removeDevice(daemon.device);

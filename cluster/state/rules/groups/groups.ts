@@ -29,9 +29,10 @@ import { handOverSpools } from '../gateway/spools.ts';
 import { dissolve } from './dissolving.ts';
 import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
+import { chooseAtCreation, endSeat } from './store.ts';
 
 export const groupRules = {
-  create_group(tx, { group_id, team, display_name }) {
+  create_group(tx, { group_id, team, display_name, store }) {
     const { state } = tx;
     if (team) requireTreeRules(state, 'A team group');
     const { user } = tx.session().daemon;
@@ -62,6 +63,7 @@ export const groupRules = {
     if (team) changeTree(state, treeOf(state, group), { team, revision: tx.index });
     state.addMember(new Member(group, user, tx.index));
     tx.emit({ type: 'group_created', group_id: group.id, user_id: user.id });
+    if (team) chooseAtCreation(tx, group, store !== false);
     setDisplayName(tx, { kind: 'group', id: group.id }, display_name ?? null);
     return {};
   },
@@ -212,6 +214,7 @@ function isCovered(alone: Alone, known: LastCopies): boolean {
 export function endMembership(tx: Transaction, member: Member, removed: boolean): void {
   const { state } = tx;
   const { group, user } = member;
+  if (group.members.size === 1) endSeat(tx, group);
   endInvitationsInto(tx, group, user);
   endLocksOf(tx, group, user);
   state.removeMember(member);

@@ -40,6 +40,8 @@ export function rememberEvents({ state, events, by, causes }: Transaction, comma
   for (const [position, event] of events.entries()) {
     const type = command.type === 'link_upload' && event.type === 'file_added' ? 'received' : TYPE_OF[event.type];
     if (event.type === 'file_removed' && events[position - 1]?.type === 'file_lost') continue;
+    if ((event.type === 'member_joined' || event.type === 'member_left') && event.user_id === state.store?.user.id)
+      continue;
     if (event.type === 'link_ended' && event.reason !== 'revoked') continue;
     if (type === undefined || (event.type.startsWith('share_') && command.type !== 'record_share')) continue;
     const fetched = command.type === 'record_share' ? contentOf(state, command.payload) : undefined;

@@ -1,0 +1,58 @@
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
+import { MtError, withCommand } from '../../codec/errors.ts';
+import { requireId } from '../../codec/ids.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { copyLines } from '../common/only-copies.ts';
+import { groupArg } from '../input/arguments.ts';
+import { storedSentence } from '../render/stored.ts';
+
+export default class Store extends BaseCommand {
+  static override description = `Says whether the server stores a team group.
+
+A stored group's files and earlier versions are available while members' computers are off, and are in the server's off-site copy. Only the owner can change it. Without the last word, it shows what holds now.`;
+  static override examples = ['mt store lab', { description: 'Keep it off the server:', command: 'mt store lab off' }];
+  static override args = {
+    group_id: groupArg,
+    choice: Args.string({ ignoreStdin: true, options: ['on', 'off'], description: 'Whether the server stores it' }),
+  };
+  static override flags = {
+    yes: Flags.boolean({ description: 'Turn it off also if only the server has some of the files' }),
+  };
+  static override errors = [
+    ...CHANGE_ERRORS,
+    'INVALID_NAME',
+    'INVALID_ARGUMENT',
+    'NO_SUCH_GROUP',
+    'NOT_MEMBER',
+    'NOT_OWNER',
+    'NEEDS_ATTENTION',
+  ] as const;
+  static override subject = 'GROUPS' as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(Store);
+    const group_id = requireId('group', args.group_id);
+    const changed =
+      args.choice && (await this.ask('store_group', { group_id, on: args.choice === 'on', force: flags.yes }));
+    const { stored, was_stored, is_team } = await this.ask('list_members', { group_id });
+    if (is_team === undefined) {
+      const advice = withCommand('Update them, and restart the daemon: ', 'mt daemon stop', ', then mt daemon start');
+      throw new MtError('PROTOCOL_VERSION', 'The trackers or the daemon are too old for a store', advice);
+    }
+    if (stored === undefined)
+      return this.answer(
+        { group_id, stored: 'off' },
+        () => `${group_id} is no team group, so the server does not store it.`,
+      );
+    const { only_copies: copies = [], unnamed } = changed || {};
+    const lines = [
+      storedSentence(group_id, stored),
+      ...(was_stored ? ["The server's earlier copy stays until its operator deletes it."] : []),
+      ...(copies.length > 0 ? ['Only that copy has these files:', ...copyLines(copies, 'which --json names')] : []),
+      ...(unnamed ? [`  and ${unnamed} more`] : []),
+    ];
+    this.answer({ group_id, ...changed, stored }, () => lines.join('\n'));
+  }
+}

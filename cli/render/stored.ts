@@ -1,0 +1,8 @@
+// Whether the server stores a group, in words.
+import type { Stored } from '../../codec/tracker/store-api.ts';
+
+export function storedSentence(groupId: string, stored: Stored): string {
+  if (stored === 'on') return `The server stores ${groupId}.`;
+  if (stored === 'off') return `The server does not store ${groupId}: its owner has turned that off.`;
+  return `The server does not store ${groupId} yet. Its operator can change that: mt trackerd groups store ${groupId}`;
+}

@@ -1,0 +1,62 @@
+// mt-trackerd store_code and retire_store: give the server's store a computer, and take it away. Both need the cluster key.
+
+import * as v from 'valibot';
+import { encodeInvitation, generateInvitation, hashSecret } from '../../codec/auth/invitation.ts';
+import { fingerprintSchema } from '../../codec/ids.ts';
+import { maskBidi } from '../../codec/text/bidi.ts';
+import type { StoreCopies } from '../../codec/tracker/store-api.ts';
+import { parseOptions, usage } from '../process/arguments.ts';
+import { fingerprintsOfPem, readKeyFile } from '../process/cluster-key.ts';
+import { clusterKeyPath } from '../process/paths.ts';
+import { readTrackerInfo } from '../process/tracker-info-file.ts';
+import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
+import type { Subcommand } from './subcommand.ts';
+
+export const storeCode: Subcommand = {
+  usage: `[--beside FINGERPRINT] ${CLUSTER_USAGE}`,
+  summary: 'make the code with which a daemon becomes the store',
+  async run(argv, env) {
+    const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, beside: { type: 'string' } });
+    if (positionals.length > 0) throw usage('store_code takes no argument');
+    const { beside } = values;
+    if (beside !== undefined && !v.is(fingerprintSchema, beside))
+      throw usage(
+        "--beside takes the fingerprint of a member's daemon on the store's computer, as in mt status --json",
+      );
+    const invitation = generateInvitation();
+    const params = { invitation_id: invitation.id, secret_hash: hashSecret(invitation), ...(beside && { beside }) };
+    const made = await withCluster(values, env, async (cluster, infoPath) => {
+      const { user_id } = await cluster.call('store_code', params, { timeoutMs: ADMIN_MS });
+      const [fingerprint] = fingerprintsOfPem(readKeyFile(clusterKeyPath(values['cluster-key'], env))!);
+      const trackers = readTrackerInfo(infoPath, infoPath).addresses;
+      return { user_id, code: encodeInvitation({ ...invitation, trackers, fingerprint: fingerprint! }) };
+    });
+    const text = `${made.code}
+
+Whoever has this code can read every stored group. It works once, for an hour.
+On the computer that is to be the store: mt join <code>, then mt top_folder DIR`;
+    process.stdout.write(`${values.json ? JSON.stringify(made) : text}\n`);
+  },
+};
+
+export const retireStore: Subcommand = {
+  usage: `[--yes] ${CLUSTER_USAGE}`,
+  summary: "log the store's computer out, and no longer count its copies",
+  async run(argv, env) {
+    const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, yes: { type: 'boolean' } });
+    if (positionals.length > 0) throw usage('retire_store takes no argument');
+    const copies = await withCluster(values, env, (cluster) =>
+      cluster.call('retire_store', { force: values.yes === true }, { timeoutMs: ADMIN_MS }),
+    );
+    const text = `The store has no computer now. The files on its disk stay.${storeCopiesText(copies)}`;
+    process.stdout.write(`${values.json ? JSON.stringify(copies) : text}\n`);
+  },
+};
+
+/** Further lines for an answer, or ''. */
+export function storeCopiesText({ only_copies: copies, unnamed }: StoreCopies): string {
+  if (copies === undefined) return '';
+  const lines = copies.map(({ group_id, path }) => `  ${group_id}: ${maskBidi(path)}`);
+  const more = unnamed ? [`  and ${unnamed} more`] : [];
+  return ['', "Only the store's directory on the server has these files:", ...lines, ...more].join('\n');
+}

@@ -1,0 +1,37 @@
+// The daemons' methods that concern the server's store. The secret of its code is hashed here; the log gets only the hash.
+
+import { hashSecret } from '../../../codec/auth/invitation.ts';
+import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
+import { toHex } from '../../state/base/bytes.ts';
+import { mayUse } from '../../state/lookups.ts';
+import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
+import { invalidStoreCode, storeWithCode } from '../../state/rules/groups/store.ts';
+import { randomToken } from '../base/tokens.ts';
+import { isAnswered, proposeAs, requireRules } from './commands.ts';
+import type { Handler } from './context.ts';
+
+const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, params, { timeoutMs }) => {
+  const { request, invitation_id, secret, address } = params;
+  await requireRules(context, STORE_SINCE, 'The store', timeoutMs);
+  await context.engine.readBarrier(timeoutMs);
+  const secret_hash = hashSecret({ id: invitation_id, secret });
+  // A stranger's guesses stay out of the log.
+  if (!isAnswered(context, request) && !storeWithCode(context.state(), invitation_id, toHex(secret_hash)))
+    throw invalidStoreCode();
+  const payload = { invitation_id, secret_hash, session: randomToken(), address };
+  return proposeAs(context.engine, { request, session: null, fingerprint }, 'store_login', payload, { timeoutMs });
+};
+
+/** The names are added here, because the state stores each reply. */
+const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, params, { timeoutMs }) => {
+  const { request, session, ...payload } = params;
+  await requireRules(context, STORE_SINCE, 'The store', timeoutMs);
+  await context.engine.readBarrier(timeoutMs);
+  const state = context.state();
+  const speaker = { request, session, fingerprint };
+  const isEnding = !payload.on && mayUse(state, payload.group_id, speaker);
+  const copies = isEnding ? storeCopiesIn(state, [state.groups.get(payload.group_id)!]) : {};
+  return { ...(await proposeAs(context.engine, speaker, 'store_group', payload, { timeoutMs })), ...copies };
+};
+
+export const storeHandlers = { store_login: storeLogin, store_group: storeGroup };

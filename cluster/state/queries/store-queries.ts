@@ -1,0 +1,32 @@
+// Whether the server's store has a group, and how its copies count.
+
+import { STORE_SINCE, type Stored } from '../../../codec/tracker/store-api.ts';
+import type { Daemon, Group } from '../model/records.ts';
+import type { SharerSet } from '../model/sharers.ts';
+import type { State } from '../model/state.ts';
+import type { StoreAccount } from '../model/store-records.ts';
+
+/** Undefined for a group that is no team, and under earlier rules. A seat counts only while the store has a computer. */
+export function storedOf({ version }: State, { tree, seat, storeChoice }: Group): Stored | undefined {
+  if (version < STORE_SINCE || !tree?.team) return undefined;
+  if (storeChoice?.isDeclined) return 'off';
+  return seat !== null && seat.user.sessionCount > 0 ? 'on' : 'waiting';
+}
+
+/** The field `stored` of a listing, where it applies. */
+export function storedField(state: State, group: Group): { stored?: Stored } {
+  const stored = storedOf(state, group);
+  return stored ? { stored } : {};
+}
+
+/** The holders without the daemon that shares the store's computer, if the store is among them. */
+export function onePerComputer(holders: readonly Daemon[]): readonly Daemon[] {
+  const beside = holders.find(({ user }) => user.isStore)?.user.store?.beside;
+  return beside ? holders.filter(({ user, fingerprint }) => user.isStore || fingerprint !== beside) : holders;
+}
+
+/** How many computers have a complete copy. */
+export function computersWith(store: StoreAccount | null | undefined, sharers: SharerSet): number {
+  if (!store?.beside || sharers.completeCount < 2) return sharers.completeCount;
+  return onePerComputer(sharers.values().flatMap(({ daemon, complete }) => (complete ? daemon : []))).length;
+}

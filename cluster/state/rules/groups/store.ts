@@ -1,0 +1,199 @@
+// The server's store: its account, its one computer, and its seats.
+//
+//   waiting ──created while registration is closed; admit_group──▶ on ──store_group off──▶ off
+//      ▲                                                           ▲                        │
+//      └──────────────never admitted, and registration is open─────┴─────store_group on─────┘
+//
+// While anybody can create an account, a stranger could fill the server's disk, so an operator admits each group. When a seat ends, no file
+// leaves the group: the store's directory stays, and the next seat declares its copies again.
+
+import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { requireGroup, requireMember, requireOwner } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { type Group, Member, Session, User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { StoreAccount, StoreChoice } from '../../model/store-records.ts';
+import { storeCopiesIn } from '../../queries/computer-queries.ts';
+import { storedOf } from '../../queries/store-queries.ts';
+import { receives } from '../../tree/folders.ts';
+import { endSession } from '../accounts/end-session.ts';
+import { endKeeping } from '../files/keeping.ts';
+import { retireOwn } from './computers.ts';
+import { removeSharers } from './leaving.ts';
+
+/** Of the files that only the store has, a refusal names this many. */
+const NAMED_MAX = 10;
+/** Nothing is ever compared with it. */
+const NO_PASSWORD = { n: 0, r: 0, p: 0, salt: '', hash: '', version: 0 };
+
+export const storeRules = {
+  /** It replaces the earlier code. Again with the same id: nothing changes. */
+  store_code(tx, { invitation_id, secret_hash, life_ms, beside = '' }) {
+    const { state } = tx;
+    if (state.store?.codeId === invitation_id) return {};
+    const account = state.store ?? addAccount(tx, beside);
+    state.records.update(account);
+    account.codeId = invitation_id;
+    account.secretHash = toHex(secret_hash);
+    account.endsAt = tx.elapsed + life_ms;
+    account.beside = beside;
+    tx.emit({ type: 'store_code_made', user_id: account.user.id });
+    return {};
+  },
+
+  store_login(tx, { invitation_id, secret_hash, session: id, address }) {
+    const { state } = tx;
+    const account = storeWithCode(state, invitation_id, toHex(secret_hash));
+    if (account === null || account.endsAt <= tx.elapsed) throw invalidStoreCode();
+    if (state.sessions.has(id)) throw new MtError('PROTOCOL', 'This session id is in use');
+    const { user } = account;
+    const fingerprint = tx.actor.fingerprint!;
+    tx.by = user.id;
+    state.records.update(account);
+    account.secretHash = '';
+    const previous = state.sessionsByFingerprint.get(fingerprint);
+    if (previous) endSession(tx, previous, previous.daemon.user === user ? 'renewed' : 'replaced');
+    for (const other of [...user.daemons.values()]) if (other.fingerprint !== fingerprint) retireOwn(tx, other);
+    state.addSession(new Session(id, state.daemonOf(user, fingerprint), tx.now, address.host, address.port, tx.index));
+    tx.emit({ type: 'logged_in', user_id: user.id, fingerprint });
+    tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address });
+    return { session: id, epoch: tx.index };
+  },
+
+  /** The seats stay, so the next login resumes every group. */
+  retire_store(tx, { force }) {
+    const user = tx.state.store?.user;
+    if (user === undefined) return {};
+    if (!force) requireOtherCopies(tx.state, user.groups);
+    for (const daemon of [...user.daemons.values()]) retireOwn(tx, daemon);
+    return {};
+  },
+
+  store_group(tx, { group_id, on, force }) {
+    const { state } = tx;
+    const { daemon } = tx.session();
+    const group = requireGroup(state, group_id);
+    requireMember(group, daemon);
+    requireOwner(group, daemon.user);
+    requireTeam(group);
+    if (!on && !force) requireOtherCopies(state, [group]);
+    telling(tx, group, () => {
+      choiceToChange(state, group).isDeclined = !on;
+      if (!on) endSeat(tx, group);
+      else if (group.storeChoice!.isAdmitted || state.policy.byInvitation) giveSeat(tx, group);
+    });
+    return { stored: storedOf(state, group)! };
+  },
+
+  admit_group(tx, { group_id }) {
+    const group = requireGroup(tx.state, group_id);
+    requireTeam(group);
+    if (group.storeChoice?.isDeclined) {
+      const advice = withCommand(`Only its owner, ${group.owner.id}, can change that: `, `mt store ${group.id} on`);
+      throw new MtError('FORBIDDEN', `The owner of ${group.id} has chosen that the server does not store it`, advice);
+    }
+    if (tx.state.store === null) {
+      const advice = withCommand('Stop the server, and give it one: ', 'mt server start --store DIR');
+      throw new MtError('NEEDS_ATTENTION', 'The server has no store', advice);
+    }
+    telling(tx, group, () => giveSeat(tx, group));
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** For a new team group. Without a store or a refusal it changes nothing, as under earlier rules. */
+export function chooseAtCreation(tx: Transaction, group: Group, isWanted: boolean): void {
+  if (!isWanted) choiceToChange(tx.state, group).isDeclined = true;
+  else if (tx.state.policy.byInvitation) giveSeat(tx, group);
+}
+
+/** Does nothing without a seat. */
+export function endSeat(tx: Transaction, group: Group): void {
+  const { state } = tx;
+  const { seat } = group;
+  if (seat === null) return;
+  const { user } = seat;
+  state.removeMember(seat);
+  endKeeping(state, group, user);
+  removeSharers(state, group, user.daemons.items(), null);
+  state.setEpoch(group, tx.index);
+  tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed: true, epoch: group.epoch });
+}
+
+/** The store's account, if this is its unused code. */
+export function storeWithCode({ store }: State, id: string, secretHash: string): StoreAccount | null {
+  return store?.codeId === id && store.secretHash === secretHash ? store : null;
+}
+
+export function invalidStoreCode(): MtError {
+  return new MtError(
+    'INVALID_INVITATION',
+    "This is not the store's code, or it was used, replaced or has expired",
+    withCommand('Make a new one with the cluster key: ', 'mt trackerd store_code'),
+  );
+}
+
+/** @param beside a group that this daemon receives goes on waiting, so that the server does not store it twice. */
+function addAccount(tx: Transaction, beside: string): StoreAccount {
+  const { state } = tx;
+  const account = new StoreAccount(new User(freeName(state), tx.now, NO_PASSWORD));
+  state.addUser(account.user);
+  state.addStore(account);
+  if (!state.policy.byInvitation) return account;
+  const folders = [...state.users.values()].flatMap(({ daemons }) => daemons.get(beside)?.folders ?? []);
+  const received = new Set(folders.filter(({ mode }) => receives(mode)).map(({ group }) => group));
+  for (const group of state.groupsInOrder.values())
+    if (group.tree?.team && !group.storeChoice?.isDeclined && !received.has(group)) giveSeat(tx, group);
+  return account;
+}
+
+/** An ordinary id, because released daemons check those of their peers. */
+function freeName({ users }: State): string {
+  const taken = new Set([...users.keys()].map((id) => id.toLowerCase()));
+  let name = 'server';
+  for (let number = 2; taken.has(name); number++) name = `server-${number}`;
+  return name;
+}
+
+/** Does nothing without a store, or if it has one. */
+function giveSeat(tx: Transaction, group: Group): void {
+  const { state } = tx;
+  if (state.store === null || group.seat !== null) return;
+  const { user } = state.store;
+  choiceToChange(state, group).isAdmitted = true;
+  state.addMember(new Member(group, user, tx.index));
+  tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id });
+}
+
+function choiceToChange(state: State, group: Group): StoreChoice {
+  if (group.storeChoice === null) state.addStoreChoice(new StoreChoice(group));
+  else state.records.update(group.storeChoice);
+  return group.storeChoice!;
+}
+
+/** Emits `storing_changed` if the change has an effect. */
+function telling(tx: Transaction, group: Group, change: () => void): void {
+  const before = storedOf(tx.state, group);
+  change();
+  const stored = storedOf(tx.state, group)!;
+  if (stored !== before) tx.emit({ type: 'storing_changed', group_id: group.id, stored });
+}
+
+function requireTeam({ id, tree }: Group): void {
+  if (tree?.team) return;
+  const advice = withCommand("Any member's computer can keep its files: ", `mt keep ${id} <directory>`);
+  throw new MtError('INVALID_ARGUMENT', `The server stores only team groups, and ${id} is none`, advice);
+}
+
+/** @throws MtError NEEDS_ATTENTION */
+function requireOtherCopies(state: State, groups: Iterable<Group>): void {
+  const { only_copies: copies, unnamed } = storeCopiesIn(state, groups, NAMED_MAX);
+  if (copies === undefined) return;
+  const names = copies.map(({ group_id, path }) => `"${path}" in ${group_id}`).join(', ');
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `Only the server's store has ${names}${unnamed ? `, and ${unnamed} more` : ''}`,
+    withCommand('Sync them to another computer first. Or add ', '--yes', ': members then cannot get these files.'),
+  );
+}

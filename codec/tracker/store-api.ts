@@ -1,0 +1,27 @@
+// The shapes that concern the server's store: a daemon that keeps every team group, under an account that is no person.
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, idSchema } from '../ids.ts';
+
+/** The log rules that brought the store. */
+export const STORE_SINCE = 7;
+/** Older trackers would ignore that a group's creator declines. */
+export const STORE_PROTOCOL = 8;
+
+/**
+ * Of a team group. `on`: the store has a seat in it, and a computer. `off`: its owner has declined. `waiting`: there is no store, or the
+ * group has not been admitted.
+ */
+export const storedSchema = v.picklist(['on', 'off', 'waiting']);
+export type Stored = v.InferOutput<typeof storedSchema>;
+
+/** Marks the store among computers and seeders. */
+export const isStoreSchema = v.optional(v.literal(true));
+
+/** The first current files that only the store has, and how many more there are. Absent if there are none. */
+export const storeCopiesEntries = {
+  only_copies: v.optional(v.array(v.strictObject({ group_id: idSchema, path: groupPathSchema, version: countSchema }))),
+  unnamed: v.optional(countSchema),
+};
+export const storeCopiesSchema = v.strictObject(storeCopiesEntries);
+export type StoreCopies = v.InferOutput<typeof storeCopiesSchema>;
