@@ -6,6 +6,7 @@ import { unanswered } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import * as checks from '../doctor/checks.ts';
+import { checkDecoder } from '../doctor/decoder.ts';
 import { checkFolders } from '../doctor/folders.ts';
 import { checkGateway } from '../doctor/gateway.ts';
 import { listPorts } from '../doctor/ports.ts';
@@ -27,7 +28,7 @@ const OF_SERVER = ['server', 'backup', 'gateway'];
 export default class Doctor extends BaseCommand {
   static override description = `Checks this computer, and says how to fix what is broken.
 
-It looks at the daemon, your login, the trackers, the clocks, the port that other members use, the gateway, disk space, open files, keys, shares, folders, and files that only one computer has. It lists the ports that must be open, and for whom. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;
+It looks at the daemon, your login, the trackers, the clocks, the port that other members use, the gateway, disk space, open files, keys, the HEIC decoder, shares, folders, and files that only one computer has. It lists the ports that must be open, and for whom. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;
   static override examples = ['mt doctor', 'mt doctor --json'];
   static override errors = [
     ...DAEMON_ERRORS,
@@ -95,6 +96,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       await attempt('disk', () => checks.checkDisk(status)),
       await attempt('open files', () => checks.checkOpenFiles(status)),
       await attempt('keys', () => checks.checkKeys(status)),
+      ...checkDecoder(await this.ask('check_decoder', {}).catch(unanswered)),
       await attempt('shares', async () =>
         checks.checkShares(withoutSyncedFiles((await this.ask('show_shares', {})).shares, await this.folders())),
       ),

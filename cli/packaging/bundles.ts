@@ -13,6 +13,7 @@ const DAEMONS = {
   trackerd: 'cluster/main.ts',
   'identity-worker': 'daemon/process/identity-worker.ts',
   'thumbnail-worker': 'daemon/reader/thumbnail-worker.ts',
+  'confine-worker': 'daemon/reader/confine-worker.ts',
 };
 const ICON_WORKERS = ['linux-icon-worker', 'windows-icon-worker'];
 const FILES = {

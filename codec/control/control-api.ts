@@ -404,6 +404,13 @@ export const controlApi = {
       trackers: v.array(v.strictObject({ number: countSchema, ahead_ms: v.pipe(v.number(), v.safeInteger()) })),
     }),
   ),
+  /** `unconfined`: null unless a HEIC decoder is installed and cannot be confined. `has_remedy`: this kind of system could confine it. */
+  check_decoder: read(
+    {},
+    v.strictObject({
+      unconfined: v.nullable(v.strictObject({ program: v.string(), reason: v.string(), has_remedy: v.boolean() })),
+    }),
+  ),
   /** null if the trackers have recorded none, or do not answer soon. */
   gateway_address: read({}, v.strictObject({ url: v.nullable(v.string()) })),
   /** Whether a tracker, dialling as a peer would, reaches this daemon. */

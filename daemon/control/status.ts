@@ -4,8 +4,11 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
+import { MAY_CONFINE } from '../../codec/system/process/confine.ts';
 import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
+import { whyUnconfined } from '../reader/confinement.ts';
+import { findHeicDecoder } from '../reader/heic.ts';
 import { OnlyHere } from '../shares/copies.ts';
 import { type CallSettings, COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import { readGatewayUrl } from '../trackers/gateway-url.ts';
@@ -17,7 +20,7 @@ const LEADER_MS_MAX = 500;
 /** A running tracker answers in milliseconds, even without a quorum. */
 const TRACKERS_MS_MAX = 3_000;
 
-type StatusMethod = 'status' | 'tracker_status' | 'check_clocks' | 'check_port' | 'gateway_address';
+type StatusMethod = 'status' | 'tracker_status' | 'check_clocks' | 'check_decoder' | 'check_port' | 'gateway_address';
 
 export function statusHandlers(context: ControlContext): Pick<Handlers<ControlApi>, StatusMethod> {
   const { client, session, outbox, dataPlane, about } = context;
@@ -73,6 +76,11 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
         if (isMtError(error, 'TRACKER_UNREACHABLE', 'NO_QUORUM')) return allUnreachable(client);
         throw error;
       });
+    },
+    check_decoder: async () => {
+      const program = findHeicDecoder();
+      const reason = program && (await whyUnconfined(program));
+      return { unconfined: program && reason ? { program, reason, has_remedy: MAY_CONFINE } : null };
     },
     check_clocks: async (params, { signal }) => {
       await client.read('read_clocks', {}, waitOf(params, signal)); // connects first, so that the handshake is not measured

@@ -1,11 +1,12 @@
 // Converts HEIC to JPEG with the system's decoder. We ship none, because HEVC is patented. The result still has the photo's metadata, so it
-// goes only to thumbnail-worker.ts.
+// goes only to thumbnail-worker.ts. The decoder is native code, so it runs confined where the system allows that (confinement.ts).
 import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { THUMBNAIL_SOURCE_BYTES_MAX } from '../../codec/http/pictures.ts';
 import { findTool, systemProgram } from '../../codec/system/base/tools.ts';
+import { confined, environmentIn, whyUnconfined } from './confinement.ts';
 import { HEIC_BYTES_MAX, HEIC_CPU_SECONDS_MAX, PIXELS_MAX } from './thumbnail-limits.ts';
 
 /**
@@ -15,12 +16,14 @@ import { HEIC_BYTES_MAX, HEIC_CPU_SECONDS_MAX, PIXELS_MAX } from './thumbnail-li
 const SCRIPT = `directory=$1; shift
 trap 'rm -rf "$directory"' EXIT; trap exit HUP INT TERM PIPE
 ulimit -c 0; ulimit -t ${HEIC_CPU_SECONDS_MAX}; ulimit -d ${HEIC_BYTES_MAX / 1024}; ulimit -f ${THUMBNAIL_SOURCE_BYTES_MAX / 512}
-cat >in.heic && "$@" >/dev/null && { cat out.jpg || cat out-1.jpg; }`;
+cat >in.heic && "$@" </dev/null >/dev/null && { cat out.jpg || cat out-1.jpg; }`;
 
 export interface ConvertedHeic {
   readonly jpeg: Buffer;
   /** libheif rotates the pixels, and some versions still keep the tag that asks for a rotation. */
   readonly isUpright: boolean;
+  /** Why the decoder ran unconfined; null if it was confined. */
+  readonly unconfined: string | null;
 }
 
 export function findHeicDecoder(): string | null {
@@ -34,10 +37,13 @@ export async function convertHeic(bytes: Uint8Array, timeoutMs: number): Promise
   if (decoder === null || declaresTooManyPixels(heic)) return null;
   const isSips = decoder.endsWith('sips');
   const words = isSips ? ['-s', 'format', 'jpeg', 'in.heic', '--out', 'out.jpg'] : ['-q', '90', 'in.heic', 'out.jpg'];
+  const unconfined = await whyUnconfined(decoder).catch(() => undefined);
+  if (unconfined === undefined) return null;
+  const command = unconfined === null ? confined([decoder, ...words]) : [decoder, ...words];
   const directory = await mkdtemp(join(tmpdir(), 'mt-heic-'));
   try {
-    const jpeg = await runLimited([decoder, ...words], directory, heic, timeoutMs);
-    return jpeg && { jpeg, isUpright: !isSips };
+    const jpeg = await runLimited(command, directory, heic, timeoutMs);
+    return jpeg && { jpeg, isUpright: !isSips, unconfined };
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
@@ -58,16 +64,21 @@ function runLimited(
   timeoutMs: number,
 ): Promise<Buffer | null> {
   const child = spawn(systemProgram('sh'), ['-c', SCRIPT, 'sh', directory, ...command], {
-    ...{ cwd: directory, detached: true, env: { PATH: `/usr/bin:/bin:${process.env.PATH}`, TMPDIR: directory } },
+    cwd: directory,
+    detached: true,
+    env: environmentIn(directory),
     stdio: ['pipe', 'pipe', 'ignore'],
   });
-  const deadline = setTimeout(() => {
+  const killAll = (): void => {
     try {
       process.kill(-child.pid!, 'SIGKILL');
     } catch {
-      // It has just ended.
+      // All have ended.
     }
-  }, timeoutMs);
+  };
+  const deadline = setTimeout(killAll, timeoutMs);
+  // The decoder may have left children.
+  child.on('exit', killAll);
   const chunks: Buffer[] = [];
   // Without free descriptors, a child has no streams.
   child.stdin?.on('error', () => {}).end(input);

@@ -28,6 +28,7 @@ export class Decoder {
   #last: Promise<unknown> = Promise.resolve();
   #idle: NodeJS.Timeout | undefined;
   #pausedUntilMs = 0;
+  #hasWarned = false;
 
   constructor(log: Logger, times: DecoderTimes = { decodeMsMax: DECODE_MS_MAX, idleMs: DECODER_IDLE_MS }) {
     this.#log = log;
@@ -43,6 +44,7 @@ export class Decoder {
     const decoding = this.#last.then(async () => {
       const converted = isHeic(picture) ? await convertHeic(picture, this.#times.decodeMsMax) : undefined;
       if (converted === null) return null;
+      if (converted?.unconfined) this.#warnOnce(converted.unconfined);
       const options: DecodeOptions = { isLarge, isUpright: converted?.isUpright ?? false };
       clearTimeout(this.#idle);
       const running = await this.#started();
@@ -62,6 +64,11 @@ export class Decoder {
   close(): void {
     this.#pausedUntilMs = Infinity;
     this.#process?.kill();
+  }
+
+  #warnOnce(why: string): void {
+    if (!this.#hasWarned) this.#log.warn({ why }, 'the HEIC decoder runs unconfined');
+    this.#hasWarned = true;
   }
 
   async #started(): Promise<DecoderProcess> {

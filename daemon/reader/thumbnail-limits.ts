@@ -11,6 +11,8 @@ export const DECODER_IDLE_MS = 30_000;
 /** Of the system's HEIC decoder, which holds a picture whole. Its CPU time counts all threads. */
 export const HEIC_BYTES_MAX = 1024 * 1024 * 1024;
 export const HEIC_CPU_SECONDS_MAX = 30;
+/** Of confine-worker.ts, if the decoder has not run. `env` and `timeout` use the same number for their own failures. */
+export const CANNOT_CONFINE_EXIT = 125;
 /** A large copy that takes more is made smaller. A thumbnail of noise takes about 100 KB. */
 export const THUMBNAIL_BYTES_MAX = 1024 * 1024;
 /** Pictures in memory: one is decoded while the next are fetched. One requester with a slow holder leaves a turn for the others. */

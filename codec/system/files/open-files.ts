@@ -6,7 +6,7 @@ import { SYSTEM } from '../base/kind.ts';
 
 const OPEN_FILES = '/proc/self/fd';
 /** Linux: opens a location without needing read permission. Node's constants omit it. */
-const O_PATH = 0o10000000;
+export const O_PATH = 0o10000000;
 
 /** Whether names can be reached through an open directory. If not, its path must be one that others cannot change. */
 export const CAN_HOLD = SYSTEM === 'linux' && existsSync(OPEN_FILES);

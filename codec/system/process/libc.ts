@@ -10,6 +10,8 @@ export interface Libc {
   func(name: string, result: 'int' | 'long', parameters: readonly CType[]): (...values: unknown[]) => number;
   /** Of this thread's last call. */
   errno(): number;
+  /** For a pointer inside a structure. The buffer must stay referenced until the call has returned. */
+  addressOf(buffer: Buffer): bigint;
 }
 
 let loaded: Libc | null | undefined;
@@ -27,5 +29,6 @@ function load(): Libc {
   return {
     func: (name, result, parameters) => library.func(name, result, [...parameters]),
     errno: () => ffi.errno(),
+    addressOf: (buffer) => ffi.address(buffer),
   };
 }

@@ -1,0 +1,17 @@
+// The check of `mt doctor` for the HEIC decoder, which is native code that parses other people's files.
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
+import { type Finding, good, warn } from './checks.ts';
+
+const CHECK = 'HEIC decoder';
+
+/** @param answer null from an older daemon. @returns nothing if there is no decoder, or if it is confined. */
+export function checkDecoder(answer: Result<ControlApi, 'check_decoder'> | null): Finding[] {
+  if (!answer?.unconfined) return [];
+  const { program, reason, has_remedy } = answer.unconfined;
+  const detail = `${program} runs unconfined: ${reason}`;
+  if (!has_remedy) return [good(CHECK, detail)];
+  const advice =
+    'A crafted photo could read your files. Use Linux 5.13 or later with Landlock on, or remove that program: HEIC photos then have no previews.';
+  return [warn(CHECK, 'NEEDS_ATTENTION', detail, advice)];
+}
