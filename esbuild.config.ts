@@ -4,7 +4,9 @@
 // `prepare`), while the programs in the other terminals are starting.
 import { globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
+import { dictionary } from '@zxcvbn-ts/language-common';
 import { type BuildOptions, build, type PluginBuild } from 'esbuild';
+import { COMMON_PASSWORDS_FILE, commonPasswordsText } from './codec/text/new-password.ts';
 
 /**
  * The daemons take small packages along, the parts that are used of them: one file starts in half the CPU of some hundred, and valibot alone
@@ -169,6 +171,9 @@ async function buildPage(page: string, outdir: string): Promise<void> {
     outputFiles.map(({ path, contents }) => [relative(outdir, path), contents]),
   );
   for (const name of ['index.html', 'icon.svg']) files.set(name, readFileSync(join(page, name)));
+  const credit =
+    '# From zxcvbn-ts (MIT), after the ten million passwords that Mark Burnett released to the public domain.';
+  files.set(COMMON_PASSWORDS_FILE, Buffer.from(commonPasswordsText(credit, dictionary['passwords-common'])));
   for (const [name, path] of pdfjs.paths) files.set(join(pdfjs.directory, name), readFileSync(path));
   // The frame for office files may request nothing, so it is one file. In a script, `<!--` would change how HTML is parsed.
   const textOf = (end: string) => frame.outputFiles.find(({ path }) => path.endsWith(end))!.text;

@@ -30,7 +30,10 @@ Your app passwords end. Your other computers stay logged in, and are named. mt c
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(ChangePassword);
+    const isAsked = process.stdin.isTTY && !flags['password-stdin'];
+    const me = isAsked ? await this.ask('whoami', {}).catch(unanswered) : null;
     const { oldPassword, newPassword } = await readPasswordChange({
+      userId: me?.user_id ?? null,
       fromStdin: flags['password-stdin'],
       noInput: flags['no-input'],
       signal: this.signal,

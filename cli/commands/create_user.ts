@@ -8,7 +8,7 @@ import { readPassword } from '../input/passwords.ts';
 export default class CreateUser extends BaseCommand {
   static override description = `Creates an account. Afterwards, log in with mt login.
 
-You are asked for a password of at least 8 characters, twice. The terminal does not show what you type.`;
+You are asked for a password of at least 8 characters, twice. A common one is refused. The terminal does not show what you type.`;
   static override examples = [
     'mt create_user alice',
     { description: 'From a script:', command: `printf %s "$PASSWORD" | mt create_user alice --password-stdin` },
@@ -28,6 +28,7 @@ You are asked for a password of at least 8 characters, twice. The terminal does 
       fromStdin: flags['password-stdin'],
       noInput: flags['no-input'],
       isNew: true,
+      userId: user_id,
       signal: this.signal,
       beforeAsking: () => this.client(),
     });

@@ -16,6 +16,7 @@ import { unlessTooOld } from '../client/folders.ts';
 import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { BaseCommand } from '../common/base-command.ts';
+import { replaceDrawnPassword } from '../common/drawn-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { passwordArg } from '../input/arguments.ts';
 import { joinCodeWords } from '../input/code-words.ts';
@@ -104,6 +105,12 @@ It starts the daemon, creates your account and makes you a member of the group. 
     };
     const joined = await (user ? tryPassword(user.password, (password) => join({ ...user, password })) : join(null));
     const { user_id, group_id } = joined;
+    if (user)
+      await replaceDrawnPassword(this.ask.bind(this), {
+        userId: user_id,
+        password: user.password,
+        signal: this.signal,
+      });
     const there = flags.socket === undefined ? '' : ` --socket ${shellWord(flags.socket)}`;
     this.done(
       joined,
@@ -201,7 +208,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
     const prompt = isNew
       ? `A password for ${user_id}${found ? '' : ' (yours, if you have an account)'}: `
       : `${user_id} has an account. Its password: `;
-    const asking = { ...source, isNew, noInput: this.globals['no-input'], signal: this.signal };
+    const asking = { ...source, isNew, userId: user_id, noInput: this.globals['no-input'], signal: this.signal };
     return { user_id, password: known ?? (await readPassword(prompt, asking)) };
   }
 }

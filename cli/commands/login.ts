@@ -1,6 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
+import { replaceDrawnPassword } from '../common/drawn-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { passwordArg, userArg } from '../input/arguments.ts';
 import { readPassword, tryPassword } from '../input/passwords.ts';
@@ -40,6 +41,7 @@ You are asked for your password. You stay logged in until mt logout, even after 
       beforeAsking: () => this.client(),
     });
     const { requests = 0 } = await tryPassword(password, (text) => this.ask('login', { user_id, password: text }));
+    await replaceDrawnPassword(this.ask.bind(this), { userId: user_id, password, signal: this.signal });
     this.done({ user_id }, `Logged in as ${user_id}.`);
     if (requests > 0) this.note(waitingRequests(requests));
   }

@@ -1,6 +1,7 @@
 // Gets a password: from the argument, from stdin with --password-stdin, or from the terminal without showing it. A password never
 // reaches an error, a log, a history or the process title (cli/bin/mt.cjs overwrites that).
 
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import * as v from 'valibot';
@@ -9,7 +10,8 @@ import { closing } from '../../codec/closing.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { passwordSchema, requirePassword } from '../../codec/ids.ts';
 import { PASSWORD_BYTES_MAX } from '../../codec/limits.ts';
-import { isShortPassword, shortPassword } from '../../codec/text/new-password.ts';
+import { readOwnFile } from '../../codec/system/base/own-files.ts';
+import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../codec/text/new-password.ts';
 import { decodePassword, withoutMark } from '../../codec/text/typed-text.ts';
 
 const PASS_IT = 'In a script, add --password-stdin and write the password to stdin.';
@@ -18,6 +20,8 @@ export interface Password {
   readonly text: string;
   /** How earlier releases read the same bytes: with trailing blank lines, or a byte order mark. An account from then has such a password. */
   readonly former: readonly string[];
+  /** It was typed at a prompt. */
+  readonly isTyped?: true;
 }
 
 export interface PasswordSource {
@@ -25,8 +29,10 @@ export interface PasswordSource {
   fromStdin: boolean;
   /** --no-input: never ask. */
   noInput: boolean;
-  /** At a prompt, a new password has a minimum length, and is asked twice to catch a typo. */
+  /** At a prompt, a weak new password is refused, and any other is asked twice to catch a typo. */
   isNew?: boolean;
+  /** Whose new password it is. */
+  userId?: string | null;
   signal: AbortSignal;
   /** Awaited before the user is asked, so that nobody types a password for a daemon that is not there. */
   beforeAsking?: () => Promise<unknown>;
@@ -48,11 +54,18 @@ export async function readPassword(prompt: string, source: PasswordSource): Prom
   requireTerminal('A password', source.noInput, PASS_IT);
   await source.beforeAsking?.();
   const password = passwordOf(await askHidden(prompt, source.signal));
-  if (source.isNew && isShortPassword(password.text)) throw shortPassword();
+  const weakness = source.isNew && (await checkNewPassword(password.text, source.userId ?? null, readCommonPasswords));
+  if (weakness) throw weakness;
   if (source.isNew && (await askHidden('Repeat the password: ', source.signal)) !== password.text) {
     throw new MtError('INVALID_ARGUMENT', 'The two passwords are not the same', 'Run the command again.');
   }
-  return password;
+  return { ...password, isTyped: true };
+}
+
+function readCommonPasswords(): string {
+  // From dist/cli/, where this module is bundled.
+  const path = join(import.meta.dirname, '..', 'web', COMMON_PASSWORDS_FILE);
+  return readOwnFile(`web/${COMMON_PASSWORDS_FILE}`, path).toString();
 }
 
 export function passwordGivenTwice(): MtError {

@@ -32,6 +32,8 @@ export function shippedPackages(): Map<string, LockedPackage> {
     const source = readFileSync(join(ROOT, file), 'utf8');
     for (const [, name] of source.matchAll(/(?:from |import\()'((?:@[\w-]+\/)?\w[\w.-]*)['/]/g)) add(name!, '');
   }
+  // The build makes the list of common passwords from it.
+  add('@zxcvbn-ts/language-common', '');
   const isShipped = ([path, { dev }]: [string, LockedPackage]): boolean =>
     path !== '' && (!dev || bundled.has(path)) && existsSync(join(ROOT, path));
   return new Map(Object.entries(packages).filter(isShipped));

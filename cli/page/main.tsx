@@ -7,8 +7,10 @@ import { firstRun, followFirstRun } from './folder/first-run.tsx';
 import { AccountView } from './gateway/account.tsx';
 import { GetProgram } from './gateway/get-program.tsx';
 import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
-import { Invited, Login } from './gateway/login.tsx';
-import { startSession } from './gateway/session.ts';
+import { Invited, Login, LogOut } from './gateway/login.tsx';
+import { renewSession, startSession } from './gateway/session.ts';
+import { DrawnPasswordView } from './people/drawn-password.tsx';
+import { drawnPassword, followDrawnPassword } from './state/drawn-password.ts';
 import {
   downloads,
   groups,
@@ -25,7 +27,7 @@ import { keepPageOnDrop } from './transfers/dropped.ts';
 import { clear } from './transfers/queue.ts';
 import { UploadQueue } from './transfers/queue-view.tsx';
 import { TransfersView } from './transfers/transfers.tsx';
-import { ComputerView } from './views/computer.tsx';
+import { ComputerView, LogOutHere } from './views/computer.tsx';
 import { GroupView } from './views/group.tsx';
 import { GroupList } from './views/groups.tsx';
 import { UpdateOffer } from './views/program.tsx';
@@ -41,11 +43,12 @@ const Group = isGateway ? GatewayGroup : GroupView;
 function Page() {
   if (!hasKey || trouble.value?.code === 'NO_KEY') return <NoKey />;
   if (isLoading.value) return <p class="empty">Loading …</p>;
-  if (userId.value === null || firstRun.value !== null) {
+  const hasDrawnPassword = drawnPassword.value?.userId === userId.value;
+  if (userId.value === null || firstRun.value !== null || hasDrawnPassword) {
     return (
       <main class="narrow" tabIndex={-1}>
         <TroubleBar />
-        {isGateway ? <Login /> : <Welcome />}
+        {hasDrawnPassword ? <OwnPassword /> : isGateway ? <Login /> : <Welcome />}
         <QuestionDialog />
         <Notices dialog={null} />
       </main>
@@ -97,6 +100,14 @@ function Page() {
       <QuestionDialog />
       <Notices dialog={null} />
     </div>
+  );
+}
+
+function OwnPassword() {
+  return (
+    <DrawnPasswordView given={drawnPassword.value?.given} around={isGateway ? renewSession : undefined}>
+      {isGateway ? <LogOut /> : <LogOutHere />}
+    </DrawnPasswordView>
   );
 }
 
@@ -167,6 +178,7 @@ userId.subscribe((user) => {
   if (user !== null && user !== uploader) clear();
   uploader = user ?? uploader;
 });
+followDrawnPassword();
 if (isGateway) startSession();
 else if (hasKey) {
   followFirstRun();

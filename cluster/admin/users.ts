@@ -2,8 +2,10 @@
 
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
+import type { AdminApi } from '../../codec/cluster/admin-api.ts';
 import { requireId, requirePassword } from '../../codec/ids.ts';
 import { decodePassword } from '../../codec/text/typed-text.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
 import { inColumns } from './in-columns.ts';
@@ -46,14 +48,29 @@ export const users: Subcommand = {
       ? requirePassword(decodePassword(await buffer(process.stdin)))
       : randomBytes(PASSWORD_BYTES).toString('hex').slice(0, 16);
     const method = verb === 'add' ? 'add_user' : verb;
-    await withCluster(values, env, (cluster) => cluster.call(method, { user_id, password }, options));
+    const params = { user_id, password, is_drawn: !isGiven };
+    const ended: Ended = await withCluster(values, env, (cluster) => cluster.call(method, params, options));
     const next = `${user_id} ${verb === 'add' ? 'has an account now, and logs in' : 'is logged out everywhere, and logs in again'} with: mt login ${user_id}`;
     say(
-      isGiven ? { user_id } : { user_id, password },
-      isGiven ? `The password of ${user_id} is set. ${next}` : `New password of ${user_id}: ${password}\n${next}`,
+      { user_id, ...(!isGiven && { password }), ...ended },
+      [
+        isGiven ? `The password of ${user_id} is set. ${next}` : `New password of ${user_id}: ${password}\n${next}`,
+        ...describeEnded(ended),
+      ].join('\n'),
     );
   },
 };
+
+type Ended = Result<AdminApi, 'reset_password'>;
+
+function describeEnded({ ended_invitations, suspended_links }: Ended): string[] {
+  return [
+    ...(ended_invitations ? [`Invitations that have ended: ${ended_invitations}.`] : []),
+    ...(suspended_links
+      ? [`Links that are suspended: ${suspended_links}. mt link <group_id> lists them, and --resume resumes one.`]
+      : []),
+  ];
+}
 
 const HEAD = ['user', 'groups', 'files', 'metadata', 'last seen'];
 

@@ -119,11 +119,11 @@ function added<T>(record: T, add: (record: T) => void): T {
 export const RECORD_LOADERS: readonly Loader[] = [
   loader(
     TABLE.user,
-    ['text', 'count', 'count', 'count', 'count', 'text', 'text', 'count', 'count', 'count', 'count', 'count'],
+    ['text', 'count', 'count', 'count', 'count', 'text', 'text', 'count', 'count', 'count', 'count', 'count', 'flag'],
     ({ state }, [, id, createdAt, n, r, p, salt, hash, version, ...more]) => {
-      const [seenAt = 0, shareCount = 0, metadataBytes = 0, retiredBytes = 0] = more;
+      const [seenAt = 0, shareCount = 0, metadataBytes = 0, retiredBytes = 0, hasDrawnPassword = false] = more;
       const user = new User(id, createdAt, { n, r, p, salt, hash, version });
-      state.addUser(Object.assign(user, { seenAt, shareCount, metadataBytes, retiredBytes }));
+      state.addUser(Object.assign(user, { seenAt, shareCount, metadataBytes, retiredBytes, hasDrawnPassword }));
       return user;
     },
     8,

@@ -47,6 +47,13 @@ const registrationSchema = v.picklist(['open', 'invited']);
 export type Registration = v.InferOutput<typeof registrationSchema>;
 const userLimit = v.pipe(positive, v.maxValue(999_999_999));
 
+/** `is_drawn`: its user is asked to replace it. Trackers before log rules 7 ignore that. */
+const newPasswordSchema = v.strictObject({
+  user_id: idSchema,
+  password: passwordSchema,
+  is_drawn: v.optional(v.boolean()),
+});
+
 export const adminApi = {
   members: { params: v.strictObject({}), result: trackerStatusSchema },
   /** The per-user quotas. Sets those that are not null, and returns all of them. */
@@ -108,11 +115,12 @@ export const adminApi = {
       }),
     ),
   }),
-  add_user: { params: v.strictObject({ user_id: idSchema, password: passwordSchema }), result: v.strictObject({}) },
+  add_user: { params: newPasswordSchema, result: v.strictObject({}) },
   remove_user: { params: v.strictObject({ user_id: idSchema }), result: storeCopiesSchema },
   reset_password: {
-    params: v.strictObject({ user_id: idSchema, password: passwordSchema }),
-    result: v.strictObject({}),
+    params: newPasswordSchema,
+    /** Each is absent if there were none. */
+    result: v.strictObject({ ended_invitations: v.optional(countSchema), suspended_links: v.optional(countSchema) }),
   },
   grant_membership: { params: v.strictObject(addingEntries), result: v.strictObject({}) },
   assign_display_name: { params: v.strictObject(namingEntries), result: v.strictObject({}) },

@@ -21,6 +21,7 @@ import { storedSchema } from '../tracker/store-api.ts';
 import {
   dialVerdictSchema,
   invitationRowSchema,
+  passwordStatusSchema,
   removalsHoldSchema,
   trackerStatusSchema,
 } from '../tracker/tracker-rpc.ts';
@@ -96,6 +97,7 @@ export const controlApi = {
     { old_password: passwordSchema, new_password: passwordSchema },
     v.strictObject({ ended_app_passwords: v.optional(countSchema) }),
   ),
+  password_status: read({}, passwordStatusSchema),
   /** The code contains the invitation's secret. It is returned once and stored nowhere. */
   invite: change(
     {

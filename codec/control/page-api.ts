@@ -12,7 +12,7 @@ export const pageLoginSchema = v.strictObject({
   user_id: v.pipe(v.string(), v.maxLength(200)),
   password: passwordSchema,
   code: v.optional(codeSchema),
-  /** With `code`: a person has typed the password, so a new account needs one of the minimum length. */
+  /** With `code`: a person has typed the password, so a new account needs one that passes codec/text/new-password.ts. */
   is_typed: v.optional(v.boolean()),
 });
 

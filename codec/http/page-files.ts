@@ -9,6 +9,7 @@ const TYPES: Readonly<Record<string, string>> = {
   js: 'text/javascript; charset=utf-8',
   css: 'text/css; charset=utf-8',
   svg: 'image/svg+xml',
+  txt: 'text/plain; charset=utf-8',
 };
 /** The name of a file in this directory changes with its content (esbuild.config.ts), so browsers may keep it. */
 const ASSETS = 'assets/';

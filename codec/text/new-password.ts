@@ -2,16 +2,61 @@
 import { MtError } from '../errors.ts';
 
 const LENGTH_MIN = 8;
+/** Any part of these, forwards or backwards, is guessed early. The public list leaves such runs out. */
+const RUNS = ['01234567890123456789', 'abcdefghijklmnopqrstuvwxyz', 'qwertyuiopasdfghjklzxcvbnm'];
+const REPETITION = /^(.{1,4})\1+$/su;
+
+/** One of the page's files, in no bundle, so that only somebody who chooses a password loads it. */
+export const COMMON_PASSWORDS_FILE = 'common-passwords.txt';
+
+/** The content of that file: a line of credit, then each password that is long enough, in lower case, on a line of its own. */
+export function commonPasswordsText(credit: string, passwords: readonly string[]): string {
+  return `${[credit, ...passwords.filter((password) => !isShort(password)).map(folded)].join('\n')}\n`;
+}
+
+/**
+ * @param userId the account's name, if it is known.
+ * @param readCommon gives the content of COMMON_PASSWORDS_FILE.
+ * @returns the refusal, or null for a password that may be set.
+ */
+export async function checkNewPassword(
+  password: string,
+  userId: string | null,
+  readCommon: () => string | Promise<string>,
+): Promise<MtError | null> {
+  if (isShort(password))
+    return refusal(
+      `A new password needs at least ${LENGTH_MIN} characters`,
+      'Choose a longer one, such as a few words.',
+    );
+  const whole = folded(password);
+  // "Password1!" is guessed as soon as "password1".
+  const forms = [whole, whole.replace(/[\s!?.*#]{1,3}$/, '')];
+  if (userId !== null && forms.includes(folded(userId))) return refusal('A new password must not be your user name');
+  const common = await readCommon();
+  const isCommon = (form: string): boolean => common.includes(`\n${form}\n`) || isPattern(form);
+  return forms.some(isCommon) ? refusal('This password is too common, and would be guessed') : null;
+}
+
+/** The one that an operator has drawn is known to that operator. */
+export function unchangedPassword(): MtError {
+  return refusal('This is the password that you were given');
+}
 
 /** Counts code points, and a letter with its accent as one. */
-export function isShortPassword(password: string): boolean {
+function isShort(password: string): boolean {
   return [...password.normalize('NFC')].length < LENGTH_MIN;
 }
 
-export function shortPassword(): MtError {
-  return new MtError(
-    'INVALID_ARGUMENT',
-    `A new password needs at least ${LENGTH_MIN} characters`,
-    'Choose a longer one, such as a few words.',
-  );
+function folded(text: string): string {
+  return text.normalize('NFC').toLowerCase();
+}
+
+function isPattern(text: string): boolean {
+  const backwards = [...text].reverse().join('');
+  return REPETITION.test(text) || RUNS.some((run) => run.includes(text) || run.includes(backwards));
+}
+
+function refusal(message: string, advice = 'Choose another one, such as a few unrelated words.'): MtError {
+  return new MtError('INVALID_ARGUMENT', message, advice);
 }

@@ -18,7 +18,10 @@ export type LinkMode = v.InferOutput<typeof linkModeSchema>;
 
 /** Why a live link has lost its entry. */
 export const LINK_LOSSES = ['deleted', 'replaced'] as const;
-/** Why a link's authority is in doubt: the computer that made it was retired, or the trackers went back to a backup. */
+/**
+ * Why a link's authority is in doubt: the computer that made it was retired, or the trackers went back to a backup. `retired` also stands
+ * for a password reset, because earlier releases refuse a listing with a value that they do not know.
+ */
 export const LINK_DOUBTS = ['retired', 'recovered'] as const;
 const suspensionSchema = v.picklist([...LINK_LOSSES, ...LINK_DOUBTS]);
 export type Suspension = v.InferOutput<typeof suspensionSchema>;

@@ -122,6 +122,9 @@ export const invitationRowSchema = v.strictObject({
 /** Rules 4: an invitation does not admit a user who was removed, or given a role, after it was made. */
 export const removalsHoldSchema = v.optional(v.boolean());
 
+/** `is_drawn`: an operator's command has drawn the password, and its user has not replaced it yet. */
+export const passwordStatusSchema = v.strictObject({ is_drawn: v.boolean() });
+
 const locatedSchema = v.strictObject({
   file: fileInfoSchema,
   peers: v.array(peerSchema),
@@ -185,6 +188,8 @@ export const trackerApi = {
     params: v.strictObject({ ...ofSession, old_password: passwordSchema, new_password: passwordSchema }),
     result: v.strictObject({ ended_app_passwords: v.optional(countSchema) }),
   },
+  /** Since protocol 8. */
+  password_status: { params: v.strictObject({ session: tokenSchema }), result: passwordStatusSchema },
   ...methodsOf(loggedCommands, ofSession),
 
   /** Makes this daemon a seeder. `new_file` is false when the group had this very content under this name already. */

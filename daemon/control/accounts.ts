@@ -5,7 +5,15 @@ import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { requestsFor } from './status.ts';
 
-type Methods = 'create_user' | 'find_user' | 'login' | 'logout' | 'change_password' | 'whoami' | 'list_sessions';
+type Methods =
+  | 'create_user'
+  | 'find_user'
+  | 'login'
+  | 'logout'
+  | 'change_password'
+  | 'password_status'
+  | 'whoami'
+  | 'list_sessions';
 
 /**
  * The lookup only adds a warning. `mt` waits 3 s beyond its --timeout, and must learn by then that the account was
@@ -35,6 +43,7 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
     },
     change_password: ({ old_password, new_password, ...rest }) =>
       client.command('change_password', { old_password, new_password }, waitOf(rest)),
+    password_status: (params, { signal }) => client.read('password_status', {}, waitOf(params, signal)),
     whoami: () => ({ user_id: session.userId }),
     list_sessions: async (params, { signal }) => {
       const rows = await client.listAll('list_sessions', {}, waitOf(params, signal));

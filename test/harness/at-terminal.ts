@@ -18,5 +18,5 @@ export async function atTerminal(world: World, { env }: Computer, words: string[
 }
 
 export function newAccount(name: string): Answers {
-  return { 'Your name here': name, [`A password for ${name}`]: '12345678', Repeat: '12345678' };
+  return { 'Your name here': name, [`A password for ${name}`]: 'a long password', Repeat: 'a long password' };
 }

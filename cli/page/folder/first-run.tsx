@@ -3,6 +3,7 @@ import { effect, signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { AtLogin } from '../../desktop/web/answers.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
+import { checkDrawnPassword } from '../state/drawn-password.ts';
 import { Loading } from '../state/live.tsx';
 import { computer, go, groups, groupsProblem, refreshDaemon, refreshGroups } from '../state/store.ts';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
@@ -33,11 +34,15 @@ export function followFirstRun(): void {
 }
 
 /** Runs a login, and begins the set-up unless the user has a folder here. @param logIn returns the group that it has joined. */
-export async function logInAndSetUp(logIn: () => Promise<string | null>): Promise<void> {
+export async function logInAndSetUp(
+  user: { user_id: string; password: string },
+  logIn: () => Promise<string | null>,
+): Promise<void> {
   let next: FirstRun | null = null;
   firstRun.value = { step: 'entering' };
   try {
     const groupId = await logIn();
+    await checkDrawnPassword({ userId: user.user_id, given: user.password });
     const roots = await ask('list_folder_roots', {}).catch(() => null);
     if (!roots?.folders.length) next = { step: 'folder', groupId };
     await refreshDaemon();

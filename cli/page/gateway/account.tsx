@@ -19,7 +19,7 @@ export function AccountView() {
           <p class="quiet">Logged in as {userId.value}</p>
           <PublicAddress />
         </div>
-        <ChangePassword around={renewSession} />
+        <ChangePassword userId={userId.value} around={renewSession} />
         <LogOut />
       </header>
       {canRunProgram && (

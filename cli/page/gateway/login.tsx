@@ -1,11 +1,12 @@
 // The gateway's first view: log in, or create an account with an invitation.
 import { useState } from 'preact/hooks';
 import { ask, request } from '../api/server.ts';
+import { checkDrawnPassword } from '../state/drawn-password.ts';
 import { go, groups, refreshGroups, userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
-import { PasswordField } from '../widgets/passwords.tsx';
+import { ForgottenPassword, PasswordField } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { canRunProgram, GetProgram } from './get-program.tsx';
 import { type Invitation, invitation } from './invitation.ts';
@@ -29,6 +30,7 @@ export function Login() {
     if (!(await attempt(() => request('POST', '/login', { body })))) return;
     invitation.value = null;
     if (opened && host?.group_id) go('group', host.group_id);
+    await checkDrawnPassword({ userId: name, given: password });
     await refreshSession();
   });
   const toggle = () => {
@@ -68,6 +70,7 @@ export function Login() {
           {isJoining ? 'Join' : 'Log in'}
         </button>
       </form>
+      {!isJoining && <ForgottenPassword />}
       <button type="button" class="link" onClick={toggle}>
         {opened ? 'Log in without joining' : isJoining ? 'I have an account' : 'I have an invitation code'}
       </button>

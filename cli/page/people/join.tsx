@@ -1,14 +1,13 @@
 // Joining with an invitation code: on a new installation, or into one more group.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { isShortPassword } from '../../../codec/text/new-password.ts';
 import { isGateway } from '../api/mode.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
 import { logInAndSetUp } from '../folder/first-run.tsx';
 import { go, refreshDaemon, refreshGroups, userId } from '../state/store.ts';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
-import { PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
+import { PasswordField, weaknessOf } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
 const OVER =
@@ -55,9 +54,10 @@ export function JoinForm({ onJoined, onLoginNeeded }: JoinFormProps) {
     else onLoginNeeded?.(read?.is_server_code ? SERVER_CODE : OVER);
   };
   const enter = async () => {
-    if (isShortPassword(password) && (await ask('find_user', { user_id: name })).user_id === null)
-      requireNewPassword(password);
-    await logInAndSetUp(async () => (await ask('join', { code, user: { user_id: name, password } })).group_id);
+    const weakness = await weaknessOf(password, name);
+    if (weakness && (await ask('find_user', { user_id: name })).user_id === null) throw weakness;
+    const user = { user_id: name, password };
+    await logInAndSetUp(user, async () => (await ask('join', { code, user })).group_id);
   };
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {

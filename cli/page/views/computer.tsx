@@ -51,12 +51,8 @@ export function ComputerView() {
             </p>
           )}
         </div>
-        <ChangePassword />
-        <ConfirmButton
-          action="Log out"
-          question="Log out? Your folders and shared files continue when you log in the next time."
-          onYes={() => attempt(() => ask('logout', {})).then(refreshDaemon)}
-        />
+        <ChangePassword userId={userId.value} />
+        <LogOutHere />
       </header>
       <div class="facts">
         <Fact
@@ -74,6 +70,16 @@ export function ComputerView() {
       <Shares />
       <Computers groupId={null} />
     </section>
+  );
+}
+
+export function LogOutHere() {
+  return (
+    <ConfirmButton
+      action="Log out"
+      question="Log out? Your folders and shared files continue when you log in the next time."
+      onYes={() => attempt(() => ask('logout', {})).then(refreshDaemon)}
+    />
   );
 }
 

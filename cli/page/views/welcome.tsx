@@ -6,7 +6,7 @@ import { FirstRunStep, firstRun, logInAndSetUp } from '../folder/first-run.tsx';
 import { JoinForm, UserFields } from '../people/join.tsx';
 import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { attempt } from '../widgets/notices.tsx';
-import { requireNewPassword } from '../widgets/passwords.tsx';
+import { ForgottenPassword, requireNewPassword } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
 type Way = 'join' | 'login' | 'create';
@@ -51,6 +51,7 @@ export function Welcome() {
       ) : (
         <EnterForm isNew={way === 'create'} />
       )}
+      {way === 'login' && <ForgottenPassword />}
       <nav aria-label="Other ways">
         {way !== 'join' && <WayButton text="I have an invitation code" onClick={() => setWay('join')} />}
         {!hasDaemon && <WayButton text="I have used mini-torrent on this computer before" onClick={start} />}
@@ -80,12 +81,12 @@ function EnterForm({ isNew }: { isNew: boolean }) {
     const user = { user_id: name, password };
     await attempt(async () => {
       if (isNew && made.current !== name) {
-        requireNewPassword(password);
+        await requireNewPassword(password, name);
         await refuseSimilarName(name);
         await ask('create_user', user);
       }
       made.current = name;
-      await logInAndSetUp(() => ask('login', user).then(() => null));
+      await logInAndSetUp(user, () => ask('login', user).then(() => null));
     });
   });
   return (

@@ -1,8 +1,8 @@
 // Password fields. The text can be revealed, which finds a typo sooner than typing it twice.
 
 import { useState } from 'preact/hooks';
-import { isShortPassword, shortPassword } from '../../../codec/text/new-password.ts';
-import { AnswerError, ask } from '../api/server.ts';
+import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new-password.ts';
+import { AnswerError, ask, UNREACHABLE } from '../api/server.ts';
 import { DialogButton, FormDialog } from './dialog.tsx';
 import { attempt } from './notices.tsx';
 
@@ -37,24 +37,38 @@ export function PasswordField({ text, value, onInput, isNew = false }: PasswordP
   );
 }
 
-/** @throws AnswerError */
-export function requireNewPassword(password: string): void {
-  if (isShortPassword(password)) throw new AnswerError(shortPassword().toWire());
+/** @returns why it may not be a new password, or null. @throws AnswerError if the list of common ones cannot be loaded. */
+export async function weaknessOf(password: string, userId: string | null): Promise<AnswerError | null> {
+  const weakness = await checkNewPassword(password, userId, async () => {
+    const response = await fetch(`/${COMMON_PASSWORDS_FILE}`).catch(() => null);
+    if (!response?.ok) throw new AnswerError(UNREACHABLE);
+    return response.text();
+  });
+  return weakness && new AnswerError(weakness.toWire());
 }
 
-/** @param around runs the request. */
-export function ChangePassword({
-  around = (work) => work(),
-}: {
-  around?: (work: () => Promise<unknown>) => Promise<unknown>;
-}) {
+/** @throws AnswerError */
+export async function requireNewPassword(password: string, userId: string | null): Promise<void> {
+  const weakness = await weaknessOf(password, userId);
+  if (weakness) throw weakness;
+}
+
+/** Below a login form. Nothing sends e-mail, so only a person can help. */
+export function ForgottenPassword() {
+  return <p class="quiet">Forgot your password? Ask whoever runs your team’s server for a new one.</p>;
+}
+
+/** Runs the request that changes a password. */
+export type Around = (work: () => Promise<unknown>) => Promise<unknown>;
+
+export function ChangePassword({ userId, around = (work) => work() }: { userId: string | null; around?: Around }) {
   const [before, setBefore] = useState('');
   const [after, setAfter] = useState('');
   const change = async (close: () => void) => {
     const done = 'Your password is changed. Your computers stay logged in.';
     const send = () => ask('change_password', { old_password: before, new_password: after });
-    const checkAndSend = () => {
-      requireNewPassword(after);
+    const checkAndSend = async () => {
+      await requireNewPassword(after, userId);
       return around(send);
     };
     if (!(await attempt(checkAndSend, done))) return;

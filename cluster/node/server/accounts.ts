@@ -1,14 +1,19 @@
 // Methods with a password. It is hashed or checked here, off the event loop. The log gets only the hash, or whether the password was
 // right.
 
+import { createHmac } from 'node:crypto';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { type BrowserLogin, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
 import { randomToken } from '../base/tokens.ts';
+import type { ClusterKey } from '../transport/tls.ts';
 import { proposeAs, requireRules, type Speaker } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
+
+/** In hex. Enough to tell repeated attempts from different ones. */
+const NAME_DIGEST_LENGTH = 8;
 
 const createUser: Handler<'create_user'> = async (context, caller, { request, user_id, password }, { timeoutMs }) => {
   const speaker = { request, session: null, fingerprint: caller.fingerprint };
@@ -92,7 +97,7 @@ const changePassword: Handler<'change_password'> = async (context, caller, param
  * @throws MtError BAD_CREDENTIALS, the same and after the same time for an unknown user; TOO_MANY_ATTEMPTS.
  */
 export async function verify(
-  { engine, state, passwords, clock }: ServerContext,
+  { engine, state, passwords, clock, key }: ServerContext,
   { remote, fingerprint }: Caller,
   speaker: Speaker,
   userId: string,
@@ -101,7 +106,14 @@ export async function verify(
   shown: { invitation_id?: string; visitor?: string } = {},
 ): Promise<number> {
   await engine.readBarrier(timeoutMs); // the account may have been made a moment ago, on another tracker
-  const attempt = { userId, fingerprint, remote, invitationId: shown.invitation_id, visitor: shown.visitor };
+  const loggedName = state().users.has(userId) ? userId : digestOfName(key, userId);
+  const attempt = {
+    userId: loggedName,
+    fingerprint,
+    remote,
+    invitationId: shown.invitation_id,
+    visitor: shown.visitor,
+  };
   // Refused before any work, and before the log: a flood of guesses must cost us little.
   const waitMs = loginWaitMs(state(), attempt, clock.elapsedMs);
   if (waitMs > 0) throw tooManyAttempts(waitMs);
@@ -110,8 +122,14 @@ export async function verify(
   const asker = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
   if (await passwords.verify(password, stored, { asker, subject: userId })) return stored!.version;
   // Logged, so that the count survives a failover; the state machine answers with the right error.
-  await proposeAs(engine, speaker, 'login_failed', { user_id: userId, remote, ...shown }, { timeoutMs });
+  await proposeAs(engine, speaker, 'login_failed', { user_id: loggedName, remote, ...shown }, { timeoutMs });
   throw new MtError('INTERNAL', 'A failed login was accepted');
+}
+
+/** Stands for a name that matches no account, since people type their password there. Without the key, no guess can be tested against it. */
+function digestOfName({ signing }: ClusterKey, name: string): string {
+  const secret = signing.export({ format: 'der', type: 'pkcs8' });
+  return `unknown-${createHmac('sha256', secret).update(`unknown name\0${name}`).digest('hex').slice(0, NAME_DIGEST_LENGTH)}`;
 }
 
 export const accountHandlers = {

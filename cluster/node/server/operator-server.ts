@@ -5,10 +5,10 @@ import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../..
 import { GATEWAY_KEYS_SINCE, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import { NAMES_SINCE } from '../../../codec/tracker/people-api.ts';
 import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
-import type { CallContext, Handlers } from '../../../codec/wire/rpc.ts';
+import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
-import { BOUNDED_SINCE, CLOSED_SINCE, hasOldRules } from '../../state/base/limits.ts';
-import type { CommandType, Payloads } from '../../state/log/types.ts';
+import { BOUNDED_SINCE, CLOSED_SINCE, hasOldRules, RESETS_SINCE } from '../../state/base/limits.ts';
+import type { CommandType, Payloads, ResultOf } from '../../state/log/types.ts';
 import type { Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
 import { TREE_SINCE } from '../../state/model/tree-records.ts';
@@ -64,10 +64,9 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
   return {
     users: (page, call) => read(call, ({ state }) => everyUser(state(), page, Date.now())),
     groups: (page, call) => read(call, ({ state }) => everyGroup(state(), page)),
-    add_user: async ({ user_id, password }, call) => {
+    add_user: async (params, call) => {
       await requireRules(context(), CLOSED_SINCE, 'Adding an account', call.timeoutMs);
-      const stored = await context().passwords.hash(password, { asker: OPERATOR, subject: user_id });
-      return proposeForCluster(context(), 'add_user', { user_id, password: stored }, call.timeoutMs);
+      return proposeForCluster(context(), 'add_user', await withHash(context(), params), call.timeoutMs);
     },
     remove_user: async (payload, call) => {
       const copies = await storeCopies(call, ({ users }) =>
@@ -102,10 +101,7 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
       await requireRules(context(), NAMES_SINCE, 'A display name', timeoutMs);
       return proposeForCluster(context(), 'assign_display_name', payload, timeoutMs);
     },
-    reset_password: async ({ user_id, password }, call) => {
-      const stored = await context().passwords.hash(password, { asker: OPERATOR, subject: user_id });
-      return change('reset_password', { user_id, password: stored }, call);
-    },
+    reset_password: async (params, call) => change('reset_password', await withHash(context(), params), call),
     limits: async ({ gateway_url, gateway_key: key, ...wanted }, call) => {
       if (gateway_url !== undefined) {
         await requireRules(context(), GATEWAY_SINCE, 'A gateway', call.timeoutMs);
@@ -118,6 +114,14 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
       return setLimits(context(), wanted, now, call.timeoutMs);
     },
   };
+}
+
+async function withHash(
+  { passwords, state }: ServerContext,
+  { user_id, password, is_drawn }: Params<AdminApi, 'reset_password'>,
+): Promise<Payloads['reset_password']> {
+  const hash = await passwords.hash(password, { asker: OPERATOR, subject: user_id });
+  return { user_id, password: hash, ...(is_drawn && state().version >= RESETS_SINCE && { is_drawn }) };
 }
 
 /** Logs nothing if the policy is in force already, so that a tracker that is always started with it also starts on a full disk. */
@@ -181,9 +185,8 @@ async function proposeForCluster<T extends CommandType>(
   type: T,
   payload: Payloads[T],
   timeoutMs: number,
-): Promise<Record<never, never>> {
+): Promise<ResultOf<T>> {
   const actor = { fingerprint: null, session: null };
   const command = { type, clientId: null, seq: 0, acked: 0, actor, payload } as Parameters<typeof engine.propose>[0];
-  resultOf(await engine.propose(command, { timeoutMs }));
-  return {};
+  return resultOf(await engine.propose(command, { timeoutMs })) as ResultOf<T>;
 }

@@ -168,6 +168,7 @@ type ReadMethod =
   | `list_${'groups' | 'members' | 'requests' | 'files' | 'removed' | 'versions' | 'seeders' | 'sessions'}`
   | keyof typeof peopleReads
   | 'history'
+  | 'password_status'
   | 'list_contents'
   | 'list_only_here'
   | 'overview'
@@ -208,6 +209,7 @@ export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers
   history: reading(history),
   list_seeders: seeders,
   list_sessions: reading(listSessions),
+  password_status: reading((state, actor) => ({ is_drawn: requireSession(state, actor).daemon.user.hasDrawnPassword })),
   list_computers: (context, ...call) =>
     reading((state, actor, params: Parameters<typeof listComputers>[2]) =>
       listComputers(state, actor, params, context.medianClock.nowMs()),

@@ -24,6 +24,8 @@ export const CROWD_SINCE = 5;
 
 /** The log rules under which an invitation has a date, an operator adds accounts, and a removal says whether it was from the last group. */
 export const CLOSED_SINCE = 6;
+/** A password reset also ends invitations and suspends links, and a drawn password is recorded as one. */
+export const RESETS_SINCE = 7;
 
 /** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
 export function hasOldRules({ version }: { readonly version: number }): boolean {

@@ -30,7 +30,7 @@ import { addingEntries, NAMES_SINCE, namingEntries } from '../../../codec/tracke
 import { since } from '../../../codec/tracker/since.ts';
 import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
-import { CROWD_SINCE, EXPIRED_PER_COMMAND_MAX, REPORTS_MAX, SEEN_AT_SINCE } from '../base/limits.ts';
+import { CROWD_SINCE, EXPIRED_PER_COMMAND_MAX, REPORTS_MAX, RESETS_SINCE, SEEN_AT_SINCE } from '../base/limits.ts';
 
 /** Where a login attempt came from: the IP address of its connection, without the port. */
 /** Release 0.1.0 wrote a "/64" behind IPv6 addresses, and stopped at it: such a log is read again. */
@@ -48,6 +48,13 @@ const passwordHashSchema = v.strictObject({
   hash: bytesSchema(32),
 });
 export type PasswordHash = v.InferOutput<typeof passwordHashSchema>;
+
+/** `is_drawn`: the operator's command has drawn the password, so its user is asked to replace it. */
+const operatorsPasswordSchema = v.strictObject({
+  user_id: idSchema,
+  password: passwordHashSchema,
+  is_drawn: since(RESETS_SINCE, v.optional(v.literal(true))),
+});
 
 /** What the manifest says, checked against it by the receiving tracker. */
 const ofContent = {
@@ -199,9 +206,9 @@ export const payloads = {
     history_per_group: since(4, v.optional(countSchema)),
   }),
   /** From an operator, who holds the cluster key. */
-  add_user: since(6, v.strictObject({ user_id: idSchema, password: passwordHashSchema })),
+  add_user: since(6, operatorsPasswordSchema),
   remove_user: since(2, v.strictObject({ user_id: idSchema })),
-  reset_password: since(2, v.strictObject({ user_id: idSchema, password: passwordHashSchema })),
+  reset_password: since(2, operatorsPasswordSchema),
   remove_group: since(2, v.strictObject({ group_id: idSchema })),
   /** As `add_member` and `set_display_name`, for any group and account. */
   grant_membership: since(NAMES_SINCE, v.strictObject(addingEntries)),

@@ -69,7 +69,9 @@ export type ResultOf<T extends CommandType> = T extends keyof TrackerApi
   ? Result<TrackerApi, T>
   : T extends 'reports'
     ? { readonly replies: readonly Reply<'commit'>[] }
-    : Readonly<Record<never, never>>;
+    : T extends 'reset_password'
+      ? { readonly ended_invitations?: number; readonly suspended_links?: number }
+      : Readonly<Record<never, never>>;
 
 export type Reply<T extends CommandType = CommandType> =
   | { readonly ok: true; readonly result: ResultOf<T> }

@@ -89,6 +89,8 @@ export class User extends StateRecord {
   readonly id: string;
   readonly createdAt: number;
   password: StoredPassword;
+  /** An operator's command has drawn it. */
+  hasDrawnPassword = false;
   /** Unix ms when the last of the user's daemons went offline; 0: not known. */
   seenAt = 0;
   /** The listed files that the user's daemons share, summed over the daemons. */
@@ -122,7 +124,23 @@ export class User extends StateRecord {
   row(): Row {
     const { n, r, p, salt, hash, version } = this.password;
     const { id, createdAt, seenAt, shareCount, metadataBytes, retiredBytes } = this;
-    return [TABLE.user, id, createdAt, n, r, p, salt, hash, version, seenAt, shareCount, metadataBytes, retiredBytes];
+    const row = [
+      TABLE.user,
+      id,
+      createdAt,
+      n,
+      r,
+      p,
+      salt,
+      hash,
+      version,
+      seenAt,
+      shareCount,
+      metadataBytes,
+      retiredBytes,
+    ];
+    // An account that rules 6 can describe keeps its row, and so its hash.
+    return this.hasDrawnPassword ? [...row, true] : row;
   }
 }
 

@@ -223,9 +223,10 @@ export class State extends Callers {
     this.records.insert(choice);
   }
 
-  setPassword(user: User, password: StoredPassword): void {
+  setPassword(user: User, password: StoredPassword, { isDrawn = false } = {}): void {
     this.records.update(user);
     user.password = password;
+    user.hasDrawnPassword = isDrawn;
   }
 
   /** Everything that is the user's must have gone before. */

@@ -10,11 +10,13 @@ import { groupHandlers } from '../../control/groups.ts';
 import { invitingHandlers } from '../../control/invitations.ts';
 import { membershipHandlers } from '../../control/leaving.ts';
 import type { Browser } from '../access/browser.ts';
+import { TIMES } from './limits.ts';
 
 /** The page shows ten, and one computer may have a million files. */
 const COPIES_NAMED_MAX = 100;
 
 const METHODS = [
+  'password_status',
   ...(['list_computers', 'list_only_copies', 'forget_computer', 'create_app_password'] as const),
   ...(['invite', 'list_invitations', 'revoke_invitation'] as const),
   ...(['list_requests', 'accept_request', 'reject_request'] as const),
@@ -36,6 +38,7 @@ export function accountHandlers({ client, userId }: Browser, url: string): Accou
       ...computerHandlers(parts),
     },
     ...{ ...membershipHandlers(parts), ...invitingHandlers(client, async () => url) },
+    password_status: () => client.read('password_status', {}, { timeoutMs: TIMES.trackersMs }),
     create_app_password: async (...call: Parameters<typeof create_app_password>) => {
       try {
         return await create_app_password(...call);

@@ -5,7 +5,8 @@ import { pageInvitationSchema, pageLoginSchema } from '../../../codec/control/pa
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { requireId } from '../../../codec/ids.ts';
 import { BROWSER_LIFE_MS } from '../../../codec/limits.ts';
-import { isShortPassword, shortPassword } from '../../../codec/text/new-password.ts';
+import { readOwnFile } from '../../../codec/system/base/own-files.ts';
+import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new-password.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Credential, Login } from '../access/browsers.ts';
 import { PASSWORD_WAIT } from '../access/passwords.ts';
@@ -20,6 +21,7 @@ const WAIT = { timeoutMs: TIMES.trackersMs } as const;
 
 export class Logins {
   readonly #context: RouteContext;
+  #common: string | undefined;
 
   constructor(context: RouteContext) {
     this.#context = context;
@@ -33,8 +35,10 @@ export class Logins {
     const { guard } = this.#context;
     const { user_id: userId, password, code, is_typed } = await readJson(exchange, pageLoginSchema);
     const begin = async () => {
-      if (is_typed && code !== undefined && isShortPassword(password) && (await this.#isNew(userId, code)))
-        throw shortPassword();
+      if (is_typed && code !== undefined) {
+        const weakness = await checkNewPassword(password, userId, () => this.#commonPasswords);
+        if (weakness && (await this.#isNew(userId, code))) throw weakness;
+      }
       await this.#begin(exchange, { userId, password, code });
     };
     await (code === undefined ? guard.passwords.use(exchange.visitor, begin) : guard.tryCode(exchange, begin));
@@ -90,6 +94,13 @@ export class Logins {
     });
     browser.isEnded = true;
     return {};
+  }
+
+  get #commonPasswords(): string {
+    // From dist/daemon/, where this module is bundled.
+    const url = new URL(`../web/${COMMON_PASSWORDS_FILE}`, import.meta.url);
+    this.#common ??= readOwnFile(`web/${COMMON_PASSWORDS_FILE}`, url).toString();
+    return this.#common;
   }
 
   /** Whether joining would create the account. Only the bearer of an invitation may learn that. */

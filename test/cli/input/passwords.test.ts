@@ -13,7 +13,10 @@ const test = suite('mt passwords');
 let server: ControlServer;
 
 test.before(async () => {
-  server = await ControlServer.start({ login: ({ user_id }) => (user_id === 'slow' ? hangs() : {}) });
+  server = await ControlServer.start({
+    login: ({ user_id }) => (user_id === 'slow' ? hangs() : {}),
+    password_status: () => ({ is_drawn: false }),
+  });
 });
 test.before.each(() => {
   server.calls.length = 0;
@@ -77,7 +80,7 @@ testOrSkip(test, 'asked at a terminal: nothing is echoed', whyNoTerminal, async 
   assert.is(exit, 0);
   assert.not.match(stdout, 'horse');
   assert.match(stdout, 'Logged in as alice');
-  safety.is(server.onlyCall.params.password, SECRET);
+  safety.is(server.calls[0]!.params.password, SECRET);
 });
 
 testOrSkip(test, 'a new one is asked twice, and must be the same', whyNoTerminal, async () => {

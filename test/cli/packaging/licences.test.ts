@@ -12,8 +12,9 @@ test("the page's bundled devDependencies are listed, with what they depend on", 
   assert.not(lists('uvu'));
 });
 
-test('the notices of code inside wasm-vips and pdf.js are included, and no GPL font is', () => {
-  for (const notice of [/libvips.*LGPL/, /Universite catholique de Louvain/, /PDFium/]) assert.match(text, notice);
+test('the notices of wasm-vips, pdf.js and the common passwords are included, and no GPL font is', () => {
+  for (const notice of [/libvips.*LGPL/, /Universite catholique de Louvain/, /PDFium/, /Mark Burnett/])
+    assert.match(text, notice);
   assert.not.match(text, /Liberation/);
 });
 

@@ -64,6 +64,7 @@ test(
         body: JSON.stringify({ user_id, password, code, is_typed: true }),
       });
     assert.match(await joinInBrowser('cat', '1'), 'at least 8 characters');
+    assert.match(await joinInBrowser('cat', '12345678'), 'too common');
     assert.not.match(await joinInBrowser('cat', 'a password'), 'error', 'the one code admits a second person');
     assert.not.match(await joinInBrowser('bob', '1'), 'error', 'an existing password may be short');
 

@@ -136,6 +136,19 @@ testOrSkip(test, 'one file is everything, in an empty Debian', whyNoDebian, asyn
   rmSync(root, { recursive: true });
 });
 
+testOrSkip(test, 'the executable confines a program, and has the list of common passwords', whyNoDebian, async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'mt-confined-'));
+  writeFileSync(join(directory, 'own'), 'readable');
+  const read = (path: string) =>
+    spawnSync(executable, ['confine-worker', findTool('cat')!, path], { cwd: directory, encoding: 'utf8' });
+  const [own, other] = [read('own'), read(import.meta.filename)];
+  rmSync(directory, { recursive: true });
+  assert.ok(readFileSync(executable).includes('\niloveyou\n'));
+  if (own.stderr.includes('the kernel refuses Landlock')) return;
+  assert.is(own.stdout, 'readable', own.stderr);
+  safety.equal([other.stdout, other.stderr.includes('Permission denied')], ['', true]);
+});
+
 testOrSkip(
   test,
   "removing the package stops its services and gives mt back to cpio's program",

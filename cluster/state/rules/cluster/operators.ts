@@ -3,18 +3,23 @@
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { forgiveUser } from '../../access/attempts.ts';
 import { requireGroup } from '../../access/guards.ts';
+import { isOver } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
+import { RESETS_SINCE } from '../../base/limits.ts';
+import { compareText } from '../../base/ordered.ts';
+import type { ResultOf } from '../../log/types.ts';
 import type { User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { addUser, requireRoomForUser, storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { endInvitation } from '../accounts/invitations.ts';
+import { suspendLinksOfUser } from '../gateway/links.ts';
 import { endMembership } from '../groups/groups.ts';
 import { closeAccount, isClosing } from '../groups/leaving.ts';
 
 export const operatorRules = {
   /** Needs no invitation, so a closed cluster gets its first account this way. Again with the same salted hash: nothing changes. */
-  add_user(tx, { user_id, password }) {
+  add_user(tx, { user_id, password, is_drawn }) {
     const known = tx.state.users.get(user_id);
     if (known?.password.hash === storedPassword(password, tx.index).hash) return {};
     if (known) {
@@ -23,6 +28,8 @@ export const operatorRules = {
     }
     requireRoomForUser(tx.state);
     addUser(tx, user_id, password);
+    if (is_drawn)
+      tx.state.setPassword(tx.state.users.get(user_id)!, storedPassword(password, tx.index), { isDrawn: true });
     return {};
   },
 
@@ -49,15 +56,15 @@ export const operatorRules = {
     return {};
   },
 
-  /** Ends all of the user's sessions, which locks out anybody who had the old password. */
-  reset_password(tx, { user_id, password }) {
+  /** Locks out anybody who had the old password: the sessions end, and so does what such a person could have left behind. */
+  reset_password(tx, { user_id, password, is_drawn }) {
     const user = requireUser(tx.state, user_id);
     // A spool has no rights, and may hold the only copy of an upload.
     endSessions(tx, user, 'spool');
     forgiveUser(tx.state, user);
-    tx.state.setPassword(user, storedPassword(password, tx.index));
+    tx.state.setPassword(user, storedPassword(password, tx.index), { isDrawn: is_drawn === true });
     tx.emit({ type: 'password_changed', user_id });
-    return {};
+    return tx.state.version >= RESETS_SINCE ? endInvitationsAndLinks(tx, user) : {};
   },
 
   /** As if all had left, its owner last. */
@@ -69,6 +76,15 @@ export const operatorRules = {
     return {};
   },
 } satisfies Partial<Rules>;
+
+/** A fixed link stays: it shows only what its maker could read when it was made. */
+function endInvitationsAndLinks(tx: Transaction, user: User): ResultOf<'reset_password'> {
+  const invitations = [...user.invitations.values()].sort((a, b) => compareText(a.id, b.id));
+  const ended_invitations = invitations.filter((invitation) => !isOver(invitation, tx.elapsed)).length;
+  for (const invitation of invitations) endInvitation(tx, invitation);
+  const suspended_links = suspendLinksOfUser(tx, user);
+  return { ...(ended_invitations > 0 && { ended_invitations }), ...(suspended_links > 0 && { suspended_links }) };
+}
 
 function endSessions(tx: Transaction, user: User, except?: 'spool'): void {
   for (const { session } of [...user.daemons.values()]) {

@@ -5,8 +5,8 @@
 //    │  └──resumed──┐                                                                                  │
 //    └──────────▶ suspended ────────────────────────────the same───────────────────────────────────────┘
 //
-// A link that shows later content or takes uploads is suspended when its computer is retired, and in a recovery. link-targets.ts has what
-// happens to it when its entry is deleted, moved or replaced.
+// A link that shows later content or takes uploads is suspended when its computer is retired, when its maker's password is reset, and in a
+// recovery. link-targets.ts has what happens to it when its entry is deleted, moved or replaced.
 
 import { worded } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
@@ -170,14 +170,24 @@ export function suspendLinksOf(
 ): { suspended_links?: SuspendedLinks } {
   if (tx.state.version < LIVE_LINKS_SINCE) return {};
   const { user, fingerprint } = daemon;
-  const links = (group ? [group.id] : [...user.groups].map(({ id }) => id).sort(compareText))
-    .flatMap((groupId) => tx.state.gateway.linksIn(groupId))
-    .filter(
-      ({ terms }) => terms.mode !== 'fixed' && terms.maker === user && [fingerprint, ''].includes(terms.computer),
-    );
+  const links = openLinksOf(tx.state, user, group).filter(({ terms }) => [fingerprint, ''].includes(terms.computer));
   for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
   const suspended_links = links.map(({ terms }) => ({ group_id: terms.group.id, link_id: terms.id }));
   return links.length === 0 ? {} : { suspended_links };
+}
+
+/** After a password reset, any of the user's computers may have been somebody else's. @returns how many links are suspended. */
+export function suspendLinksOfUser(tx: Transaction, user: User): number {
+  const links = openLinksOf(tx.state, user, null);
+  for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
+  return links.length;
+}
+
+/** The user's links that show later content or take uploads. @param group null: in all of the user's groups. */
+function openLinksOf(state: State, user: User, group: Group | null): Link[] {
+  return (group ? [group.id] : [...user.groups].map(({ id }) => id).sort(compareText))
+    .flatMap((groupId) => state.gateway.linksIn(groupId))
+    .filter(({ terms }) => terms.mode !== 'fixed' && terms.maker === user);
 }
 
 /**

@@ -1,0 +1,48 @@
+// The view that replaces a password which an operator has drawn, and therefore knows. It comes before every other view.
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { unchangedPassword } from '../../../codec/text/new-password.ts';
+import { AnswerError, ask } from '../api/server.ts';
+import { setDrawnPassword } from '../state/drawn-password.ts';
+import { userId } from '../state/store.ts';
+import { attempt, forgetErrors } from '../widgets/notices.tsx';
+import { type Around, PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+
+interface Props {
+  /** The password of the login, unless the page was loaded since. */
+  readonly given: string | undefined;
+  readonly around?: Around | undefined;
+  /** The button that logs out. */
+  readonly children: ComponentChildren;
+}
+
+export function DrawnPasswordView({ given, around = (work) => work(), children }: Props) {
+  const [before, setBefore] = useState(given ?? '');
+  const [after, setAfter] = useState('');
+  const form = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => form.current?.querySelector('input')?.focus(), []);
+  const change = async () => {
+    forgetErrors(null);
+    if (after === before) throw new AnswerError(unchangedPassword().toWire());
+    await requireNewPassword(after, userId.value);
+    await around(() => ask('change_password', { old_password: before, new_password: after }));
+    setDrawnPassword(null);
+  };
+  const { isBusy, submit } = useSubmit(() => attempt(change, 'Your password is changed.'));
+  return (
+    <section class="welcome">
+      <img src="/icon.svg" alt="" width="56" height="56" />
+      <h1>Choose your own password</h1>
+      <p>The password of {userId.value} was given to you, so somebody else knows it.</p>
+      <form ref={form} onSubmit={submit}>
+        {given === undefined && <PasswordField text="The given password" value={before} onInput={setBefore} />}
+        <PasswordField text="New password" value={after} onInput={setAfter} isNew />
+        <button type="submit" disabled={isBusy}>
+          Continue
+        </button>
+      </form>
+      {children}
+    </section>
+  );
+}
