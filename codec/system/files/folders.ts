@@ -1,7 +1,7 @@
 // The platform differences of synced folders: mount points, open files, file watching, and hiding a directory.
 
 import { execFile } from 'node:child_process';
-import { constants, lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { orNull } from '../../or-null.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
@@ -48,16 +48,13 @@ export interface OpenFiles {
 export function openFiles(): OpenFiles | null {
   if (!CAN_HOLD) return null;
   const byInode = new Map<string, (OpenFile & { link: string })[]>();
-  for (const pid of otherProcesses()) {
-    for (const fd of orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []) {
-      const link = `/proc/${pid}/fd/${fd}`;
-      // proc_pid_fdinfo(5). Unlike stat, it asks no file system, which might hang or be served by this very process. `ino` needs Linux 5.14.
-      const info = orNull(() => readFileSync(`/proc/${pid}/fdinfo/${fd}`, 'latin1')) ?? '';
-      const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(link, { bigint: true }).ino));
-      const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '2', 8);
-      const handle = { link, isWriting: (flags & ACCESS_MODE) !== 0, isLocked: /^lock:.* WRITE /m.test(info) };
-      if (inode !== null) byInode.set(inode, [...(byInode.get(inode) ?? []), handle]);
-    }
+  for (const link of otherHandles()) {
+    // proc_pid_fdinfo(5). Unlike stat, it asks no file system, which might hang or be served by this very process. `ino` needs Linux 5.14.
+    const info = orNull(() => readFileSync(link.replace('/fd/', '/fdinfo/'), 'latin1')) ?? '';
+    const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(link, { bigint: true }).ino));
+    const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '2', 8);
+    const handle = { link, isWriting: (flags & ACCESS_MODE) !== 0, isLocked: /^lock:.* WRITE /m.test(info) };
+    if (inode !== null) byInode.set(inode, [...(byInode.get(inode) ?? []), handle]);
   }
   const find: OpenFiles['find'] = ({ dev, ino }) => {
     const isOnDevice = ({ link }: { link: string }): boolean =>
@@ -75,22 +72,12 @@ export function openFiles(): OpenFiles | null {
   };
 }
 
-/**
- * Whether another process of this user has a file of this name open for writing. The directory is not compared, because a sandbox may mount
- * it elsewhere. It takes one system call for each handle, where `openFiles` takes five. True if this system cannot tell.
- */
-export function mayHaveWriter(name: string): boolean {
-  if (!CAN_HOLD) return true;
-  // proc_pid_fd(5): the link's own mode shows how the file was opened.
-  const isWriter = (link: string): boolean =>
-    readlinkSync(link).endsWith(`/${name}`) && (lstatSync(link).mode & constants.S_IWUSR) !== 0;
-  return otherProcesses().some((pid) =>
-    orNull(() => readdirSync(`/proc/${pid}/fd`))?.some((fd) => orNull(() => isWriter(`/proc/${pid}/fd/${fd}`))),
+/** The links in /proc for the handles of other processes, as far as this user may see them. */
+export function otherHandles(): string[] {
+  const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid));
+  return pids.flatMap((pid) =>
+    (orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []).map((fd) => `/proc/${pid}/fd/${fd}`),
   );
-}
-
-function otherProcesses(): string[] {
-  return readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid));
 }
 
 /** A leading dot hides nothing on Windows. A failure leaves the directory visible, which does no harm. */

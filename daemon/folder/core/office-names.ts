@@ -22,3 +22,10 @@ export function documentsOf(lockFile: string, siblings: () => readonly string[])
 function shortened(name: string): string {
   return /\.(xl|pp)\w+$/i.test(name) ? name : name.slice(Math.min(2, Math.max(0, name.lastIndexOf('.') - 6)));
 }
+
+/** Whether a lock file is LibreOffice's, and of this account on this computer. Its text is `full name,account,host,date,profile;`. */
+export function isLockOf(name: string, text: string, { account, host }: Record<'account' | 'host', string>): boolean {
+  const [, writer, writerHost = ''] = text.split(/(?<!\\),/);
+  const short = (one: string): string => one.split('.')[0]!.toLowerCase();
+  return LOCK_FILE.exec(name)?.[1] !== undefined && writer === account && short(writerHost) === short(host);
+}

@@ -12,6 +12,7 @@ import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import { HAS_MODES } from '../../../codec/system/base/users.ts';
 import { modeOfNewFileIn } from '../../../codec/system/files/default-acl.ts';
 import { blockBytesOf, freeBytes } from '../../../codec/system/files/disks.ts';
@@ -26,14 +27,14 @@ import {
 import {
   HAS_RECURSIVE_WATCH,
   hideDirectory,
-  mayHaveWriter,
   mountPoints,
   type OpenFile,
   openFiles,
 } from '../../../codec/system/files/folders.ts';
-import { AS_PLACE, rootOf } from '../../../codec/system/files/open-files.ts';
+import { AS_PLACE, CAN_HOLD, rootOf } from '../../../codec/system/files/open-files.ts';
 import { portableTarget } from '../../../codec/system/files/symlinks.ts';
 import { serverRoomAt } from '../../../codec/system/network/own-server.ts';
+import { isLeaseRefused, listWriters, type WriterSearch } from '../../../codec/system/process/writers.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { TreeSource } from '../../disk/tree/tree-source.ts';
@@ -57,6 +58,8 @@ const CLONE_CHUNK_BYTES = 2 ** 20;
 /** Beyond this many paths, one syncfs(2) is cheaper than an fsync for each. */
 const FSYNCS_MAX = 64;
 const FSYNCS_AT_ONCE = 16;
+/** Without leases, one list of other programs' handles serves all the files that become quiet within this time. */
+const WRITERS_AGE_MS_MAX = 1_000;
 /** S_ISGID: new files in such a directory get its group. */
 const SET_GROUP_ID = 0o2000n;
 const NO_HARD_LINKS = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV', 'EMLINK', 'EISDIR', 'EACCES', 'EINVAL']);
@@ -102,6 +105,7 @@ export class RealDisk implements Disk {
   readonly #hasher: FileHasher;
   #root: { readonly path: string; readonly inode: bigint; readonly device: bigint } | null = null;
   #handles: Handles | null = null;
+  #writers: { readonly search: WriterSearch | null; readonly atMs: number } | null = null;
 
   constructor(identity: () => RootIdentity, watcher: Watcher, hasher: FileHasher) {
     this.#identity = identity;
@@ -284,8 +288,25 @@ export class RealDisk implements Disk {
     return { find, isComplete: files.isComplete };
   }
 
-  mayHaveWriter(path: string): boolean {
-    return mayHaveWriter(lastName(path));
+  hasWriter(path: string, mayBeLate = false): boolean | null {
+    const byLease = (fd: number): boolean | null => {
+      const isRefused = isLeaseRefused(fd);
+      if (!isRefused) return isRefused;
+      // A network disk may refuse every lease.
+      return (
+        (this.#isLocal && (!this.hasMounts || fs.fstatSync(fd, { bigint: true }).dev === this.#root!.device)) || null
+      );
+    };
+    if (!CAN_HOLD) return null;
+    return orNull(() => this.#withFile(path, O_RDONLY, byLease)) ?? orNull(() => this.#searchWriter(path, mayBeLate));
+  }
+
+  #searchWriter(path: string, mayBeLate: boolean): boolean | null {
+    const atMs = performance.now();
+    if (!mayBeLate || !this.#writers || atMs - this.#writers.atMs > WRITERS_AGE_MS_MAX)
+      this.#writers = { search: listWriters(), atMs };
+    const stats = this.#lstat(path);
+    return stats && (this.#writers.search?.(lastName(path), stats) ?? null);
   }
 
   keepsName(directory: string, name: string): boolean {

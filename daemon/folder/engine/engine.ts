@@ -230,6 +230,14 @@ export class Engine {
     });
   }
 
+  /**
+   * Until the result is disposed, the files at and below a path are published also while a program has them open. A script that waits for
+   * the folder may be writing its own log there.
+   */
+  publishOpenFiles(path: string): Disposable {
+    return this.#space.inUse.markAwaited(path);
+  }
+
   /** Resolves after the rounds and commands that are queued now. */
   afterQueued(): Promise<void> {
     return this.#turns.change(() => {});

@@ -1,13 +1,15 @@
 // Automatic locks: in a team group, a document is locked while LibreOffice (`.~lock.NAME#`) or Microsoft Office (`~$NAME`) has a lock file
 // beside it. The lock is short and is renewed, so it also ends when this computer goes away.
 
+import { hostname, userInfo } from 'node:os';
 import type { Logger } from 'pino';
 import { nullOn } from '../../../codec/errors.ts';
 import { lastName } from '../../../codec/group-path.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import { HOUR_MS, LOCK_HOURS_DEFAULT } from '../../../codec/tracker/lock-api.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { mtimeMsOf } from '../core/entries.ts';
-import { isLockFile } from '../core/office-names.ts';
+import { isLockFile, isLockOf } from '../core/office-names.ts';
 import type { Engine, OfficeDocument } from '../engine/engine.ts';
 import { fileEntry, type Stat } from '../ports/disk.ts';
 import { publishFile } from './sync-file.ts';
@@ -22,6 +24,7 @@ const FIRST_PROBES = 10;
 const MISSES_MAX = 2;
 /** If no process is ever seen with the document, its lock file counts for this long after the last change of either. */
 const UNSEEN_MS_MAX = LOCK_HOURS_DEFAULT * HOUR_MS;
+const LOCK_FILE_BYTES_MAX = 1_024;
 const PUBLISH_MS_MAX = 10_000;
 const IGNORED_ROWS_MAX = 100_000;
 /** Between two attempts to tell which of several documents a lock file stands for. */
@@ -134,11 +137,25 @@ export class OfficeLocks {
     const misses = isOpen ? 0 : (last?.misses ?? 0) + 1;
     this.#probes.set(document.path, { atMs: performance.now(), misses });
     if (isOpen) return { ...document, wasOpen: true };
+    // The program may have been killed before any search, or just after a save, which renews the lock file.
+    if (isOpen === false && !document.wasOpen && this.#isOwn(document.lockFile)) {
+      this.#probes.set(document.path, { atMs: performance.now(), misses: 1 });
+      return { ...document, wasOpen: true };
+    }
     const { local } = view.rows.get(document.path);
     const savedAtMs = document.lockedAtMs > 0 && local?.kind === 'file' ? mtimeMsOf(local) : 0;
     const isOld = Date.now() - Math.max(mtimeMsOf(fileEntry(lockFile, '')), savedAtMs) > UNSEEN_MS_MAX;
     const isAbandoned = document.wasOpen ? misses >= MISSES_MAX : isOld && local?.kind !== 'unsettled';
     return isAbandoned ? { ...document, isAbandoned } : document;
+  }
+
+  /** The handles of another user, or of a program that comes through Samba, may be hidden. */
+  #isOwn(lockFile: string): boolean {
+    const isOwn = (): boolean => {
+      const text = Buffer.from(this.#engine.view.readHead(lockFile, LOCK_FILE_BYTES_MAX)).toString();
+      return isLockOf(lastName(lockFile), text, { account: userInfo().username, host: hostname() });
+    };
+    return orNull(isOwn) ?? false;
   }
 
   async #hold(document: OfficeDocument): Promise<OfficeDocument> {

@@ -22,6 +22,7 @@ export async function syncFile(
 ): Promise<boolean> {
   const { view } = engine;
   const details = withCommand("See the folder's status: ", `mt sync ${engine.record.groupId}`);
+  using _ = engine.publishOpenFiles(path);
   await engine.refresh(path);
   for (;;) {
     await engine.nextChange(RECHECK_MS, signal);

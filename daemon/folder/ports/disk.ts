@@ -88,8 +88,11 @@ export interface Disk {
   statsBelow(path: string): Stat[];
   /** The files that other programs have open now; null if this system does not show them. */
   openHandles(): OpenHandles | null;
-  /** Cheaper than `openHandles`, but it goes by the file's name. True also if this system does not show handles. */
-  mayHaveWriter(path: string): boolean;
+  /**
+   * Whether a program has the file open for writing; null if this system does not show that. Cheaper than `openHandles`, and never fails.
+   * @param mayBeLate a program that has opened it within the last second may be missed.
+   */
+  hasWriter(path: string, mayBeLate?: boolean): boolean | null;
 
   /** Whether a new entry in this directory would be listed under that name, in any Unicode form. It leaves nothing there. */
   keepsName(directory: string, name: string): boolean;

@@ -69,6 +69,7 @@ class Wait {
 
   async forThisComputer(engine: Engine): Promise<number> {
     const { view } = engine;
+    using _ = engine.publishOpenFiles('');
     const beganMs = performance.now();
     let scanCount = Number.POSITIVE_INFINITY;
     const onScanning = (count: number): void => {

@@ -1,13 +1,11 @@
 // Readers and locks through the real programs, and automatic locks with LibreOffice.
-import { spawn, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, statSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { expectEverywhere, type Folder, runSideBySide, undated } from '../../harness/folders.ts';
+import { LibreOffice, NO_OFFICE } from '../../harness/libreoffice.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
-
-const NO_OFFICE = spawnSync('soffice', ['--version']).status === 0 ? null : 'LibreOffice is not installed';
 
 const modeOf = (folder: Folder, path: string) => statSync(folder.path(path)).mode & 0o777;
 const untilWritable = (folder: Folder, path: string, wanted: boolean) =>
@@ -118,21 +116,27 @@ runSideBySide('folder locks', [
     },
   },
   {
-    name: 'LibreOffice locks a document while it is open, and a crash ends the lock',
+    name: 'LibreOffice locks a document while it is open, and a crash just after a save ends the lock',
     skip: NO_OFFICE,
     run: async (scene) => {
-      const [a, b] = await scene.pair({ 'notes.rtf': '{\\rtf1 one}' });
-      const profile = `-env:UserInstallation=file://${b.root}-office`;
-      const office = spawn('soffice', [profile, '--headless', '--norestore', b.path('notes.rtf')], {
-        detached: true,
-        stdio: 'ignore',
+      const [a, b] = await scene.pair(
+        { 'notes.rtf': '{\\rtf1 one}' },
+        { members: [scene.ann, await scene.member('bob')] },
+      );
+      using office = new LibreOffice(b.path('notes.rtf'), `${b.root}-office`);
+      await untilLocks(a, `notes.rtf ${b.member.name} automatic`);
+      await untilWritable(a, 'notes.rtf', false);
+      await office.save();
+      await a.untilHas('notes.rtf', b.read('notes.rtf'));
+      safety.is((await a.versionsOf('notes.rtf')).length, 2);
+      await untilLocks(a, `notes.rtf ${b.member.name} automatic`);
+      // A save renews the lock file. No search for the program must come between that and the crash.
+      b.member.program.freeze();
+      await office.save().finally(() => {
+        office.kill();
+        b.member.program.thaw();
       });
-      try {
-        await untilLocks(a, 'notes.rtf bob automatic');
-        await untilWritable(a, 'notes.rtf', false);
-      } finally {
-        process.kill(-office.pid!, 'SIGKILL');
-      }
+      await a.untilHas('notes.rtf', b.read('notes.rtf'));
       await untilLocks(a);
       await untilWritable(a, 'notes.rtf', true);
       safety.ok(existsSync(b.path('.~lock.notes.rtf#')), 'the crash has left the lock file');

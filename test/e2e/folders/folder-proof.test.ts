@@ -50,8 +50,8 @@ runSideBySide('folder proof', [
       await expectToLeave(b, 'results');
       b.write({ results: null });
       const handle = openSync(b.path('results/out.csv'), 'w');
-      await a.untilHas('results/out.csv', '');
-      await settle(a, b);
+      await settle(b, a);
+      safety.is(a.read('results/out.csv'), '');
       writeSync(handle, '42\n');
       closeSync(handle);
       await a.untilHas('results/out.csv', '42\n');

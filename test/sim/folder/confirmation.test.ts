@@ -8,6 +8,7 @@ import { GITIGNORE_BYTES_MAX } from '../../../daemon/folder/rules/gitignore.ts';
 import { uploadBundle } from './bundles.ts';
 import { removePath } from './people.ts';
 import { type Desk, type Script, scripted } from './script.ts';
+import { sh } from './shell.ts';
 
 const test = suite('files that wait for confirmation');
 
@@ -148,6 +149,36 @@ function playGitignore(name: string, body: (script: Script) => Promise<void>): v
     await body(script);
   };
   test(name, scripted({ 'p/.gitignore': '*.log\n', 'p/main': 'main' }, start));
+}
+
+const RENAMES: Record<string, [commands: string, waiting: string]> = {
+  'is renamed': ['mv p/a.log p/notes', 'p/notes'],
+  'is moved': ['mv p/a.log elsewhere/a.log', 'elsewhere/a.log'],
+  'passes through an ignored name': ['mv p/a.log p/a.tmp; mv p/a.tmp p/notes', 'p/notes'],
+  'is saved by an editor, and renamed': ['put p/a.tmp; mv p/a.tmp p/a.log; mv p/a.log p/notes', 'p/notes'],
+  'is a directory, and is renamed': ['mv p/d.log p/notes', 'p/notes'],
+};
+for (const [how, [commands, waiting]] of Object.entries(RENAMES)) {
+  for (const isOff of [false, true]) {
+    playGitignore(`a file without its rule goes on waiting if it ${how}${isOff ? ' offline' : ''}`, async (script) => {
+      const { sim, ann, bob } = script;
+      sh(bob, commands.includes('d.log') ? 'put p/d.log/inner' : 'put p/a.log');
+      await sim.rest();
+      ann.write({ 'p/.gitignore': '' });
+      await sim.rest();
+      for (const [index, command] of commands.split('; ').entries()) {
+        const isLast = index === commands.split('; ').length - 1;
+        if (isOff && isLast) bob.computer.kill();
+        sh(bob, command);
+        bob.computer.start();
+        await sim.rest();
+      }
+      assert.equal([published(script), named(bob)], [['p/.gitignore', 'p/main'], [waiting]]);
+      assert.equal(await confirm(script), [`${waiting} uncovered`]);
+      await restart(script);
+      assert.equal([ann.content(), named(bob)], [bob.content(), []]);
+    });
+  }
 }
 
 const FLAWS: Record<string, (bob: Desk) => void> = {

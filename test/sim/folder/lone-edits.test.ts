@@ -8,13 +8,6 @@ const test = suite('lone edits');
 const CONTENT = { plan: 'the first text', other: 'another text', '.gitignore': 'one\n' };
 const EDITED = 'the second text';
 
-/** Every timer rings at its time. */
-async function pass({ sim }: Script, ms: number): Promise<void> {
-  const endMs = sim.nowMs + ms;
-  for (await sim.drain(); sim.nowMs < endMs; await sim.drain())
-    sim.nowMs = Math.ceil(Math.min(endMs, ...sim.computers.map(({ nextTimerMs }) => nextTimerMs)));
-}
-
 /** A shell command, files to write, or any other action. */
 type Action = string | Record<string, string> | ((desk: Desk) => unknown);
 
@@ -26,9 +19,9 @@ async function isPublishedAtOnce(script: Script, actions: readonly Action[]): Pr
     if (typeof action === 'string') sh(ann, action);
     else if (typeof action === 'function') action(ann);
     else ann.write(action);
-    await pass(script, 25);
+    await script.sim.pass(25);
   }
-  await pass(script, 225);
+  await script.sim.pass(225);
   return sim.trackers.revision !== revision;
 }
 
@@ -88,7 +81,8 @@ for (const [name, actions] of Object.entries(WAITING)) {
       const { revision } = sim.trackers;
       bob.computer.kill();
       assert.not.ok(await isPublishedAtOnce(script, actions));
-      await pass(script, 2_000);
+      script.ann.computer.fs.handle = null;
+      await script.sim.pass(2_000);
       assert.ok(sim.trackers.revision > revision);
     }),
   );
@@ -100,7 +94,7 @@ test(
     const { ann, bob } = script;
     for (let count = 1; count <= 120; count++) {
       ann.write({ plan: CONTENT.plan + '.'.repeat(count) });
-      await pass(script, 500);
+      await script.sim.pass(500);
     }
     assert.ok(await isPublishedAtOnce(script, [{ other: EDITED }]));
     await script.sim.rest();
@@ -117,7 +111,7 @@ test(
       sim.trackers.setRules([`unrelated${count}`], []);
       ann.computer.engine!.onTreeEvent({ revision: sim.trackers.revision, sources: false });
     }
-    await pass(script, 25);
+    await script.sim.pass(25);
     sim.trackers.setRules(['plan'], []);
     assert.not.ok(await isPublishedAtOnce(script, [{ plan: 'a secret text' }]));
     await sim.rest();

@@ -237,6 +237,13 @@ const MUTANTS: readonly Mutant[] = [
     find: 'isFormerDirectory(space, row) &&',
     replace: 'false &&',
   },
+  {
+    name: 'a pause of its writer publishes a file',
+    start: 13_000_000,
+    file: `${FOLDER}/engine/scan/unfinished.ts`,
+    find: 'return hasWriter && ',
+    replace: 'return false && ',
+  },
 ];
 
 /** @param only a part of the names. @param mustPin pins the actions of each mutant that only a seed catches. */

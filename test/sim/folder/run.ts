@@ -100,6 +100,9 @@ class Run {
         sim.nowMs += 1_500;
         await sim.drain();
       }
+    } else if (kind === 'redirect') {
+      const computer = sim.scenario.isAlone ? this.#worker : this.#withUser(action.computer);
+      await sim.writers.redirect(computer, (write) => this.#asUser(computer, write));
     } else this.#perform(action);
     return true;
   }

@@ -5,7 +5,7 @@ import type { FAULTS } from './faults.ts';
 import type { USER_ACTIONS } from './users.ts';
 
 /** Actions that take time: run.ts plays them. */
-type Episode = 'handOver' | 'rest' | 'keepWriting' | 'loseMarker';
+type Episode = 'handOver' | 'rest' | 'keepWriting' | 'redirect' | 'loseMarker';
 export type ActionKind = keyof typeof USER_ACTIONS | keyof typeof FAULTS | Episode;
 
 export interface Action {
@@ -182,6 +182,18 @@ function absenceScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `absences ${scenario.theme}`, isAlone: false, actions };
 }
 
+/** A million seeds from here on write files in stages. */
+const WRITERS_FROM_SEED = 13_000_000;
+const WRITERS = kinds('redirect redirect rest');
+
+function writerScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const scenario = themedScenarioOf(seed);
+  const planting = [...PLANTING, 'rest' as const].map((kind) => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 }));
+  const work = scenario.actions.map((action) => (prng.chance(0.3) ? { ...action, kind: prng.pick(WRITERS) } : action));
+  return { ...scenario, theme: `writers ${scenario.theme}`, actions: [...planting, ...work] };
+}
+
 /** The first seed of each kind of scenario. */
 export const RANGES = [
   0,
@@ -193,9 +205,11 @@ export const RANGES = [
   GITIGNORES_FROM_SEED,
   ENDINGS_FROM_SEED,
   ABSENCES_FROM_SEED,
+  WRITERS_FROM_SEED,
 ];
 
 export function scenarioOf(seed: number): Scenario {
+  if (seed >= WRITERS_FROM_SEED && seed < WRITERS_FROM_SEED + 1_000_000) return writerScenarioOf(seed);
   if (seed >= ABSENCES_FROM_SEED && seed < ABSENCES_FROM_SEED + 1_000_000) return absenceScenarioOf(seed);
   if (seed >= ENDINGS_FROM_SEED && seed < ENDINGS_FROM_SEED + 1_000_000) return endingScenarioOf(seed);
   if (seed >= LAST_COPIES_FROM_SEED && seed < LAST_COPIES_FROM_SEED + 1_000_000) return lastCopiesScenarioOf(seed);

@@ -140,8 +140,9 @@ export class SimDisk implements Disk {
     return this.#fs.hidesHandles ? null : { find, isComplete: true };
   }
 
-  mayHaveWriter(path: string) {
-    return this.openHandles()?.find(path) !== null;
+  hasWriter(path: string) {
+    const handles = this.openHandles();
+    return handles && handles.find(path) !== null;
   }
 
   inheritAccess() {}

@@ -14,6 +14,7 @@ import { Privacy } from './privacy.ts';
 import type { Scenario } from './scenario.ts';
 import { Trackers } from './trackers.ts';
 import { RULED_NAME, visibleEntries } from './users.ts';
+import { Writers } from './writers.ts';
 
 const SETTLE_STEPS_MAX = 20_000;
 const SETTLE_ROUNDS_MAX = 80;
@@ -36,6 +37,7 @@ export class Sim {
   readonly privacy = new Privacy(this);
   readonly gitignores = new Gitignores(this);
   readonly links = new Links(this);
+  readonly writers = new Writers(this);
   /** By hash. */
   readonly bundles = new Map<string, Bundle>();
   /**
@@ -108,6 +110,13 @@ export class Sim {
       const nextMs = Math.min(...this.computers.map(({ nextTimerMs }) => nextTimerMs));
       this.nowMs = Math.max(this.nowMs, Math.min(Math.ceil(nextMs), this.nowMs + 1_500));
     }
+  }
+
+  /** Lets this time pass. Every timer rings at its time. */
+  async pass(ms: number): Promise<void> {
+    const endMs = this.nowMs + ms;
+    for (await this.drain(); this.nowMs < endMs; await this.drain())
+      this.nowMs = Math.ceil(Math.min(endMs, ...this.computers.map(({ nextTimerMs }) => nextTimerMs)));
   }
 
   /** Starts and connects every computer. */

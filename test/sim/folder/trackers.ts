@@ -366,6 +366,7 @@ export class Trackers {
     if (sim.givingBack.has(computer) && (puts.some(isNew) || steps.some(isDeletion)))
       sim.fail(`invariant 2: ${name} may only give back what the group has lost, and it published ${shown}`);
     for (const { path, hash } of puts) sim.privacy.onPublished(computer, path, hash);
+    for (const { path, hash } of puts) sim.writers.onPublished(computer, path, hash);
     for (const { path, hash } of puts)
       sim.gitignores.onPublished(computer, path, hash, !before.some((one) => one.path === path));
     sim.links.onCommitted(computer, steps, before);

@@ -12,6 +12,13 @@ const PATIENCE_MS = 30_000;
 export const LONE_MS = 100;
 /** A file that has changed for longer than this is growing. */
 const SAVE_MS_MAX = 250;
+/** A log stays open for ever. So a file with a writer is overdue once it has been quiet this long, or has waited this long. */
+const WRITER_QUIET_MS_MAX = 30_000;
+const WRITER_WAIT_MS_MAX = 5 * 60_000;
+/** Node reports no close, so the writer is polled. The pause is a share of the time for which the file has been quiet. */
+const POLL_MS_MIN = 1_000;
+const POLL_MS_MAX = 10_000;
+const POLL_BACKOFF = 1 / 30;
 
 interface Pending {
   /** null: the path is missing. */
@@ -20,9 +27,16 @@ interface Pending {
   readonly dueMs: number;
   /** When it may be released if nothing else is pending. */
   readonly loneDueMs?: number | undefined;
+  /** It was released as a lone edit. */
+  readonly isFinished?: boolean;
+  /** A program is writing it, and is polled again at this time. */
+  readonly pollAtMs?: number | undefined;
 }
 
-export type Quiet = 'quiet' | 'waiting' | 'restless';
+/** A file that has waited for 30 s is `written` if a program is writing it, and otherwise `restless`. */
+export type Quiet = 'quiet' | 'waiting' | 'restless' | 'written';
+
+type IsUnfinished = (isOverdue: boolean) => boolean;
 
 export class Debounce {
   readonly #clock: Clock;
@@ -50,6 +64,11 @@ export class Debounce {
     return this.#pending.keys();
   }
 
+  /** The files that wait for their writers. */
+  get written(): string[] {
+    return [...this.#pending].flatMap(([path, { pollAtMs }]) => (pollAtMs === undefined ? [] : path));
+  }
+
   /** Whether a path is still within its first 30 s of changing. */
   get isWaiting(): boolean {
     const nowMs = this.#clock.monotonicMs();
@@ -57,11 +76,16 @@ export class Debounce {
     return false;
   }
 
-  changed(path: string, stat: Stat): Quiet {
-    const nowMs = this.#clock.monotonicMs();
+  /** @param isUnfinished whether the file has to wait for its writer. */
+  changed(path: string, stat: Stat, isUnfinished: IsUnfinished = () => false): Quiet {
     const known = this.#pending.get(path);
     const graceMs = stat.mtime.endsWith('000000000') ? 0 : GRACE_MS;
-    if (known && hasStamp(known.stat, stat)) return this.#decide(path, known, graceMs);
+    const pending = known && hasStamp(known.stat, stat) ? known : this.#restart(known, stat, graceMs);
+    return this.#decide(path, this.#poll(pending, graceMs, isUnfinished), graceMs);
+  }
+
+  #restart(known: Pending | undefined, stat: Stat, graceMs: number): Pending {
+    const nowMs = this.#clock.monotonicMs();
     const wallMs = this.#clock.wallMs();
     const [ctimeMs, mtimeMs] = [Number(stat.ctime) / 1e6, Number(stat.mtime) / 1e6];
     // A time in the future says nothing, so such a file is quiet once its stamp has stayed the same.
@@ -70,7 +94,24 @@ export class Debounce {
     const sinceMs = known?.sinceMs ?? nowMs;
     const changedMs = dueMs - DEBOUNCE_MS;
     const loneDueMs = graceMs > 0 && changedMs - sinceMs <= SAVE_MS_MAX ? changedMs + LONE_MS : undefined;
-    return this.#decide(path, { stat, sinceMs, dueMs, loneDueMs }, graceMs);
+    const pollAtMs = known?.pollAtMs && Math.min(known.pollAtMs, nowMs + POLL_MS_MIN);
+    return { stat, sinceMs, dueMs, loneDueMs, pollAtMs };
+  }
+
+  /** Asks about the writer of a file that is quiet, or that has been changing for a while. */
+  #poll(pending: Pending, graceMs: number, isUnfinished: IsUnfinished): Pending {
+    const nowMs = this.#clock.monotonicMs();
+    const { sinceMs, dueMs, pollAtMs } = pending;
+    const isQuiet = dueMs <= nowMs + graceMs;
+    if (pending.isFinished || (!isQuiet && nowMs < (pollAtMs ?? sinceMs + DEBOUNCE_MS))) return pending;
+    const quietMs = nowMs - dueMs + DEBOUNCE_MS;
+    if (isUnfinished(isQuiet && (quietMs >= WRITER_QUIET_MS_MAX || nowMs - sinceMs >= WRITER_WAIT_MS_MAX))) {
+      const pauseMs = Math.min(Math.max(quietMs * POLL_BACKOFF, POLL_MS_MIN), POLL_MS_MAX);
+      return { ...pending, loneDueMs: undefined, pollAtMs: nowMs + pauseMs };
+    }
+    if (pollAtMs === undefined) return pending;
+    // The writer's last change gets its debounce before the file counts as restless.
+    return { ...pending, pollAtMs: undefined, sinceMs: Math.max(sinceMs, nowMs + 2 * DEBOUNCE_MS - PATIENCE_MS) };
   }
 
   /**
@@ -83,7 +124,12 @@ export class Debounce {
     if (path === undefined || pending?.loneDueMs === undefined || nowMs < pending.loneDueMs) return null;
     const isReleased = isFinished(path, pending.stat!);
     if (isReleased) this.#lastChangeMs = pending.dueMs - DEBOUNCE_MS;
-    this.#pending.set(path, { ...pending, loneDueMs: undefined, dueMs: isReleased ? nowMs : pending.dueMs });
+    this.#pending.set(path, {
+      ...pending,
+      loneDueMs: undefined,
+      isFinished: isReleased,
+      dueMs: isReleased ? nowMs : pending.dueMs,
+    });
     return isReleased ? path : null;
   }
 
@@ -108,7 +154,8 @@ export class Debounce {
     if (nowMs < this.#nextDueMs) return [];
     const paths: string[] = [];
     this.#nextDueMs = Number.POSITIVE_INFINITY;
-    for (const [path, { dueMs }] of this.#pending) {
+    for (const [path, pending] of this.#pending) {
+      const dueMs = scanAtMs(pending);
       const isDue = dueMs <= nowMs + GRACE_MS;
       if (isDue) paths.push(path);
       this.#nextDueMs = Math.min(this.#nextDueMs, isDue ? nowMs + DEBOUNCE_MS : dueMs);
@@ -117,15 +164,15 @@ export class Debounce {
   }
 
   /**
-   * The only pending path, apart from files that keep changing, such as a log. It must follow the previous change by a debounce, so a
+   * The only pending path, apart from files that keep changing or wait for their writers. It must follow the previous change by a debounce, so a
    * program that writes in steps publishes at most its first step early.
    */
   #lone(): [path: string, pending: Pending] | null {
     const nowMs = this.#clock.monotonicMs();
     let found: [string, Pending] | null = null;
     for (const entry of this.#pending) {
-      const { stat, sinceMs } = entry[1];
-      if (stat && nowMs - sinceMs >= PATIENCE_MS) continue;
+      const { stat, sinceMs, pollAtMs } = entry[1];
+      if (pollAtMs !== undefined || (stat && nowMs - sinceMs >= PATIENCE_MS)) continue;
       if (found || sinceMs - this.#lastChangeMs < DEBOUNCE_MS - GRACE_MS) return null;
       found = entry;
     }
@@ -134,13 +181,19 @@ export class Debounce {
 
   #decide(path: string, pending: Pending, graceMs: number): Quiet {
     const nowMs = this.#clock.monotonicMs();
-    if (pending.dueMs <= nowMs + graceMs) {
+    const isWritten = pending.pollAtMs !== undefined;
+    if (!isWritten && pending.dueMs <= nowMs + graceMs) {
       this.#lastChangeMs = Math.max(this.#lastChangeMs, pending.dueMs - DEBOUNCE_MS);
       this.#pending.delete(path);
       return 'quiet';
     }
     this.#pending.set(path, pending);
-    this.#nextDueMs = Math.min(this.#nextDueMs, pending.dueMs);
-    return nowMs - pending.sinceMs >= PATIENCE_MS ? 'restless' : 'waiting';
+    this.#nextDueMs = Math.min(this.#nextDueMs, scanAtMs(pending));
+    if (nowMs - pending.sinceMs < PATIENCE_MS) return 'waiting';
+    return isWritten ? 'written' : 'restless';
   }
+}
+
+function scanAtMs({ dueMs, pollAtMs = dueMs }: Pending): number {
+  return Math.max(dueMs, pollAtMs);
 }

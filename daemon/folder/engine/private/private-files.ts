@@ -9,13 +9,14 @@ import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { ancestorsOf, directoriesAbove } from '../../core/ancestors.ts';
-import { isSame, type Local, type Row } from '../../core/entries.ts';
+import { isIdentical, isSame, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
 import type { GitignoreLookup } from '../../rules/gitignore.ts';
 import { fixedRuleOf, type IgnoreRules } from '../../rules/ignore.ts';
 import { firstOfLevels } from '../../rules/matcher.ts';
 import { directoryNamesIn, matches, reachesInto } from '../../rules/path-rules.ts';
 import type { FolderContext } from '../base/folder-context.ts';
+import { PathRecords } from '../store/path-records.ts';
 import type { GitignoreFiles } from './gitignore-files.ts';
 import { importMarks } from './imported-marks.ts';
 import { LookBack } from './look-back.ts';
@@ -39,6 +40,9 @@ import { type Identity, MarkTable } from './mark-table.ts';
 const DAY_MS = 86_400_000;
 const ABSENCE_MS_MAX = 30 * DAY_MS;
 
+/** An entry that waits for confirmation, and where it was last seen. */
+type WaitingEntry = Pick<Stat, 'birth' | 'mtime'> & { readonly path: string };
+
 export class PrivateFiles {
   readonly table: MarkTable;
   readonly lookBack: LookBack;
@@ -48,6 +52,8 @@ export class PrivateFiles {
   #rules!: IgnoreRules;
   /** The marked paths that may wait, so that a status need not judge all marks. Each start finds them again. */
   readonly #unruled = new Set<string>();
+  /** By inode, so that an entry goes on waiting under a new name. */
+  readonly #waitingEntries: PathRecords<WaitingEntry>;
   /** The directory whose entries are being marked. */
   #directory: { readonly path: string; readonly identity: Identity | null } | null = null;
 
@@ -55,6 +61,7 @@ export class PrivateFiles {
     this.#space = space;
     this.#gitignores = gitignores;
     this.table = new MarkTable(space.db);
+    this.#waitingEntries = new PathRecords(space.db, 'waiting');
     this.lookBack = new LookBack(space, gitignores, this.table);
     this.reload();
   }
@@ -62,6 +69,7 @@ export class PrivateFiles {
   reload(): void {
     this.table.load();
     this.lookBack.reload();
+    this.#waitingEntries.reload();
     importMarks(this.#space.db, this.table);
   }
 
@@ -107,6 +115,30 @@ export class PrivateFiles {
     if (present.length > 0) this.#unruled.delete(path);
     else if (covers.length > 0 && covers.every(({ source }) => source === 'gitignore')) this.#unruled.add(path);
     if (isDirectory) this.markUnread(path);
+    if (this.#unruled.has(path) && this.#uncoveredAt(path)) this.#noteWaiting(path);
+  }
+
+  /** The scanner has found an entry. If that has waited under another name, the rename is no decision to publish it. */
+  followRename(path: string, stat: Stat): void {
+    const known = this.#waitingEntries.all.get(stat.inode);
+    if (!known || known.path === path) return;
+    const isDirectory = stat.kind === 'directory';
+    const isIt = known.mtime === stat.mtime || (known.birth === stat.birth && !['', NO_BIRTH].includes(stat.birth));
+    if (!isIt || this.#space.policy.ignoredBy(path, isDirectory) !== null) return;
+    const covers = this.#uncoveredAt(known.path)?.covers ?? [];
+    this.add(
+      path,
+      isDirectory,
+      covers.map((cover) => transferred(cover, known.path, path)),
+    );
+  }
+
+  #noteWaiting(path: string): void {
+    const stat = this.#stat(path);
+    if (!stat) return;
+    const entry = { path, birth: stat.birth, mtime: stat.mtime };
+    if (!isIdentical(this.#waitingEntries.all.get(stat.inode) ?? null, entry))
+      this.#waitingEntries.set(stat.inode, entry);
   }
 
   /** Records an entry that the group lacks, if a .gitignore line covers a directory above it. The entry may be absent when the line goes. */
@@ -209,6 +241,7 @@ export class PrivateFiles {
     this.#directory = null;
     this.#set(path, null);
     this.#unruled.delete(path);
+    if (this.#waitingEntries.all.size > 0) this.#waitingEntries.delete(this.#stat(path)?.inode ?? '');
   }
 
   /** Whether a waiting file is to be hashed, because the group may have its content at its path. */
@@ -232,6 +265,7 @@ export class PrivateFiles {
     this.#unruled.add(path);
     const mark = this.#uncoveredAt(path);
     if (!mark) return false;
+    if (local) this.#noteWaiting(path);
     if (local && mark.isDirectory && (remote ?? base?.remote)?.kind === 'directory') {
       if (!this.#forEachEntry(path, (...entry) => this.inheritFromAbove(...entry))) return false;
     } else if (local ? !isInGroup(row) : !base && this.#space.record.mode !== 'receive') {
@@ -249,6 +283,7 @@ export class PrivateFiles {
     const { db, clock } = this.#space;
     const nowMs = Math.floor(clock.wallMs());
     this.table.prune();
+    this.#waitingEntries.deleteIf(({ path }) => !this.table.at(path));
     if (this.table.isEmpty) return;
     db.progress.marksSweptAtMs ??= nowMs;
     if (Math.abs(nowMs - db.progress.marksSweptAtMs) < DAY_MS) return;

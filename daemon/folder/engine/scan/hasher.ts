@@ -60,9 +60,10 @@ export class Hasher {
     return hashed;
   }
 
-  /** Whether a background job has a result for this file, or will have one. */
-  has(diskPath: string): boolean {
-    return this.#jobs.has(diskPath);
+  /** Whether a background job has a result for this file, or will have one. @param stat only if it has this stamp. */
+  has(diskPath: string, stat?: Stat): boolean {
+    const job = this.#jobs.get(diskPath);
+    return job !== undefined && (!stat || hasStamp(job.stat, stat));
   }
 
   cancel(diskPath: string): void {

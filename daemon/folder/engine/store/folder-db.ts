@@ -58,7 +58,7 @@ export interface OfficeDocument {
   readonly stamp: string;
   /** Unix ms at which the lock was last taken or renewed; 0: it is not held. */
   readonly lockedAtMs: number;
-  /** A process was seen with the file open. */
+  /** A process was seen with the file open, or the lock file is of a program whose handles are visible. */
   readonly wasOpen?: boolean;
   /** The program has crashed, or a person has ended the lock: this lock file counts no longer. */
   readonly isAbandoned?: boolean;

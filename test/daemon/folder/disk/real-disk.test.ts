@@ -4,9 +4,12 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { loadLibc } from '../../../../codec/system/process/libc.ts';
+import { listWriters } from '../../../../codec/system/process/writers.ts';
 import type { Disk } from '../../../../daemon/folder/ports/disk.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
@@ -112,11 +115,49 @@ testOrSkip(
     await once(program, 'spawn');
     disk.rename('d/f', 'moved');
     const found = ['read', 'moved'].map((path) => disk.openHandles()!.find(path)?.isWriting);
-    const writers = ['read', 'moved'].map((path) => disk.mayHaveWriter(path));
+    const writers = ['read', 'moved'].map((path) => disk.hasWriter(path));
     program.kill();
     await once(program, 'close');
     assert.equal([found, disk.openHandles()!.find('moved')], [[false, true], null]);
-    assert.equal([writers, disk.mayHaveWriter('moved')], [[false, true], false]);
+    assert.equal([writers, disk.hasWriter('moved')], [[false, true], false]);
+  }),
+);
+
+testOrSkip(
+  test,
+  'a lease finds a writer without reading any list of handles, and a writer that arrives meanwhile ends nothing',
+  loadLibc() ? null : 'there are no leases',
+  onDisk(async (disk, at) => {
+    // The lists in /proc leave out this process.
+    const handle = fs.openSync(at('d/f'), 'a');
+    const whileOpen = disk.hasWriter('d/f');
+    fs.closeSync(handle);
+    assert.equal([whileOpen, disk.hasWriter('d/f')], [true, false]);
+    const program = spawn('sh', ['-c', 'for n in $(seq 2000); do : >> "$0"; done', at('d/f')]);
+    while (program.exitCode === null) {
+      for (let count = 0; count < 100; count++) disk.hasWriter('d/f');
+      await setImmediate();
+    }
+    assert.is(program.exitCode, 0);
+  }),
+);
+
+testOrSkip(
+  test,
+  'without leases, a writer is found by its handle, and not by the name alone',
+  process.platform === 'linux' ? null : 'only Linux shows open files',
+  onDisk(async (_, at) => {
+    for (const path of ['f', 'read']) fs.writeFileSync(at(path), 'text');
+    const handles = [fs.openSync(at('read'), 'r'), fs.openSync(at('d/f'), 'a')];
+    const program = spawn('sleep', ['60'], { stdio: [...handles, 'ignore'] });
+    for (const handle of handles) fs.closeSync(handle);
+    await once(program, 'spawn');
+    const search = listWriters()!;
+    const find = (path: string) => search(basename(path), fs.statSync(at(path), { bigint: true }));
+    const found = ['d/f', 'f', 'read'].map(find);
+    program.kill();
+    await once(program, 'close');
+    assert.equal([found, find('d/f')], [[true, false, false], false]);
   }),
 );
 

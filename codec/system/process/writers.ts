@@ -1,0 +1,56 @@
+// Tells whether a program has a file open for writing. Only Linux shows that: by a lease, or else by the handles in /proc.
+
+import { constants, lstatSync, readlinkSync, statSync } from 'node:fs';
+import { constants as osConstants } from 'node:os';
+import { orNull } from '../../or-null.ts';
+import { otherHandles } from '../files/folders.ts';
+import { CAN_HOLD } from '../files/open-files.ts';
+import { loadLibc } from './libc.ts';
+
+// From Linux's <fcntl.h>.
+const F_SETSIG = 10;
+const F_SETLEASE = 1024;
+const F_RDLCK = 0;
+const F_UNLCK = 2;
+
+let fcntl: ((fd: number, command: number, value: number) => number) | undefined;
+
+/**
+ * Asks for a read lease, which the kernel refuses while any process has the file open for writing (fcntl(2)). A network disk may refuse
+ * every lease. @param fd open for reading only. @returns null if there are no leases, as without Koffi or for another user's file.
+ */
+export function isLeaseRefused(fd: number): boolean | null {
+  const libc = CAN_HOLD ? loadLibc() : null;
+  if (!libc) return null;
+  fcntl ??= libc.func('fcntl', 'int', ['int', 'int', 'long']);
+  // A writer that arrives during the lease is announced by a signal. The default, SIGIO, ends the process, and SIGURG is ignored.
+  if (fcntl(fd, F_SETSIG, osConstants.signals.SIGURG) !== 0) return null;
+  if (fcntl(fd, F_SETLEASE, F_RDLCK) !== 0) return libc.errno() === osConstants.errno.EAGAIN || null;
+  fcntl(fd, F_SETLEASE, F_UNLCK);
+  return false;
+}
+
+/** Whether one of the listed handles still writes to the file that has this last name. */
+export type WriterSearch = (name: string, file: { readonly dev: bigint; readonly ino: bigint }) => boolean;
+
+/**
+ * Lists the handles of this user's other processes. It takes one system call for each, where `openFiles` takes five.
+ * @returns null if this system does not show them.
+ */
+export function listWriters(): WriterSearch | null {
+  if (!CAN_HOLD) return null;
+  const lastNameOf = (link: string): string | undefined =>
+    orNull(() => readlinkSync(link))
+      ?.split('/')
+      .at(-1);
+  const byName = Map.groupBy(otherHandles(), lastNameOf);
+  return (name, file) => {
+    const isWriter = (link: string): boolean => {
+      // proc_pid_fd(5): the link's own mode shows how the file was opened.
+      if ((lstatSync(link).mode & constants.S_IWUSR) === 0) return false;
+      const { dev, ino } = statSync(link, { bigint: true });
+      return dev === file.dev && ino === file.ino;
+    };
+    return byName.get(name)?.some((link) => orNull(() => isWriter(link))) ?? false;
+  };
+}

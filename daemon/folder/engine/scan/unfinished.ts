@@ -1,0 +1,29 @@
+// Decides whether a changed file is still being written, so that a pause of its writer does not publish a part of it.
+
+import { lastName } from '../../../../codec/group-path.ts';
+import type { Row } from '../../core/entries.ts';
+import type { Stat } from '../../ports/disk.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** Browsers reserve a download's name with an empty file, and write under a name with one of these endings. */
+const DOWNLOAD_ENDINGS = ['.part', '.crdownload'];
+/** rsync writes to `.NAME.XXXXXX`, with six random letters and digits. A word, as in `.env.sample`, is no such ending. */
+const RSYNC_NAME = /^\..+\.(?![a-z]{6})[A-Za-z0-9]{6}$/s;
+
+/** @param isOverdue it has waited as long as a log may. @throws NodeJS.ErrnoException */
+export function isUnfinished(
+  space: Workspace,
+  row: Row,
+  diskPath: string,
+  { size }: Stat,
+  isOverdue: boolean,
+): boolean {
+  const { disk, inUse, record } = space;
+  if (!record.isActive || record.mode === 'receive' || inUse.isAwaited(row.path)) return false;
+  if (size === 0 && DOWNLOAD_ENDINGS.some((ending) => inUse.isFile(diskPath + ending))) return true;
+  const isEmptied = size === 0 && row.base?.local.kind === 'file' && row.base.local.size > 0;
+  const isTemporary = !row.base && RSYNC_NAME.test(lastName(diskPath));
+  if (isOverdue && !isEmptied && !isTemporary) return false;
+  const hasWriter = disk.hasWriter(diskPath, true) ?? (isTemporary && !isOverdue);
+  return hasWriter && !inUse.staysOpenBetweenSaves(diskPath, size);
+}

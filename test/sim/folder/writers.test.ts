@@ -1,0 +1,186 @@
+// Scripted cases of files that a program is still writing.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { syncFile } from '../../../daemon/folder/locks/sync-file.ts';
+import { waitForFolders } from '../../../daemon/folder/service/wait.ts';
+import { type Script, scripted } from './script.ts';
+import { sh } from './shell.ts';
+
+const test = suite('files that are being written');
+const CONTENT = { results: 'the old text', other: 'another text' };
+const MINUTE_MS = 60_000;
+
+function play(name: string, body: (script: Script) => Promise<void>): void {
+  test(name, scripted(CONTENT, body));
+}
+
+/** A program opens Ann's file, and writes this text. */
+function open({ ann }: Script, path: string, text: string): void {
+  ann.write({ [path]: text });
+  ann.computer.fs.handle = ann.computer.fs.find(path)!;
+}
+
+async function close({ sim, ann }: Script): Promise<void> {
+  ann.computer.fs.handle = null;
+  await sim.pass(4_000);
+}
+
+/** Appends to Ann's file after each pause. */
+async function append({ sim, ann }: Script, path: string, { count, pauseMs }: Record<'count' | 'pauseMs', number>) {
+  for (let index = 0; index < count; index++) {
+    await sim.pass(pauseMs);
+    ann.write({ [path]: `${ann.content()[path]}.` });
+  }
+}
+
+function expectPending({ ann }: Script, path: string): void {
+  const { status, pending, troubles, notes } = ann.status();
+  assert.equal([status, pending, troubles], ['syncing', 1, []]);
+  assert.match(notes.join(), `${path} is pending`);
+}
+
+play('an emptied file waits for its writer for any time, also across a restart', async (script) => {
+  const { sim, ann, bob } = script;
+  open(script, 'results', '');
+  await sim.pass(5_000);
+  expectPending(script, 'results');
+  ann.computer.kill();
+  sim.nowMs += 10 * MINUTE_MS;
+  ann.computer.start();
+  await sim.pass(6 * MINUTE_MS);
+  expectPending(script, 'results');
+  ann.write({ results: 'new' });
+  await close(script);
+  assert.equal([bob.content().results, bob.archived(), ann.status().notes], ['new', [CONTENT.results], []]);
+});
+
+play('a file that is emptied and closed is published', async (script) => {
+  open(script, 'results', '');
+  await script.sim.pass(5_000);
+  await close(script);
+  assert.is(script.bob.content().results, '');
+});
+
+for (const pauseMs of [500, 8_000]) {
+  play(`a recording that writes every ${pauseMs} ms for 40 s is one version, and never a problem`, async (script) => {
+    const { sim, ann, bob } = script;
+    const statuses = new Set<string>();
+    sim.onStep.add(() => statuses.add(ann.status().status));
+    open(script, 'film', 'frames');
+    await append(script, 'film', { count: 40_000 / pauseMs, pauseMs });
+    await sim.pass(200);
+    expectPending(script, 'film');
+    await append(script, 'film', { count: 1, pauseMs: 1_000 });
+    await close(script);
+    assert.equal([bob.content(), bob.archived(), statuses.has('attention')], [ann.content(), [], false]);
+  });
+}
+
+play('a log is published after 30 quiet seconds, or five minutes after its first change', async (script) => {
+  const { sim, bob } = script;
+  open(script, 'log', 'line');
+  await sim.pass(28_000);
+  assert.is(bob.content().log, undefined);
+  await sim.pass(4_000);
+  assert.is(bob.content().log, 'line');
+  await append(script, 'log', { count: 30, pauseMs: 10_000 });
+  assert.is(bob.content().log, 'line');
+  await append(script, 'log', { count: 2, pauseMs: 10_000 });
+  assert.match(bob.content().log!, /^line\.{30}/);
+});
+
+play('a large log is published although it is hashed in the background', async (script) => {
+  const { sim, bob } = script;
+  bob.computer.kill();
+  open(script, 'log', 'x'.repeat(2 ** 20 + 1));
+  await append(script, 'log', { count: 16, pauseMs: 20_000 });
+  assert.ok(sim.trackers.entryAt('log'));
+});
+
+play("no stage of rsync's temporary file is published, however slow it is", async (script) => {
+  const { ann, bob } = script;
+  open(script, '.results.k3Xa9Q', 'stage');
+  await append(script, '.results.k3Xa9Q', { count: 8, pauseMs: 45_000 });
+  sh(ann, 'mv .results.k3Xa9Q results');
+  await close(script);
+  assert.equal([bob.content(), bob.archived()], [ann.content(), [CONTENT.results]]);
+});
+
+play("where handles are hidden, only rsync's temporary file waits longer", async (script) => {
+  const { sim, ann, bob } = script;
+  ann.computer.fs.hidesHandles = true;
+  ann.write({ '.scan.k3Xa9Q': 'stage', '.env.sample': 'sample' });
+  await sim.pass(20_000);
+  assert.equal(bob.content(), { ...CONTENT, '.env.sample': 'sample' });
+  await sim.pass(15_000);
+  assert.equal(bob.content(), ann.content());
+});
+
+for (const ending of ['part', 'crdownload']) {
+  play(`an empty file waits while its .${ending} exists`, async ({ sim, ann, bob }) => {
+    ann.computer.fs.hidesHandles = true;
+    ann.write({ paper: '', [`paper.${ending}`]: 'pages', empty: '' });
+    await sim.pass(6 * MINUTE_MS);
+    assert.equal(bob.content(), { ...CONTENT, empty: '' });
+    sh(ann, `mv paper.${ending} paper`);
+    await sim.pass(4_000);
+    assert.equal([bob.content().paper, bob.archived()], ['pages', []]);
+  });
+}
+
+play('a database and an office document do not wait for their programs', async (script) => {
+  const { sim, ann, bob } = script;
+  for (const [path, text] of Object.entries({ db: 'SQLite format 3\0'.padEnd(512), 'new.odt': 'text' })) {
+    sh(ann, 'put .~lock.new.odt#');
+    open(script, path, text);
+    await sim.pass(2_500);
+    assert.is(bob.content()[path], text);
+  }
+});
+
+play('a save of another file is as fast as without a writer', async (script) => {
+  const { sim, ann, bob } = script;
+  open(script, 'log', 'line');
+  await sim.pass(5_000);
+  ann.write({ other: 'another edit' });
+  await sim.pass(250);
+  assert.is(bob.content().other, 'another edit');
+});
+
+play('a log that is renamed while it is written never leaves the group', async (script) => {
+  const { sim, ann, bob } = script;
+  open(script, 'results', 'more text');
+  sh(ann, 'mv results results.1');
+  await append(script, 'results.1', { count: 6, pauseMs: 10_000 });
+  assert.equal(bob.content(), CONTENT);
+  await close(script);
+  await sim.rest();
+  assert.equal(bob.content(), ann.content());
+});
+
+const COMMANDS = {
+  'mt wait': ({ sim, ann }: Script, signal: AbortSignal) => {
+    const listDevices = async () => sim.trackers.devices('ann');
+    const request = { userId: null, everyone: false, timeoutMs: undefined, signal, listDevices };
+    return waitForFolders([ann.computer.engine!], request);
+  },
+  'mt unlock': ({ ann }: Script, signal: AbortSignal) => syncFile(ann.computer.engine!, 'results', 'published', signal),
+};
+for (const [name, command] of Object.entries(COMMANDS)) {
+  play(`${name} publishes an open file, and later writes wait again`, async (script) => {
+    const { sim, ann, bob } = script;
+    open(script, 'results', '');
+    await sim.pass(MINUTE_MS);
+    let hasReturned = false;
+    void command(script, new AbortController().signal).then(() => {
+      hasReturned = true;
+    });
+    await sim.pass(3_000);
+    assert.equal([hasReturned, bob.content().results], [true, '']);
+    ann.write({ results: 'line' });
+    await sim.pass(5_000);
+    expectPending(script, 'results');
+  });
+}
+
+test.run();
