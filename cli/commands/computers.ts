@@ -57,11 +57,11 @@ Your own computer is also logged out. The owner and admins can retire another me
       return this.done({ computer_id, user_id, name, ...result }, `The app password ${shown} has ended.`);
     }
     let previewed: readonly string[] = [];
-    if (this.canAsk && !flags.yes) {
+    if (this.isAtTerminal && !flags.yes) {
       const { only_copies } = await this.ask('list_only_copies', { group_id, computer_id }, { unbounded: true });
       const inUse = computer.online ? [`${shown} is ${computer.this_computer ? 'this computer' : 'online now'}.`] : [];
       previewed = onlyCopiesLines(only_copies, computer);
-      await this.confirm([...inUse, ...previewed], 'Retire it?');
+      await this.confirm([...inUse, ...previewed], 'Retire it?', { mayAsk: true });
     }
     const result = await this.ask('forget_computer', { group_id, computer_id }, { unbounded: true });
     const sentence = result.logged_out

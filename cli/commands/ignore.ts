@@ -80,7 +80,7 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     const patterns = await this.#rulesOf(group_id, typed, remove);
     const change = remove ? { add: [], remove: patterns } : { add: patterns, remove: [] };
     const lifted = patterns.filter((rule) => rule.startsWith('!') === !remove).map((rule) => rule.replace(/^!/, ''));
-    if (lifted.length > 0 && !local && !flags.yes && this.canAsk)
+    if (lifted.length > 0 && !local && !flags.yes)
       await this.confirm([escapeForTerminal(liftingText(group_id, lifted))], 'Change the rules?');
     const listing = await this.ask('ignore', { group_id, ...change, local });
     const { rules } = listing;

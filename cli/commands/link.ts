@@ -235,9 +235,9 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     }
     const effect = link.upload ? `add files to ${what}` : `download ${what}, which is ${describeSize(shown)} now`;
     const warnings = disclosureWarnings(shown).map(escapeForTerminal);
-    if (this.canAsk && !isConfirmed) {
+    if (this.isAtTerminal && !isConfirmed) {
       const about = `The link of ${link.user_id} is ${describeLinkProblem(link)}. Its visitors will be able to ${effect}.`;
-      await this.confirm([about, ...warnings], 'Resume it?');
+      await this.confirm([about, ...warnings], 'Resume it?', { mayAsk: true });
     } else for (const line of warnings) this.warning(line);
     await this.ask('resume_link', { group_id, link_id, entry });
     this.done(json, `The link ${link_id} works again. Its visitors can ${effect}.`);

@@ -8,7 +8,7 @@ import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { showsWhole } from '../render/screen.ts';
 import { plural } from '../render/units.ts';
-import { readDocument } from '../server/files.ts';
+import { hasDocument } from '../server/files.ts';
 
 const NAMED_MAX = 10;
 
@@ -50,9 +50,9 @@ Content that another path still uses stays, and is named. So do copies outside t
     if (!flags.yes) {
       const preview = await this.ask('preview_purge', request, { unbounded: true });
       const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's archive, and cannot be undone`;
-      if (!this.canAsk) throw new MtError('USAGE', effect, 'Add --yes to do it.');
+      if (!this.isAtTerminal) throw new MtError('USAGE', effect, 'Add --yes to do it.');
       shown = remainsOf(preview, ignored_by);
-      await this.confirm([`${effect}.`, ...shown], 'Purge it?');
+      await this.confirm([`${effect}.`, ...shown], 'Purge it?', { mayAsk: true });
     }
     const purged = await this.ask('purge', request, { unbounded: true });
     const remains = remainsOf(purged, ignored_by);
@@ -61,7 +61,7 @@ Content that another path still uses stays, and is named. So do copies outside t
       ...(remains.join() === shown.join() ? [] : remains),
       `To wait until every computer has deleted its copies: mt wait ${group_id} --everyone`,
       // Only the server knows whether there are any.
-      `${readDocument('offsite') ? 'The off-site copies' : 'If the server makes off-site copies, they'} keep it until they expire. To delete it there now, run on the server: mt offsite run, then mt offsite forget --before now`,
+      `${hasDocument('offsite') ? 'The off-site copies' : 'If the server makes off-site copies, they'} keep it until they expire. To delete it there now, run on the server: mt offsite run, then mt offsite forget --before now`,
     ];
     const isComplete = purged.kept.length + purged.bundles.length + purged.older.length === 0 && ignored_by === null;
     const json = { group_id, path, ...purged, ignored_by };

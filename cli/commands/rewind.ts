@@ -74,7 +74,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     if (flags.yes) return this.#report(request, await ask(false, null), false);
 
     const preview = await ask(true, null);
-    if (!this.canAsk) {
+    if (!this.isAtTerminal) {
       throw new MtError(
         'USAGE',
         `Rewinding ${targetOf(request, preview)} would ${effectOf(preview)}`,
@@ -82,7 +82,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
       );
     }
     if (isEmpty(preview)) return this.#report(request, preview, false);
-    await this.confirm([describe(request, preview, true)], 'Rewind for every member?');
+    await this.confirm([describe(request, preview, true)], 'Rewind for every member?', { mayAsk: true });
     await this.#report(request, await ask(false, preview.undo), false);
   }
 

@@ -14,7 +14,7 @@ import {
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { askLine } from '../input/passwords.ts';
 import { print } from '../render/screen.ts';
-import { readDocument } from '../server/files.ts';
+import { hasDocument } from '../server/files.ts';
 
 /** The systemd unit of the Debian package, for users who enable it by hand. */
 export const PACKAGED_UNIT = 'mt-peerd';
@@ -75,7 +75,7 @@ export async function offerAtLogin({ after, flags, status, signal }: Offer): Pro
   const isPerson = process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY;
   if (!isPerson || flags.json || flags.quiet || flags['no-input']) return;
   // A server starts its daemon, and has asked for itself.
-  if (readDocument('options') !== null) return;
+  if (hasDocument('options')) return;
   try {
     const daemon = await status();
     const asked = join(stateDir(process.env), `${loginEntryName(daemon.socket)}.asked-at-${after}`);

@@ -282,17 +282,27 @@ export abstract class BaseCommand extends Command {
     if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + withSlashes(sentence));
   }
 
-  protected get canAsk(): boolean {
+  /** For a question that a command has had since its first release, so that scripts know of it. Others use `canAsk`. */
+  protected get isAtTerminal(): boolean {
     return !this.globals['no-input'] && process.stdin.isTTY === true && process.stderr.isTTY === true;
   }
 
+  /** False with --json: a script for an earlier release may run at a terminal, and does not expect the question. */
+  protected get canAsk(): boolean {
+    return this.isAtTerminal && !this.globals.json;
+  }
+
   /**
-   * Shows the consequences and asks. Without a terminal it warns and goes ahead, as scripts expect of a released command.
+   * Shows the consequences and asks. If it may not ask, it warns and goes ahead, as scripts expect of a released command.
    * @throws MtError INTERRUPTED unless the answer is yes.
    */
-  protected async confirm(consequences: readonly string[], question: string): Promise<void> {
+  protected async confirm(
+    consequences: readonly string[],
+    question: string,
+    { mayAsk = this.canAsk } = {},
+  ): Promise<void> {
     if (consequences.length === 0) return;
-    if (!this.canAsk) return this.warning(consequences.join(' '));
+    if (!mayAsk) return this.warning(consequences.join(' '));
     const { askLine } = await import('../input/passwords.ts');
     print(process.stderr, consequences.join('\n'));
     if (!/^y(es)?$/i.test(await askLine(`${question} (y/n)`, 'n', this.signal))) {

@@ -3,14 +3,14 @@
 import { existsSync } from 'node:fs';
 import { isAtDesktop } from '../../codec/system/desktop/session.ts';
 import type { Ask } from '../client/folders.ts';
-import { readDocument } from '../server/files.ts';
+import { hasDocument } from '../server/files.ts';
 import { isDeclined, readKept, startWithDaemon } from './address/always.ts';
 
 /** The command has done its work already, so nothing here makes it fail. */
 export async function monitorIfAtDesktop(ask: Ask, socket: string, note: (text: string) => void): Promise<void> {
   const kept = readKept(socket);
   // A service runs the page, or a server runs the daemon.
-  const isManaged = kept?.withDaemon === false || readDocument('options') !== null;
+  const isManaged = kept?.withDaemon === false || hasDocument('options');
   if (!isAtDesktop(process.env) || isManaged || isDeclined(socket)) return;
   try {
     // A daemon in a container has its data elsewhere.

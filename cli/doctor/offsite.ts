@@ -1,5 +1,6 @@
 // The check of `mt doctor` for a server that makes off-site copies. It is broken whenever `mt offsite status` exits with 9.
 
+import { orNull } from '../../codec/or-null.ts';
 import { formatDuration } from '../render/units.ts';
 import { isOverdue, OVERDUE, offsiteStatus } from '../server/offsite/status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
@@ -7,7 +8,11 @@ import { bad, type Finding, good, warn } from './checks.ts';
 const ADVICE = 'See: mt offsite. To make a copy now: mt offsite run';
 
 export function checkOffsiteCopy(): Finding[] {
-  const status = offsiteStatus();
+  const status = orNull(offsiteStatus);
+  if (status === null)
+    return [
+      bad('offsite', 'NEEDS_ATTENTION', 'no copies are made, because their settings are damaged', 'See: mt offsite'),
+    ];
   const { state, problem, groups } = status;
   if (state === 'off') return [];
   if (isOverdue(status) || status.damaged) {

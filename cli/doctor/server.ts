@@ -3,7 +3,7 @@
 import { formatDuration } from '../render/units.ts';
 import { DAY_MS } from '../server/backup-names.ts';
 import { currentStatus, furtherWarnings } from '../server/current-status.ts';
-import { readDocument } from '../server/files.ts';
+import { damageWarnings, readDocument } from '../server/files.ts';
 import { packageWarnings } from '../server/packages.ts';
 import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf } from '../server/status.ts';
 import { checkAccounts } from './accounts.ts';
@@ -25,13 +25,11 @@ export async function checkServer(hasDaemon: boolean): Promise<Finding[]> {
       ...checkOffsiteCopy(),
     ];
   const [options, failure] = [readDocument('options'), readDocument('failure')];
-  if (options === null || (hasDaemon && failure === null && options.backup === undefined)) return checkOffsiteCopy();
+  const others = [...damageWarnings().map(ofWarning), ...checkOffsiteCopy()];
+  if (options === null || (hasDaemon && failure === null && options.backup === undefined)) return others;
   const why = failure ? `: ${sentenceOf(failure)}` : options.backup ? ', so it makes no backups' : '';
   const finding = hasDaemon ? warn : bad;
-  return [
-    finding('server', 'DAEMON_UNREACHABLE', `it is not running${why}`, 'Start it: mt server start'),
-    ...checkOffsiteCopy(),
-  ];
+  return [finding('server', 'DAEMON_UNREACHABLE', `it is not running${why}`, 'Start it: mt server start'), ...others];
 }
 
 function checkPrograms({ programs, url }: ServerStatus): Finding[] {

@@ -8,7 +8,7 @@ import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../codec/system/files/key-backups.ts';
 import { hasOwnBackup } from './backup-names.ts';
-import { readDocument, writeDocument } from './files.ts';
+import { hasDocument, readDocument, writeDocument } from './files.ts';
 
 export const BACKUP_MARKER = '.mt-backups';
 const TEXT = 'mt server writes backups into this directory only while this file is here.\n';
@@ -43,6 +43,6 @@ export function upgradeMarker(directory: string): void {
 }
 
 function isFromBeforeMarkers(directory: string): boolean {
-  const id = readDocument('backup-marked') === null && readDocument('last-start')?.id;
+  const id = !hasDocument('backup-marked') && readDocument('last-start')?.id;
   return typeof id === 'string' && hasOwnBackup(orNull(() => readdirSync(directory)) ?? [], id);
 }

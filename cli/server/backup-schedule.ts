@@ -8,7 +8,7 @@ import { orNull } from '../../codec/or-null.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { markerError, upgradeMarker } from './backup-marker.ts';
 import { type BackupKind, backupName, DAY_MS, lastDailyAt, outdatedBackups } from './backup-names.ts';
-import { readDocument, removeDocument, writeDocument } from './files.ts';
+import { hasDocument, removeDocument, writeDocument } from './files.ts';
 import { log } from './log.ts';
 import { runMt } from './run-mt.ts';
 import { sentenceOf } from './status.ts';
@@ -27,7 +27,7 @@ export class BackupSchedule {
   readonly #directory: string;
   readonly #socket: string;
   readonly #stopping = new AbortController();
-  #isChanged = readDocument('backup-due') !== null;
+  #isChanged = hasDocument('backup-due');
   #wake = (): void => {};
   #running: Promise<void> = Promise.resolve();
 
@@ -63,7 +63,7 @@ export class BackupSchedule {
       const dueInMs = dailyAtMs > Date.now() ? 0 : dailyAtMs + DAY_MS - Date.now();
       if (dueInMs > 0 && !this.#isChanged) {
         await this.#idle(Math.min(dueInMs, CHECK_MS));
-        this.#isChanged ||= readDocument('backup-due') !== null;
+        this.#isChanged ||= hasDocument('backup-due');
         continue;
       }
       if (await this.#waitedForMarker()) {

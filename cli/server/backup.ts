@@ -16,7 +16,8 @@ import { requireOutsideFolders } from '../../codec/system/files/key-backups.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { markerError } from './backup-marker.ts';
 import { newestBackups } from './backup-names.ts';
-import { defaultGatewayDir, readDocument, type ServerOptions, storedOptions, writeDocument } from './files.ts';
+import type { ServerOptions } from './documents.ts';
+import { defaultGatewayDir, readDocument, storedOptions, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
 
 /** The options that name a place of the old computer which the new one needs no copy of. */

@@ -1,8 +1,10 @@
 // The server's status as commands show it: the supervisor's answer, with the warnings that the command finds itself.
 // The supervisor may be of an older release, and must not wait for a backup disk that hangs whenever it is asked.
+
 import { nullOn } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
 import { markerError } from './backup-marker.ts';
+import { damageWarnings } from './files.ts';
 import { askSupervisor } from './socket.ts';
 import { type ProgramStatus, RESTART, type ServerStatus, type ServerWarning, sentenceOf } from './status.ts';
 import { lacksLingering } from './systemd.ts';
@@ -31,6 +33,7 @@ export function withLocalWarnings(answer: ServerStatus): ServerStatus {
     ...(backup_problem
       ? [{ code: 'BACKUP', message: `${unmarked ? '' : 'The last backup has failed: '}${backup_problem}` }]
       : []),
+    ...damageWarnings(),
     ...versionWarnings(status),
     ...(lacksLingering() ? [NO_LINGERING] : []),
   ];

@@ -1,57 +1,19 @@
 // The server's own small files. Its three programs keep their usual data directories, so a set-up can switch to `mt server` and back.
 
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Registration } from '../../codec/cluster/admin-api.ts';
-import type { ErrorWire } from '../../codec/errors.ts';
+import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { ownServerDir, stateDir } from '../../codec/system/base/places.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
-import type { Launch } from './launch.ts';
-import type { OffsiteRecord, OffsiteSettings } from './offsite-state.ts';
+import { DOCUMENTS, type Document, type DocumentName, IF_DAMAGED, type ServerOptions } from './documents.ts';
 import { REACH_OPTIONS } from './reach-options.ts';
-import type { Outcome, ProgramName } from './status.ts';
+import { type ProgramName, type ServerWarning, sentenceOf } from './status.ts';
 
-/** The options of `mt server start` by name, with absolute paths. */
-export type ServerOptions = Readonly<Record<string, string | true>>;
-
-export interface LastStart {
-  /** The series of its backups. */
-  readonly id: string;
-  readonly url: string;
-  readonly gateway_dir: string;
-  /** The host of `url` has been an IP address of this computer. */
-  readonly is_own_address?: boolean;
-  /** With these options, the gateway has listened on port 443. */
-  readonly had_https_port?: boolean;
-}
-
-interface Documents {
-  /** Of the last start that succeeded, or of a restore. */
-  options: ServerOptions;
-  'last-start': LastStart;
-  /** A typed `--registration`, until the tracker has applied it. */
-  'registration-due': { readonly registration: Registration };
-  /** Why the last start with the stored options failed, since nobody may have watched it. */
-  failure: ErrorWire;
-  /** `at` is Unix ms. */
-  'last-backup': { readonly at: number };
-  /** It exists while a change of access is in no backup, or a newly marked directory has none. */
-  'backup-due': Record<never, never>;
-  /** It exists once this server has given a backup directory its marker. */
-  'backup-marked': Record<never, never>;
-  offsite: OffsiteSettings;
-  'offsite-record': OffsiteRecord;
-  /** The last change of access since `mt offsite start`. `at` is Unix ms. */
-  'offsite-due': { readonly at: number };
-  /** What `mt server start` wants of the supervisor that systemd is starting. `at` is Unix ms. */
-  launch: { readonly at: number; readonly launch: Launch };
-  /** That supervisor's answer. */
-  outcome: Outcome;
-}
+const DAMAGED_SUFFIX = /\.json\.damaged-\d+$/;
 
 export function serverDir(): string {
   return ownServerDir(process.env);
@@ -65,36 +27,70 @@ export function defaultGatewayDir(): string {
   return join(stateDir(process.env), 'gateway');
 }
 
-/** @returns null if it is missing or damaged. */
-export function readDocument<N extends keyof Documents>(name: N): Documents[N] | null {
+/** For a reader that can do without the file. @returns null if it is missing or damaged. */
+export function readDocument<N extends DocumentName>(name: N): Document<N> | null {
   const value: unknown = orNull(() => JSON.parse(readFileSync(pathOf(name), 'utf8')));
-  return typeof value === 'object' && !Array.isArray(value) ? (value as Documents[N] | null) : null;
+  // Not the schema's output, which would drop the fields of a later release.
+  return !Array.isArray(value) && v.is(DOCUMENTS[name], value) ? (value as Document<N>) : null;
 }
 
-/** An unchanged one is not written, so that a server can start on a full disk. @throws MtError DISK_FULL, PERMISSION */
-export function writeDocument<N extends keyof Documents>(name: N, value: Documents[N]): void {
+/** For a reader that would do harm if it took a damaged file for none. @returns null if it is missing. @throws MtError INVALID_ARGUMENT */
+export function readIntact<N extends DocumentName>(name: N): Document<N> | null {
+  if (isDamaged(name)) throw damageError(name);
+  return readDocument(name);
+}
+
+/** Also if it is damaged. */
+export function hasDocument(name: DocumentName): boolean {
+  return existsSync(pathOf(name));
+}
+
+/**
+ * An unchanged one is not written, so that a server can start on a full disk. A damaged one is kept under another name.
+ * @throws MtError DISK_FULL, PERMISSION
+ */
+export function writeDocument<N extends DocumentName>(name: N, value: Document<N>): void {
   const text = JSON.stringify(value);
   if (text === JSON.stringify(readDocument(name))) return;
+  const path = pathOf(name);
   try {
     makePrivateDirectory(serverDir());
-    replaceFileSync(pathOf(name), `${text}\n`, { isDurable: true });
+    if (name in IF_DAMAGED && isDamaged(name)) renameSync(path, `${path}.damaged-${Date.now()}`);
+    replaceFileSync(path, `${text}\n`, { isDurable: true });
   } catch (cause) {
-    throw fileError(cause, `${pathOf(name)} cannot be written`);
+    throw fileError(cause, `${path} cannot be written`);
   }
 }
 
-export function removeDocument(name: keyof Documents): void {
+export function removeDocument(name: DocumentName): void {
   rmSync(pathOf(name), { force: true });
 }
 
 /** A server that went on without its options would change its address and stop its backups. @throws MtError INVALID_ARGUMENT */
 export function storedOptions(): ServerOptions | null {
-  const options = readDocument('options');
-  const isWhole =
-    options !== null && Object.values(options).every((value) => value === true || typeof value === 'string');
-  if (isWhole || orNull(() => readFileSync(pathOf('options'))) === null) return options;
-  const advice = 'Delete that file, and give the options to mt server start again.';
-  throw new MtError('INVALID_ARGUMENT', `The server's options in ${pathOf('options')} are damaged`, advice);
+  return readIntact('options');
+}
+
+/** One for each file that is damaged, and for each that was kept when it was written again. */
+export function damageWarnings(): ServerWarning[] {
+  const damaged = (Object.keys(IF_DAMAGED) as DocumentName[]).filter(isDamaged).map(damageError).map(sentenceOf);
+  const kept = (orNull(() => readdirSync(serverDir())) ?? [])
+    .filter((name) => DAMAGED_SUFFIX.test(name))
+    .map(
+      (name) =>
+        `A damaged file was written again. Its old content is in ${join(serverDir(), name)}, which you can delete.`,
+    );
+  return [...damaged, ...kept].map((message) => ({ code: 'DAMAGED_FILE', message }));
+}
+
+/** Another process may create or remove the file meanwhile, and that is no damage. */
+function isDamaged(name: DocumentName): boolean {
+  return hasDocument(name) && readDocument(name) === null && hasDocument(name);
+}
+
+function damageError(name: DocumentName): MtError {
+  const { what = "The server's data", advice = 'Delete that file.' } = IF_DAMAGED[name] ?? {};
+  return new MtError('INVALID_ARGUMENT', `${what} in ${pathOf(name)} are damaged`, advice);
 }
 
 /** The program that takes an option; null for the supervisor's own. */
@@ -108,6 +104,6 @@ export function areStored(options: ServerOptions): boolean {
   return JSON.stringify(options) === JSON.stringify(readDocument('options'));
 }
 
-function pathOf(name: keyof Documents): string {
+function pathOf(name: DocumentName): string {
   return join(serverDir(), `${name}.json`);
 }

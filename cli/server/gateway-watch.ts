@@ -3,7 +3,7 @@
 import { createServer } from 'node:net';
 import { HTTPS_PORT } from '../../codec/control/acme.ts';
 import type { Report } from '../../codec/control/supervision.ts';
-import type { LastStart } from './files.ts';
+import type { LastStart } from './documents.ts';
 import { addressChanged } from './messages.ts';
 import { hasMoved, hostOf, ownAddresses } from './network.ts';
 import { RESTART, type ServerWarning } from './status.ts';

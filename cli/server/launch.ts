@@ -1,4 +1,5 @@
 // Starts the supervisor (main.ts) for `mt server start`.
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync } from 'node:fs';
@@ -9,7 +10,8 @@ import { fileError } from '../../codec/system/files/file-error.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { enterDirectory } from '../../codec/system/process/working-directory.ts';
 import { serverStartsAtLogin } from './at-login.ts';
-import { logFile, type ServerOptions, serverDir } from './files.ts';
+import type { Launch, ServerOptions } from './documents.ts';
+import { logFile, serverDir } from './files.ts';
 import { withJitless } from './jitless.ts';
 import { openLog } from './log.ts';
 import { mtArguments } from './run-mt.ts';
@@ -19,12 +21,6 @@ import { launchUnderSystemd } from './systemd.ts';
 const UNDER_SYSTEMD = 'systemd runs it. Its log: journalctl --user -u mini-torrent-server';
 const BESIDE_SYSTEMD =
   'It runs outside systemd, which this session cannot reach, or whose unit starts another installation.';
-
-export interface Launch {
-  readonly options: ServerOptions;
-  /** `parent`: it runs in the background, and writes its `Outcome` to stdout. */
-  readonly output: 'parent' | 'text' | 'json';
-}
 
 /** Resolves once the supervisor has started, under systemd if that has its unit. @throws MtError once none of them runs. */
 export async function launchInBackground(options: ServerOptions, signal: AbortSignal): Promise<Launched> {

@@ -1,11 +1,13 @@
 // The process behind `mt server start`, a small bundle of its own. Its one argument is a `Launch` as JSON, which has no secret.
+
+import * as v from 'valibot';
 import { toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { onReloadSignal, onStopSignal } from '../../codec/system/process/signals.ts';
 import { withLocalWarnings } from './current-status.ts';
+import { type Launch, launchSchema } from './documents.ts';
 import { areStored, writeDocument } from './files.ts';
 import { removeJitless } from './jitless.ts';
-import type { Launch } from './launch.ts';
 import { log } from './log.ts';
 import { claimSocket } from './socket.ts';
 import { type Outcome, sentenceOf } from './status.ts';
@@ -54,8 +56,8 @@ async function main({ output, ...own }: Launch): Promise<void> {
 // The command that started it has ended, and the log's disk may be full.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 removeJitless(process.env);
-const launch = orNull(() => JSON.parse(process.argv[3]!) as Launch);
-if (launch?.options) void main(launch);
+const launch = orNull(() => v.parse(launchSchema, JSON.parse(process.argv[3]!)));
+if (launch) void main(launch);
 else {
   process.stderr.write('The supervisor is started by: mt server start\n');
   process.exitCode = 2;

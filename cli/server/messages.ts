@@ -4,7 +4,8 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/base/places.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { seriesOf } from './backup-names.ts';
-import { type LastStart, programOf, type ServerOptions } from './files.ts';
+import type { LastStart, ServerOptions } from './documents.ts';
+import { programOf } from './files.ts';
 import type { ServerStatus } from './status.ts';
 
 const FIRST_STEPS = `

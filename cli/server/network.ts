@@ -2,7 +2,8 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { orNull } from '../../codec/or-null.ts';
-import { areStored, readDocument, type ServerOptions } from './files.ts';
+import type { ServerOptions } from './documents.ts';
+import { areStored, readDocument } from './files.ts';
 
 export const NETWORK_MS_MAX = 60_000;
 export const WAITING_FOR_NETWORK = `This computer lacks an address that the server had. The start waits up to ${NETWORK_MS_MAX / 1_000} s for it.`;

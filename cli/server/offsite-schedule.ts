@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { readDocument, writeDocument } from './files.ts';
+import { hasDocument, readDocument, writeDocument } from './files.ts';
 import { log } from './log.ts';
 import { isCopyDue, OFFSITE_RETRY } from './offsite-state.ts';
 import { runMt } from './run-mt.ts';
@@ -25,7 +25,7 @@ export class OffsiteSchedule {
   }
 
   onAccessChanged(): void {
-    if (readDocument('offsite')) orNull(() => writeDocument('offsite-due', { at: Date.now() }));
+    if (hasDocument('offsite')) orNull(() => writeDocument('offsite-due', { at: Date.now() }));
   }
 
   /** A copy under way is abandoned, and stays due. */

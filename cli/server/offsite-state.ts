@@ -1,65 +1,75 @@
 // What the server stores about its off-site copies (cli/server/offsite/), and when the next one is due.
+import * as v from 'valibot';
 import { backoffMs } from '../../codec/backoff.ts';
-import type { ErrorWire } from '../../codec/errors.ts';
 import { DAY_MS } from './backup-names.ts';
+import { storedErrorSchema } from './status.ts';
 
 /** Any member can change access, so this bounds the copies that members cause. */
 const AFTER_CHANGE_MS = 3_600_000;
 export const OFFSITE_RETRY = { minMs: 300_000, maxMs: 6 * 3_600_000 };
 
+const count = v.pipe(v.number(), v.minValue(0));
+const timeOrNull = v.nullable(v.number());
+
 /** Written by `mt offsite start` and `stop`. All times in this file are Unix ms. */
-export interface OffsiteSettings {
+export const offsiteSettingsSchema = v.object({
   /** Random. It changes with the repository, so that the record of another one does not count. */
-  readonly id: string;
+  id: v.string(),
   /** Null after `stop`. */
-  readonly started_at: number | null;
+  started_at: timeOrNull,
   /** Those of the recovery file, so they are secret. */
-  readonly variables: Readonly<Record<string, string>>;
+  variables: v.pipe(
+    v.record(v.string(), v.string()),
+    v.check((variables) => 'RESTIC_REPOSITORY' in variables),
+  ),
   /** Days; null keeps every copy. */
-  readonly keep: number | null;
+  keep: v.nullable(count),
   /** Bytes a second; 0 is no limit. */
-  readonly limit: number;
-  readonly ping: string | null;
-}
+  limit: count,
+  ping: v.nullable(v.string()),
+});
+export type OffsiteSettings = Readonly<v.InferOutput<typeof offsiteSettingsSchema>>;
 
-export interface GroupCoverage {
-  readonly group_id: string;
+const coverageSchema = v.object({
+  group_id: v.string(),
   /** The current files that are in the copy, and their bytes. */
-  readonly files: number;
-  readonly size: number;
-  readonly missing: number;
+  files: count,
+  size: count,
+  missing: count,
   /** Current files that neither the copy nor any computer has. */
-  readonly lost: number;
-  readonly reason: 'no_folder' | 'not_here' | 'changing' | null;
-}
+  lost: count,
+  reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
+});
+export type GroupCoverage = Readonly<v.InferOutput<typeof coverageSchema>>;
 
-/** Written only under the lock of cli/server/offsite/lock.ts. */
-export interface OffsiteRecord {
+/** Written only under the lock of offsite/lock.ts. */
+export const offsiteRecordSchema = v.object({
   /** `id` and `started_at` of the settings of the last run. */
-  readonly id: string;
-  readonly started_at: number | null;
+  id: v.string(),
+  started_at: timeOrNull,
   /** When the last run began, or when it ended if it has. */
-  readonly tried_at: number;
+  tried_at: v.number(),
   /** It stays true if the run is killed. */
-  readonly is_running: boolean;
+  is_running: v.boolean(),
   /** The runs since the last copy, including one under way. */
-  readonly attempts: number;
+  attempts: count,
   /** Why the last run made no copy. */
-  readonly error: ErrorWire | null;
+  error: v.nullable(storedErrorSchema),
   /** What went wrong in the last run that made one. */
-  readonly problems: readonly string[];
+  problems: v.pipe(v.array(v.string()), v.readonly()),
   /** What a check has found, until a check of all data passes. */
-  readonly damage: string | null;
-  readonly last_at: number | null;
-  readonly last_complete_at: number | null;
-  readonly oldest_at: number | null;
-  readonly checked_at: number | null;
+  damage: v.nullable(v.string()),
+  last_at: timeOrNull,
+  last_complete_at: timeOrNull,
+  oldest_at: timeOrNull,
+  checked_at: timeOrNull,
   /** Of the last weekly check and prune, or else of the first copy. */
-  readonly maintained_at: number | null;
+  maintained_at: timeOrNull,
   /** How many checks have passed, which selects the part that the next one reads. */
-  readonly checks: number;
-  readonly groups: readonly GroupCoverage[];
-}
+  checks: count,
+  groups: v.pipe(v.array(coverageSchema), v.readonly()),
+});
+export type OffsiteRecord = Readonly<v.InferOutput<typeof offsiteRecordSchema>>;
 
 export function isCopyDue(
   { started_at }: Pick<OffsiteSettings, 'started_at'>,

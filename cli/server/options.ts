@@ -7,7 +7,7 @@ import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { parseRate } from '../../codec/text/typed-size.ts';
-import type { ServerOptions } from './files.ts';
+import type { ServerOptions } from './documents.ts';
 import { oppositesOf, REACH_OPTIONS } from './reach-options.ts';
 
 const { 'tracker-info': _trackers, 'cluster-key': _key, ...GATEWAYS } = GATEWAY_OPTIONS;

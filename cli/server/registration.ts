@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { knownTrackers, ownTrackerDir } from '../../codec/system/base/places.ts';
-import { readDocument, removeDocument, writeDocument } from './files.ts';
+import { hasDocument, readDocument, removeDocument, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
 
 /** Whether the next start founds a cluster. */
@@ -20,7 +20,7 @@ export function requestRegistration(registration: Registration): boolean {
     writeDocument('registration-due', { registration });
     return true;
   } catch (error) {
-    if (isMtError(error, 'DISK_FULL') && readDocument('last-start') !== null) return false;
+    if (isMtError(error, 'DISK_FULL') && hasDocument('last-start')) return false;
     throw error;
   }
 }

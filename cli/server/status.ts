@@ -1,5 +1,7 @@
 // The state of the server, as the supervisor reports it and as people read it.
-import type { ErrorWire } from '../../codec/errors.ts';
+
+import * as v from 'valibot';
+import { type ErrorWire, errorWireSchema } from '../../codec/errors.ts';
 import { asSentence } from '../../codec/text/sentence.ts';
 
 export const PROGRAM_NAMES = ['tracker', 'daemon', 'gateway'] as const;
@@ -48,6 +50,13 @@ export interface Launched {
 
 /** The supervisor's one line to the `mt server start` that waits for it. */
 export type Outcome = Launched | { readonly error: ErrorWire };
+
+/** An error in one of the server's files. Nothing limits the length of its sentences when it is written. */
+export const storedErrorSchema = v.object({
+  ...errorWireSchema.entries,
+  message: v.string(),
+  suggestion: v.optional(v.string()),
+});
 
 export function sentenceOf({ message, suggestion }: Pick<ErrorWire, 'message' | 'suggestion'>): string {
   return `${asSentence(message)}${suggestion ? ` ${suggestion}` : ''}`;

@@ -12,13 +12,14 @@ import { VERSION } from '../client/version.ts';
 import { adoptDaemon } from './adopt-daemon.ts';
 import { seriesOf } from './backup-names.ts';
 import { BackupSchedule, noteAccessChanged } from './backup-schedule.ts';
+import type { ServerOptions } from './documents.ts';
 import {
   areStored,
   defaultGatewayDir,
   programOf,
   readDocument,
+  readIntact,
   removeDocument,
-  type ServerOptions,
   writeDocument,
 } from './files.ts';
 import { GatewayWatch } from './gateway-watch.ts';
@@ -86,6 +87,8 @@ export class Supervisor {
    */
   async start(wasKilled: boolean): Promise<void> {
     const { tracker } = this.#programs;
+    // Without it, a new cluster would be open to everybody.
+    readIntact('registration-due');
     await this.#untilNetwork();
     const busyUntilMs = wasKilled ? performance.now() + STOP_MS_MAX : 0;
     // With its data locked, the owner has gone back to a separate tracker.

@@ -9,8 +9,8 @@ import { systemProgram } from '../../codec/system/base/tools.ts';
 import { ownUid } from '../../codec/system/base/users.ts';
 import { hasAutostart, ownUnitPath } from '../../codec/system/desktop/autostart.ts';
 import { ENTRY_NAME } from './at-login.ts';
+import type { Launch } from './documents.ts';
 import { readDocument, removeDocument, writeDocument } from './files.ts';
-import type { Launch } from './launch.ts';
 import type { Launched, Outcome } from './status.ts';
 
 const UNIT = `${ENTRY_NAME}.service`;

@@ -38,8 +38,8 @@ export default class OffsiteForget extends OffsiteCommand {
       );
     const confirm = async (plan: Forgetting): Promise<void> => {
       const effect = `This deletes ${droppedText(plan)}, and cannot be undone`;
-      if (!this.canAsk) throw new MtError('USAGE', effect, 'Add --yes to do it.');
-      await this.confirm([`${effect}.`], 'Delete them?');
+      if (!this.isAtTerminal) throw new MtError('USAGE', effect, 'Add --yes to do it.');
+      await this.confirm([`${effect}.`], 'Delete them?', { mayAsk: true });
     };
     const plan = await forgetBefore(this.caller, beforeMs, yes ? null : confirm);
     const oldest = plan.remaining.at(-1);

@@ -17,7 +17,8 @@ import {
 } from '../../server/at-login.ts';
 import { markBackupDirectory } from '../../server/backup-marker.ts';
 import { currentStatus } from '../../server/current-status.ts';
-import { areStored, readDocument, type ServerOptions, storedOptions } from '../../server/files.ts';
+import type { ServerOptions } from '../../server/documents.ts';
+import { areStored, hasDocument, storedOptions } from '../../server/files.ts';
 import { launchInBackground, launchInForeground } from '../../server/launch.ts';
 import { WAITING_FOR_NETWORK, waitsForNetwork } from '../../server/network.ts';
 import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../../server/options.ts';
@@ -97,7 +98,7 @@ It returns when all three are ready. The first start founds a cluster; mt join f
     if (typeof typed.packages === 'string' && !(foreground && typed.packages === stored?.packages))
       await requireIntact(new PackageDirectory(typed.packages));
     const options = await this.#withAgreement(merged);
-    const isFirst = readDocument('last-start') === null;
+    const isFirst = !hasDocument('last-start');
     // A container or a script repeats its options at every boot, also when the disk is not mounted.
     if (typeof typed.backup === 'string' && (typed.backup !== stored?.backup || isFirst))
       markBackupDirectory(typed.backup, await this.folderPaths());
@@ -130,7 +131,7 @@ It returns when all three are ready. The first start founds a cluster; mt join f
   async #withAgreement(options: ServerOptions): Promise<ServerOptions> {
     if (options.domain === undefined || options['agree-tos']) return options;
     const question = termsQuestion((options['acme-directory'] as string | undefined) ?? null);
-    if (!this.canAsk || this.globals.json)
+    if (!this.canAsk)
       throw new MtError('USAGE', `--domain needs an answer: ${question}`, 'If you do, add: --agree-tos');
     if (/^y(es)?$/i.test(await askLine(`${question} (y/n)`, undefined, this.signal)))
       return { ...options, 'agree-tos': true };
@@ -140,16 +141,16 @@ It returns when all three are ready. The first start founds a cluster; mt join f
   /** A container may have a terminal that nobody watches, so its first process asks nothing. */
   async #chooseRegistration(typed: Registration | undefined): Promise<void> {
     let chosen = typed;
-    if (!chosen && isFounding() && this.canAsk && process.stdout.isTTY && !this.globals.json && process.pid !== 1)
+    if (!chosen && isFounding() && this.canAsk && process.stdout.isTTY && process.pid !== 1)
       chosen = (await askYesOrNo('Should new accounts need an invitation? [Y/n]', this.signal)) ? 'invited' : 'open';
     if (chosen && !requestRegistration(chosen)) this.warning('The disk is full, so --registration was not applied.');
   }
 
   async #chooseAtLogin(wanted: boolean | undefined, isFirst: boolean): Promise<void> {
-    const { json, quiet } = this.globals;
+    const { quiet } = this.globals;
     if (wanted !== undefined) return this.note(this.#setAtLogin(wanted));
     if (serverStartsAtLogin()) return;
-    const mayAsk = isFirst && this.canAsk && process.stdout.isTTY && !json && !quiet;
+    const mayAsk = isFirst && this.canAsk && process.stdout.isTTY && !quiet;
     if (mayAsk) this.note(`\nThe server can start whenever you log in. ${AT_BOOT}`);
     const isWanted = mayAsk && (await askYesOrNo('Start it whenever you log in? [Y/n]', this.signal));
     this.note(

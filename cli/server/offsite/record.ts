@@ -1,7 +1,7 @@
 // The server's settings and record of its off-site copies, and the repository that they name.
 import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
-import { readDocument, serverDir, writeDocument } from '../files.ts';
+import { readDocument, readIntact, serverDir, writeDocument } from '../files.ts';
 import type { OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
 import type { Copy } from './copies.ts';
 import { Restic } from './restic.ts';
@@ -21,7 +21,7 @@ export function offsiteDir(): string {
 
 /** @throws MtError DAEMON_UNREACHABLE */
 export function ownSeries(): string {
-  const last = readDocument('last-start');
+  const last = readIntact('last-start');
   if (last) return last.id;
   const advice =
     'Run this on the computer that runs mt server. Elsewhere, list and restore work with the recovery file.';
@@ -31,7 +31,7 @@ export function ownSeries(): string {
 /** They stay after `mt offsite stop`. @throws MtError DAEMON_UNREACHABLE, PATH_NOT_FOUND */
 export function requireSettings(): OffsiteSettings {
   ownSeries();
-  const settings = readDocument('offsite');
+  const settings = readIntact('offsite');
   if (settings) return settings;
   throw new MtError('PATH_NOT_FOUND', 'This server has no off-site repository', `Give it one: ${HOW_TO_START}`);
 }

@@ -13,7 +13,7 @@ import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { wrap } from '../../render/text.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { type DaemonFacts, requireNoServerData, restoreServer } from '../backup.ts';
-import { readDocument } from '../files.ts';
+import { hasDocument } from '../files.ts';
 import {
   BACKUP_FILE,
   type Catalog,
@@ -239,7 +239,7 @@ function requireUnused(directory: string): void {
 /** Whether this restore was interrupted in its last step, and no server has started since. */
 function hasUnfinishedServer(progress: string): boolean {
   const begunIn = orNull(() => readFileSync(join(progress, 'server'), 'utf8'));
-  return begunIn === ownTrackerDir(process.env) && readDocument('last-start') === null;
+  return begunIn === ownTrackerDir(process.env) && !hasDocument('last-start');
 }
 
 /** @returns the steps that are left to a person. */

@@ -9,7 +9,7 @@ import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
 import { makePrivateFile } from '../../../codec/system/files/private.ts';
-import { readDocument, writeDocument } from '../files.ts';
+import { readIntact, writeDocument } from '../files.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
 import { requireCredentials } from './address.ts';
 import { Restic } from './restic.ts';
@@ -38,7 +38,7 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   for (const [what, path] of Object.entries(places))
     if (path !== null && isAbsolute(path) && !orNull(() => statSync(path).isFIFO()))
       requireOutsideFolders(path, roots, what);
-  const stored = readDocument('offsite');
+  const stored = readIntact('offsite');
   const same = stored?.variables.RESTIC_REPOSITORY === address ? stored : null;
   const adopted = existsSync(recoveryFile) ? readRecoveryFile(recoveryFile) : null;
   if (adopted && adopted.RESTIC_REPOSITORY !== address) {

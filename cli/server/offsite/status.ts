@@ -3,7 +3,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { facts } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { DAY_MS } from '../backup-names.ts';
-import { readDocument } from '../files.ts';
+import { readIntact } from '../files.ts';
 import type { GroupCoverage, OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
 import { sentenceOf } from '../status.ts';
 import { isLocked } from './lock.ts';
@@ -22,7 +22,7 @@ export interface OffsiteStatus
 }
 
 export function offsiteStatus(): OffsiteStatus {
-  const settings = readDocument('offsite');
+  const settings = readIntact('offsite');
   const isHeld = (): boolean => settings !== null && orNull(() => isLocked(offsiteDir())) === true;
   // A run may begin or end while the record is read.
   const wasHeld = isHeld();

@@ -1,10 +1,13 @@
 // What a daemon needs to know about a server that its user runs on the same computer. It reads the server's files, because a daemon may
 // have been started before the server.
+
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import * as v from 'valibot';
 import { orNull } from '../../or-null.ts';
 import { ownServerDir, ownTrackerDir } from '../base/places.ts';
 
+const lastStartSchema = v.object({ gateway_dir: v.string() });
 const ROOM_SHARE = 1 / 10;
 const ROOM_BYTES_MAX = 5 * 2 ** 30;
 
@@ -17,7 +20,7 @@ export function hasOwnTracker(env: NodeJS.ProcessEnv): boolean {
 export function serverRoomAt(path: string, capacityBytes: number, env: NodeJS.ProcessEnv): number {
   const lastStart = join(ownServerDir(env), 'last-start.json');
   if (!existsSync(lastStart)) return 0;
-  const gatewayDir = orNull(() => (JSON.parse(readFileSync(lastStart, 'utf8')) as { gateway_dir: string }).gateway_dir);
+  const gatewayDir = orNull(() => v.parse(lastStartSchema, JSON.parse(readFileSync(lastStart, 'utf8'))).gateway_dir);
   const isShared = [ownTrackerDir(env), gatewayDir].some(
     (dir) => dir && orNull(() => statSync(dir).dev === statSync(path).dev),
   );

@@ -1,0 +1,94 @@
+// The server's JSON files: the schema of each, and what to do if it is damaged. files.ts reads and writes them.
+// Files of earlier releases must still pass, so a new field is optional. Unknown fields pass too, and are kept.
+import * as v from 'valibot';
+import { offsiteRecordSchema, offsiteSettingsSchema } from './offsite-state.ts';
+import { type Outcome, RESTART, storedErrorSchema } from './status.ts';
+
+/** The options of `mt server start` by name, with absolute paths. */
+const optionsSchema = v.record(v.string(), v.union([v.string(), v.literal(true)]));
+export type ServerOptions = Readonly<v.InferOutput<typeof optionsSchema>>;
+
+const lastStartSchema = v.object({
+  /** The series of its backups. */
+  id: v.string(),
+  url: v.pipe(v.string(), v.url()),
+  gateway_dir: v.string(),
+  /** The host of `url` has been an IP address of this computer. */
+  is_own_address: v.optional(v.boolean()),
+  /** With these options, the gateway has listened on port 443. */
+  had_https_port: v.optional(v.boolean()),
+});
+export type LastStart = Readonly<v.InferOutput<typeof lastStartSchema>>;
+
+export const launchSchema = v.object({
+  options: optionsSchema,
+  /** `parent`: it runs in the background, and writes its `Outcome` to stdout. */
+  output: v.picklist(['parent', 'text', 'json']),
+});
+export type Launch = Readonly<v.InferOutput<typeof launchSchema>>;
+
+/** Of the status, only what `mt server start` acts on. It prints the rest as it is. */
+const outcomeSchema = v.union([
+  v.object({ error: storedErrorSchema }),
+  v.object({
+    text: v.string(),
+    status: v.object({
+      programs: v.array(v.object({ name: v.string(), state: v.string() })),
+      warnings: v.array(v.object({ message: v.string() })),
+    }),
+  }),
+]);
+
+/** Unix ms. */
+const timeSchema = v.object({ at: v.number() });
+/** For a file of which only the existence counts. */
+const markerSchema = v.object({});
+
+export const DOCUMENTS = {
+  /** Of the last start that succeeded, or of a restore. */
+  options: optionsSchema,
+  'last-start': lastStartSchema,
+  /** A typed `--registration`, until the tracker has applied it. */
+  'registration-due': v.object({ registration: v.picklist(['open', 'invited']) }),
+  /** Why the last start with the stored options failed, since nobody may have watched it. */
+  failure: storedErrorSchema,
+  'last-backup': timeSchema,
+  /** It exists while a change of access is in no backup, or a newly marked directory has none. */
+  'backup-due': markerSchema,
+  /** It exists once this server has given a backup directory its marker. */
+  'backup-marked': markerSchema,
+  offsite: offsiteSettingsSchema,
+  'offsite-record': offsiteRecordSchema,
+  /** The last change of access since `mt offsite start`. */
+  'offsite-due': timeSchema,
+  /** What `mt server start` wants of the supervisor that systemd is starting. */
+  launch: v.object({ ...timeSchema.entries, launch: launchSchema }),
+  /** That supervisor's answer. */
+  outcome: v.custom<Outcome>((value) => v.is(outcomeSchema, value)),
+};
+export type DocumentName = keyof typeof DOCUMENTS;
+export type Document<N extends DocumentName> = Readonly<v.InferOutput<(typeof DOCUMENTS)[N]>>;
+
+/** What the file is, and what a person does about its damage. The files that are not here are markers, or last for one start. */
+export const IF_DAMAGED: Partial<Record<DocumentName, { readonly what: string; readonly advice: string }>> = {
+  options: {
+    what: "The server's options",
+    advice: 'Correct that file, or delete it and give the options to mt server start again.',
+  },
+  'last-start': { what: "The facts of the server's last start", advice: `To write them again: ${RESTART}` },
+  'registration-due': {
+    what: 'The settings of --registration',
+    advice: 'Give them again: mt server start --registration invited (or open)',
+  },
+  'last-backup': { what: 'The facts of the last backup', advice: 'The next backup writes them again.' },
+  offsite: {
+    what: 'The settings of the off-site copies',
+    advice:
+      'No copies are made meanwhile. Correct that file, or move it away and run mt offsite start with your recovery file.',
+  },
+  'offsite-record': { what: 'The results of the off-site copies', advice: 'To write them again: mt offsite run' },
+  'offsite-due': {
+    what: 'The facts of the last change of access',
+    advice: 'Delete that file, and run: mt offsite run',
+  },
+};
