@@ -1,10 +1,10 @@
 // The state's tables in one database, and its head: a single row with the log index and every table's sums. The head is written in the same
 // transaction as the rows, so a database always holds the state at one index.
 
-import { getOrInsert } from '../../../codec/maps.ts';
+import { StatementCache } from '../../../codec/statement-cache.ts';
 import { UnknownCommandError } from '../log/commands.ts';
 import { checksumOf } from './content-hash.ts';
-import { type Database, type Parameter, StateDamageError, type Statement } from './database.ts';
+import { type Database, type Parameter, StateDamageError } from './database.ts';
 import { type Schema, Table } from './table.ts';
 
 /** Formats 1 and 2 are the Raft snapshots of releases 0.1.0 to 0.3.0 (old-rules/snapshot-import.ts). */
@@ -22,7 +22,7 @@ export class Storage {
   readonly tables: Table[] = [];
   /** Rows inserted or deleted since the head was written. An update counts as both, and a large manifest as several. */
   writeCount = 0;
-  readonly #statements = new Map<string, Statement>();
+  readonly #statements = new StatementCache((sql) => this.database.prepare(sql));
 
   constructor(database: Database) {
     this.database = database;
@@ -36,7 +36,7 @@ export class Storage {
 
   /** For counts, and keys that only lead to rows: the result has no checksum. @param sql a constant. */
   query(sql: string, ...parameters: Parameter[]): unknown[][] {
-    return this.#statement(sql).all(parameters);
+    return this.#statements.get(sql).all(parameters);
   }
 
   /** The first column of a query that always has a row. */
@@ -45,7 +45,7 @@ export class Storage {
   }
 
   run(sql: string, ...parameters: Parameter[]): void {
-    this.#statement(sql).run(parameters);
+    this.#statements.get(sql).run(parameters);
   }
 
   /** Creates the tables in an empty database. */
@@ -75,9 +75,5 @@ export class Storage {
     const json = JSON.stringify({ format: STATE_FORMAT, fields, sums } satisfies Head<T>);
     this.run('REPLACE INTO head (rowid, json, checksum) VALUES (1, ?, ?)', json, checksumOf([json]));
     this.writeCount = 0;
-  }
-
-  #statement(sql: string): Statement {
-    return getOrInsert(this.#statements, sql, () => this.database.prepare(sql));
   }
 }

@@ -1,7 +1,8 @@
 // A table whose rows are objects with a checksum each. SQLite does not notice a flipped byte, so every row is verified when it is read, and
 // the table keeps two sums of them: one for the scrub, and its part of the digest that trackers compare.
+import { StatementCache } from '../../../codec/statement-cache.ts';
 import { addChecksum, checksumOf } from './content-hash.ts';
-import { LIMIT, nameOfStored, type Parameter, StateDamageError, type Statement, storedName } from './database.ts';
+import { LIMIT, nameOfStored, type Parameter, StateDamageError, storedName } from './database.ts';
 import { RecentRows } from './recent-rows.ts';
 import type { Storage } from './storage.ts';
 
@@ -69,7 +70,7 @@ export class Table<S extends Schema = Schema> {
   readonly #selected: string;
   /** Rows are copies of it, because V8 makes a hash table of an object that gains many properties one by one. */
   readonly #blank: Receipt & Fields;
-  readonly #statements = new Map<string | number, Statement>();
+  readonly #statements = new StatementCache((sql) => this.#storage.database.prepare(sql));
   readonly #recent: RecentRows<Stored<S>> | undefined;
 
   constructor(storage: Storage, schema: S) {
@@ -103,12 +104,10 @@ export class Table<S extends Schema = Schema> {
   insert(row: RowOf<S>): Stored<S> {
     const stored = row as Stored<S>;
     const values = this.#seal(stored);
-    const insert =
-      this.#statements.get('insert') ??
-      this.#prepare(
-        'insert',
-        `INSERT INTO ${this.name} VALUES (NULL, ${this.#kinds.map(placeholderOf).join(', ')}, ?)`,
-      );
+    const insert = this.#statements.byKey(
+      'insert',
+      () => `INSERT INTO ${this.name} VALUES (NULL, ${this.#kinds.map(placeholderOf).join(', ')}, ?)`,
+    );
     values.push(stored.checksum);
     stored.rowid = Number(insert.run(values).lastInsertRowid);
     this.#recent?.set(stored);
@@ -130,7 +129,7 @@ export class Table<S extends Schema = Schema> {
     }
     if (mask === 0) return stored;
     values.push(stored.checksum, stored.rowid);
-    (this.#statements.get(mask) ?? this.#prepareUpdate(mask)).run(values);
+    this.#statements.byKey(mask, () => this.#updateSql(mask)).run(values);
     this.#recent?.set(stored);
     this.#count(before, -1);
     this.#count(stored, 1);
@@ -138,8 +137,7 @@ export class Table<S extends Schema = Schema> {
   }
 
   delete(receipt: Receipt): void {
-    const statement = this.#statements.get('delete');
-    (statement ?? this.#prepare('delete', `DELETE FROM ${this.name} WHERE rowid = ?`)).run([receipt.rowid]);
+    this.#statements.byKey('delete', () => `DELETE FROM ${this.name} WHERE rowid = ?`).run([receipt.rowid]);
     this.#recent?.delete(receipt.rowid);
     this.#count(receipt, -1);
   }
@@ -204,9 +202,10 @@ export class Table<S extends Schema = Schema> {
   }
 
   #read(index: string | null, condition: string, parameters: readonly Parameter[]): unknown[][] {
-    const statement =
-      this.#statements.get(condition) ??
-      this.#prepare(condition, `SELECT ${this.#selected} FROM ${this.#from(index)} WHERE ${condition}`);
+    const statement = this.#statements.byKey(
+      condition,
+      () => `SELECT ${this.#selected} FROM ${this.#from(index)} WHERE ${condition}`,
+    );
     return statement.all(parameters);
   }
 
@@ -255,17 +254,11 @@ export class Table<S extends Schema = Schema> {
     this.#storage.writeCount++;
   }
 
-  #prepareUpdate(mask: number): Statement {
+  #updateSql(mask: number): string {
     const changed = this.#names.flatMap((name, i) =>
       Math.floor(mask / 2 ** i) % 2 === 1 ? `${name} = ${placeholderOf(this.#kinds[i]!)}` : [],
     );
-    return this.#prepare(mask, `UPDATE ${this.name} SET ${changed.join(', ')}, checksum = ? WHERE rowid = ?`);
-  }
-
-  #prepare(key: string | number, sql: string): Statement {
-    const statement = this.#storage.database.prepare(sql);
-    this.#statements.set(key, statement);
-    return statement;
+    return `UPDATE ${this.name} SET ${changed.join(', ')}, checksum = ? WHERE rowid = ?`;
   }
 }
 

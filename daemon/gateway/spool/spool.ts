@@ -13,6 +13,7 @@ import type { Logger } from 'pino';
 import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import type { Quota } from '../../../codec/http/propfind.ts';
+import { StatementCache } from '../../../codec/statement-cache.ts';
 import { freeBytes } from '../../../codec/system/files/disks.ts';
 import { syncDirectory, syncDirectorySync } from '../../../codec/system/files/durable.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
@@ -22,7 +23,6 @@ import { FileHasher } from '../../disk/hash.ts';
 import { HashPool } from '../../disk/hash-pool.ts';
 import { type PieceIo, pieceIoFor } from '../../disk/piece-io.ts';
 import { type DestroyReason, reserveOf } from '../../folder/core/retention.ts';
-import { prepared } from '../../store/prepared.ts';
 import { type Sqlite, syncStore, withoutFsync } from '../../store/store.ts';
 import { isDiskFull } from '../../system/disk-error.ts';
 import { type FileIdentity, identityOf } from '../../system/file-identity.ts';
@@ -88,6 +88,7 @@ export class Spool implements Holder {
   fileCount: number;
   receivedBytes = 0;
   readonly #db: Sqlite;
+  readonly #statements = new StatementCache((sql) => this.#db.prepare(sql));
   readonly #directory: string;
   readonly #log: Logger;
   readonly #io: Promise<PieceIo>;
@@ -303,7 +304,7 @@ export class Spool implements Holder {
   }
 
   async #sendAgain(staged: Staged, { publish }: Publishing): Promise<void> {
-    const row = prepared(this.#db, `SELECT ${COLUMNS}, manifest FROM uploads WHERE id = ?`).get(staged.id);
+    const row = this.#statements.get(`SELECT ${COLUMNS}, manifest FROM uploads WHERE id = ?`).get(staged.id);
     const upload = row as Upload & { manifest: Buffer };
     await this.#draining;
     try {
@@ -327,7 +328,7 @@ export class Spool implements Holder {
         request: null,
         ...(state === 'published' && { touched_at: Date.now() }),
       });
-      prepared(this.#db, `${sql} WHERE id = ?`).run(upload.id);
+      this.#statements.get(`${sql} WHERE id = ?`).run(upload.id);
     });
     if (state === 'open') this.#count(upload, -1);
   }
@@ -358,14 +359,13 @@ export class Spool implements Holder {
   /** A page of the uploads, by group and content. */
   list(after: Upload | undefined, limit: number): Upload[] {
     const sql = `SELECT ${COLUMNS} FROM uploads WHERE (group_id, hash, id) > (?, ?, ?) ORDER BY group_id, hash, id LIMIT ?`;
-    return prepared(this.#db, sql).all(after?.group_id ?? '', after?.hash ?? '', after?.id ?? '', limit) as Upload[];
+    return this.#statements.get(sql).all(after?.group_id ?? '', after?.hash ?? '', after?.id ?? '', limit) as Upload[];
   }
 
   withContent(groupId: string, hash: string): Upload[] {
-    return prepared(this.#db, `SELECT ${COLUMNS} FROM uploads WHERE group_id = ? AND hash = ?`).all(
-      groupId,
-      hash,
-    ) as Upload[];
+    return this.#statements
+      .get(`SELECT ${COLUMNS} FROM uploads WHERE group_id = ? AND hash = ?`)
+      .all(groupId, hash) as Upload[];
   }
 
   /** The drain leaves it alone. One whose outcome is unknown may be sent again, and then needs its file. */
@@ -379,13 +379,15 @@ export class Spool implements Holder {
 
   hasAnyOf(userId: string): boolean {
     const isActive = [...this.#active.values()].some((one) => one.userId === userId);
-    return isActive || prepared(this.#db, 'SELECT 1 FROM uploads WHERE user_id = ? LIMIT 1').get(userId) !== undefined;
+    return (
+      isActive || this.#statements.get('SELECT 1 FROM uploads WHERE user_id = ? LIMIT 1').get(userId) !== undefined
+    );
   }
 
   /** The drain repeats it if it is lost. */
   markPublished({ id }: Pick<Upload, 'id'>): void {
     try {
-      withoutFsync(this.#db, () => prepared(this.#db, 'UPDATE uploads SET is_published = 1 WHERE id = ?').run(id));
+      withoutFsync(this.#db, () => this.#statements.get('UPDATE uploads SET is_published = 1 WHERE id = ?').run(id));
     } catch (error) {
       if (!isDiskFull(error)) throw error;
     }
@@ -393,7 +395,7 @@ export class Spool implements Holder {
 
   /** The trackers list it under this user's spool now. The drain repeats it if it is lost. */
   passTo({ id }: Upload, userId: string): void {
-    withoutFsync(this.#db, () => prepared(this.#db, 'UPDATE uploads SET user_id = ? WHERE id = ?').run(userId, id));
+    withoutFsync(this.#db, () => this.#statements.get('UPDATE uploads SET user_id = ? WHERE id = ?').run(userId, id));
   }
 
   fileOf({ id }: Upload): string {
@@ -411,7 +413,7 @@ export class Spool implements Holder {
   async destroy(upload: Upload, reason: DestroyReason | 'refused' | 'missing'): Promise<void> {
     await rm(join(this.#directory, upload.id), { force: true });
     const { changes } = withoutFsync(this.#db, () =>
-      prepared(this.#db, 'DELETE FROM uploads WHERE id = ?').run(upload.id),
+      this.#statements.get('DELETE FROM uploads WHERE id = ?').run(upload.id),
     );
     if (changes > 0) this.#count(upload, -1);
     this.#log.debug({ group: upload.group_id, upload: upload.id, reason }, 'an upload left the spool');
@@ -450,7 +452,7 @@ export class Spool implements Holder {
   #insert(file: Omit<Upload, 'hash' | 'stored_at' | 'is_published'>, manifest: Uint8Array, is_published = 0): Upload {
     const upload = { ...file, hash: hexOf(manifestHash(manifest)), stored_at: Date.now(), is_published };
     const values = `${COLUMNS}, manifest`.replaceAll(/\w+/g, '@$&');
-    prepared(this.#db, `INSERT INTO uploads (${COLUMNS}, manifest) VALUES (${values})`).run({ ...upload, manifest });
+    this.#statements.get(`INSERT INTO uploads (${COLUMNS}, manifest) VALUES (${values})`).run({ ...upload, manifest });
     return upload;
   }
 
@@ -474,7 +476,7 @@ export class Spool implements Holder {
       const identity = this.#identityOf(upload);
       if (identity?.sizeBytes !== upload.size_bytes) continue;
       const manifest = () =>
-        (prepared(this.#db, 'SELECT manifest FROM uploads WHERE id = ?').pluck().get(upload.id) as
+        (this.#statements.get('SELECT manifest FROM uploads WHERE id = ?').pluck().get(upload.id) as
           | Buffer
           | undefined) ?? null;
       yield {

@@ -6,16 +6,17 @@
 //
 // A staged file has its final name in the spool from the start. While it is `open` it belongs to its row here, and from `sent` on to its
 // row in `uploads`. The row here then only answers a sender who asks again.
+
 import { randomBytes } from 'node:crypto';
 import { constants, renameSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
+import { StatementCache } from '../../../codec/statement-cache.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { syncDirectory } from '../../../codec/system/files/durable.ts';
 import type { PieceIo } from '../../disk/piece-io.ts';
 import { unlessAborted } from '../../reader/read-ahead.ts';
-import { prepared } from '../../store/prepared.ts';
 import { type Sqlite, syncStore, withoutFsync } from '../../store/store.ts';
 import { isDiskFull } from '../../system/disk-error.ts';
 import type { EarlyHashes } from './early-hashes.ts';
@@ -74,6 +75,7 @@ interface StagingParts {
 export class Staging {
   readonly #parts: StagingParts;
   readonly #db: Sqlite;
+  readonly #statements = new StatementCache((sql) => this.#db.prepare(sql));
   /** Those with a request in progress. */
   readonly #held = new Map<string, Held>();
 
@@ -108,7 +110,7 @@ export class Staging {
   /** Who has partial uploads. */
   senders(): (Sender & Pick<Staged, 'group_id'>)[] {
     const sql = "SELECT DISTINCT kind, owner, group_id FROM staged WHERE state = 'open' AND kind IN ('member', 'link')";
-    return prepared(this.#db, sql).all() as Staged[];
+    return this.#statements.get(sql).all() as Staged[];
   }
 
   /** The open ones, or those of one owner: what they count against the spool, and how much of their size is not on the disk yet. */
@@ -120,13 +122,13 @@ export class Staging {
   } {
     const sql = `SELECT count(*) AS count, total(size_bytes) AS sizeBytes, total(max(size_bytes, ?)) AS reservedBytes,
       total(size_bytes - offset_bytes) AS unwrittenBytes FROM staged WHERE state = 'open' AND owner = coalesce(?, owner)`;
-    return prepared(this.#db, sql).get(FILE_BYTES_MIN, owner) as never;
+    return this.#statements.get(sql).get(FILE_BYTES_MIN, owner) as never;
   }
 
   /** What the open ones count against the spool. */
   reservedByGroup(): [groupId: string, bytes: number][] {
     const sql = "SELECT group_id, total(max(size_bytes, ?)) FROM staged WHERE state = 'open' GROUP BY group_id";
-    return prepared(this.#db, sql).raw().all(FILE_BYTES_MIN) as never;
+    return this.#statements.get(sql).raw().all(FILE_BYTES_MIN) as never;
   }
 
   fileOf({ id }: Pick<Staged, 'id'>): string {
@@ -273,10 +275,10 @@ export class Staging {
   }
 
   #select(where: string, ...values: unknown[]): Staged[] {
-    return prepared(this.#db, `SELECT * FROM staged WHERE ${where}`).all(...values) as Staged[];
+    return this.#statements.get(`SELECT * FROM staged WHERE ${where}`).all(...values) as Staged[];
   }
 
   #run(sql: string, values: object): void {
-    withoutFsync(this.#db, () => prepared(this.#db, sql).run(values));
+    withoutFsync(this.#db, () => this.#statements.get(sql).run(values));
   }
 }

@@ -1,7 +1,7 @@
 // The table `archive`: the replaced and deleted files in a folder's private directory. Knows only SQL.
 
 import type { Statement } from 'better-sqlite3';
-import { getOrInsert } from '../../../../codec/maps.ts';
+import { StatementCache } from '../../../../codec/statement-cache.ts';
 import type { Local } from '../../core/entries.ts';
 import type { ArchivedFacts } from '../../core/retention.ts';
 import type { Contents } from './contents.ts';
@@ -27,7 +27,7 @@ type Stored = [string, string, string, number, number, ArchiveFate];
 export class ArchiveStore {
   readonly #db: FolderDb;
   readonly #contents: Contents;
-  readonly #statements = new Map<string, Statement<unknown[]>>();
+  readonly #statements = new StatementCache((sql) => this.#db.sql.prepare(sql).raw());
   readonly #put: Statement<unknown[]>;
   readonly #setVerified: Statement<unknown[]>;
   readonly #setOrphan: Statement<unknown[]>;
@@ -111,8 +111,9 @@ export class ArchiveStore {
   }
 
   #select(where: string, ...values: unknown[]): Archived[] {
-    const statement = getOrInsert(this.#statements, where, () =>
-      this.#db.sql.prepare(`SELECT name, path, local, archived_at, verified, fate FROM archive WHERE ${where}`).raw(),
+    const statement = this.#statements.byKey(
+      where,
+      () => `SELECT name, path, local, archived_at, verified, fate FROM archive WHERE ${where}`,
     );
     return (statement.all(values) as Stored[]).map(([name, path, local, archivedAtMs, verified, fate]) => {
       return { name, path, local: unpackLocal(JSON.parse(local)), archivedAtMs, isVerified: verified === 1, fate };

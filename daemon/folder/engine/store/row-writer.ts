@@ -1,7 +1,8 @@
 // A write-back buffer for the table `entries`. Several changes of one row become one statement, which sets only the columns that differ,
 // because SQLite rewrites the index of every column that a statement names.
+
 import type { Statement } from 'better-sqlite3';
-import { getOrInsert } from '../../../../codec/maps.ts';
+import { StatementCache } from '../../../../codec/statement-cache.ts';
 import type { Row } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
 import type { FolderDb } from './folder-db.ts';
@@ -22,7 +23,7 @@ export class RowWriter {
   readonly #replace: Statement<unknown[]>;
   readonly #delete: Statement<unknown[]>;
   /** By the bit mask of their columns. */
-  readonly #updates = new Map<number, Statement<unknown[]>>();
+  readonly #updates = new StatementCache((sql) => this.#db.sql.prepare(sql));
   /** A failed statement may have rolled the transaction back. Every flush throws it until `clear`, so that the engine cannot miss it. */
   #failure: unknown = null;
 
@@ -81,9 +82,9 @@ export class RowWriter {
   }
 
   #updateOf(mask: number): Statement<unknown[]> {
-    return getOrInsert(this.#updates, mask, () => {
+    return this.#updates.byKey(mask, () => {
       const assignments = VALUE_COLUMNS.filter((_, index) => mask & (1 << index)).map((column) => `${column} = ?`);
-      return this.#db.sql.prepare(`UPDATE entries SET ${assignments} WHERE parent = ? AND name = ?`);
+      return `UPDATE entries SET ${assignments} WHERE parent = ? AND name = ?`;
     });
   }
 }

@@ -2,7 +2,7 @@
 
 import type { Statement } from 'better-sqlite3';
 import { isBelow, parentOf } from '../../../../codec/group-path.ts';
-import { getOrInsert } from '../../../../codec/maps.ts';
+import { StatementCache } from '../../../../codec/statement-cache.ts';
 import { heldBy, withheldBy } from '../../core/copies.ts';
 import {
   emptyRow,
@@ -66,7 +66,9 @@ export class Trees implements TreeView {
   changeCount = 0;
   readonly #db: FolderDb;
   readonly #contents: Contents;
-  readonly #statements = new Map<string, Statement<unknown[]>>();
+  readonly #statements = new StatementCache((sql) => this.#db.sql.prepare(sql));
+  /** Of whole rows, by their condition. */
+  readonly #reads = new StatementCache((sql) => this.#db.sql.prepare(sql).raw());
   readonly #onBug: (error: Error) => void;
   readonly #writer: RowWriter;
   readonly #splits: SplitMoves;
@@ -275,7 +277,8 @@ export class Trees implements TreeView {
     if (buffered.length === 0 || !UNDER_WAY.includes(state))
       return this.#select(where, state, limit).map((row) => this.#remember(row));
     // These rows are about to change again, so they stay in the buffer.
-    const stored = this.#statement(`SELECT ${PATH} FROM entries WHERE ${where}`)
+    const stored = this.#statements
+      .get(`SELECT ${PATH} FROM entries WHERE ${where}`)
       .pluck()
       .all(state, limit + this.#writer.size) as string[];
     const sorted = inTableOrder([...stored.filter((path) => !this.#writer.get(path)), ...buffered]);
@@ -671,8 +674,9 @@ export class Trees implements TreeView {
   }
 
   #read(where: string, values: unknown[]): Stored[] {
-    const prepare = () => this.#db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`).raw();
-    return getOrInsert(this.#statements, where, prepare).all(...values) as Stored[];
+    return this.#reads
+      .byKey(where, () => `SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`)
+      .all(...values) as Stored[];
   }
 
   #view(stored: Stored): Row {
@@ -692,10 +696,6 @@ export class Trees implements TreeView {
 
   #prepare(query: string): Statement<unknown[]> {
     this.flush();
-    return this.#statement(query);
-  }
-
-  #statement(query: string): Statement<unknown[]> {
-    return getOrInsert(this.#statements, query, () => this.#db.sql.prepare(query));
+    return this.#statements.get(query);
   }
 }
