@@ -41,15 +41,14 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Web);
     if (flags.desktop) return await this.#launch(flags.open);
-    const { isOpen, pageFile, readKept } = await import('../desktop/address/always.ts');
-    const { withStartLock } = await import('../desktop/address/start-lock.ts');
+    const { isOpen, readKept, withStartLock } = await import('../desktop/address/always.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const ended = new AbortController();
     const findOrStart = async (): Promise<KeptPage | RunningPage> => {
       const kept = flags.port === undefined && flags.host === undefined ? readKept(socket) : null;
       return kept && (await isOpen(kept)) ? kept : await this.#start(flags, () => ended.abort());
     };
-    const page = await (flags.always ? withStartLock(pageFile(socket, 'lock'), findOrStart) : findOrStart());
+    const page = await (flags.always ? withStartLock(socket, this.signal, findOrStart) : findOrStart());
     if (!('close' in page)) {
       await this.#show(page, flags.open);
       return this.note('The page is always there: it was started with the daemon, or as a service.');

@@ -1,26 +1,29 @@
-// The supervisor's socket, which is also its lock. A connection gets the status as one line, and may send `stop`.
+// The supervisor's lock and socket. A connection gets the status as one line, and may send `stop`.
 //
-// Each supervisor listens under a new name, and only then looks for others. So of two that start at once, at least one sees the other, and
-// removing a dead one's socket cannot hit a living one's.
+// Supervisors of 0.5.0 and 0.6.0 take no lock: each listens under a new name, and only then looks for other sockets. This one does that too,
+// so of two that start at once, at least one sees the other.
+
 import { once } from 'node:events';
 import { openSync, readdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MtError } from '../../codec/errors.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { errnoOf } from '../../codec/system/base/errno.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { AS_PLACE, CAN_HOLD, rootOf } from '../../codec/system/files/open-files.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
+import { waitForLock } from '../../codec/system/files/process-lock.ts';
 import { generatePipe, HAS_PIPES, notePipe, readPipe } from '../../codec/system/network/pipes.ts';
 import { serverDir } from './files.ts';
 import type { ServerStatus } from './status.ts';
 
+const LOCK_FILE = 'lock.sqlite';
 const SUFFIX = '.sock';
 const ANSWER_MS_MAX = 10_000;
-/** Two that have seen each other both withdraw, for a random time up to this. */
-const TIE_MS_MAX = 100;
+/** An earlier release's supervisor that has seen this one withdraws. This is how often it is asked again. */
+const ASK_AGAIN_MS = 50;
 
 interface Served {
   status(): ServerStatus;
@@ -29,28 +32,44 @@ interface Served {
 
 /** Makes this process the only supervisor. @returns whether an earlier one was killed. @throws MtError DATA_DIR_LOCKED, DISK_FULL, PERMISSION */
 export async function claimSocket(served: Served): Promise<boolean> {
+  const lock = await lockServer();
+  const own = `${Math.random().toString(36).slice(2, 10)}${SUFFIX}`;
+  const remove = (name: string): void => rmSync(join(serverDir(), name), { force: true });
+  process.once('exit', () => {
+    remove(own);
+    lock[Symbol.dispose]();
+  });
+  let hasWon = false;
+  const server = createServer((socket) => {
+    socket.on('error', () => {}).on('data', (bytes) => bytes.includes('stop') && served.stop());
+    socket.write(`${JSON.stringify(hasWon ? served.status() : null)}\n`);
+  });
+  await listen(server, own);
   for (;;) {
-    const own = `${Math.random().toString(36).slice(2, 10)}${SUFFIX}`;
-    const remove = (name: string): void => rmSync(join(serverDir(), name), { force: true });
-    let hasWon = false;
-    const server = createServer((socket) => {
-      socket.on('error', () => {}).on('data', (bytes) => bytes.includes('stop') && served.stop());
-      socket.write(`${JSON.stringify(hasWon ? served.status() : null)}\n`);
-    });
-    await listen(server, own);
-    process.once('exit', () => remove(own));
     const others = socketNames().filter((name) => name !== own);
     const answers = await Promise.all(others.map((name) => ask(name)));
-    const winner = answers.find((answer) => answer !== 'dead' && answer !== null);
-    if (winner) throw alreadyRunning(winner as ServerStatus);
+    const running = answers.find(isStatus);
+    if (running) throw alreadyRunning(running);
     if (answers.every((answer) => answer === 'dead')) {
       hasWon = true;
       others.forEach(remove);
       return others.length > 0;
     }
-    server.close();
-    remove(own);
-    await sleep(Math.random() * TIE_MS_MAX);
+    await sleep(ASK_AGAIN_MS);
+  }
+}
+
+/** A holder that gives no status is starting or ending, so it is waited for. */
+async function lockServer(): Promise<Disposable> {
+  const onBusy = async (): Promise<void> => {
+    const running = await askSupervisor();
+    if (running) throw alreadyRunning(running);
+  };
+  try {
+    makePrivateDirectory(serverDir());
+    return await waitForLock(join(serverDir(), LOCK_FILE), { onBusy });
+  } catch (cause) {
+    throw isMtError(cause) ? cause : fileError(cause, `The server's lock cannot be made in ${serverDir()}`);
   }
 }
 
@@ -65,7 +84,11 @@ export function alreadyRunning({ pid }: ServerStatus): MtError {
 /** @param request with `stop`, it resolves once the supervisor has exited. @returns null if none runs. @throws MtError TIMEOUT */
 export async function askSupervisor(request?: 'stop'): Promise<ServerStatus | null> {
   const answers = await Promise.all(socketNames().map((name) => ask(name, request)));
-  return answers.find((answer): answer is ServerStatus => answer !== 'dead' && answer !== null) ?? null;
+  return answers.find(isStatus) ?? null;
+}
+
+function isStatus(answer: ServerStatus | null | 'dead'): answer is ServerStatus {
+  return answer !== 'dead' && answer !== null;
 }
 
 /** @returns null from a supervisor that has not won yet. */
@@ -100,7 +123,6 @@ function ask(name: string, request?: 'stop'): Promise<ServerStatus | null | 'dea
 
 async function listen(server: Server, name: string): Promise<void> {
   try {
-    makePrivateDirectory(serverDir());
     const pipe = HAS_PIPES ? generatePipe(name) : null;
     await once(server.listen(pipe?.name ?? addressOf(name)), 'listening');
     if (pipe) notePipe(join(serverDir(), name), pipe);

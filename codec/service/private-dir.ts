@@ -1,9 +1,10 @@
-// A private directory that one process at a time may use. The lock is SQLite's lock on a separate file, which the kernel frees even if
-// the process is killed. Both daemons keep their data in such a directory.
+// A private directory that one process at a time may use. Both daemons and the gateway keep their data in one.
+
 import { closeSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { explainOldSystem } from '../system/base/libraries.ts';
 import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../system/files/private.ts';
+import { tryLock } from '../system/files/process-lock.ts';
 
 /**
  * Creates the directory (0700) and these files (0600) if needed, and takes the lock.
@@ -18,17 +19,8 @@ export function holdPrivateDir(
   makePrivateDirectory(dir);
   touchPrivate(files.store);
   touchPrivate(files.lock);
-  const lock = openLock(files.lock);
-  try {
-    lock.pragma('journal_mode = MEMORY'); // a full disk has no room for a journal
-    lock.pragma('locking_mode = EXCLUSIVE');
-    lock.exec('BEGIN EXCLUSIVE');
-    return () => lock.close();
-  } catch (error) {
-    lock.close();
-    if ((error as { code?: string }).code?.startsWith('SQLITE_BUSY')) return null;
-    throw error;
-  }
+  const lock = tryLock(files.lock, openLock);
+  return lock && (() => lock[Symbol.dispose]());
 }
 
 /** The first use of SQLite in a daemon, which loads its addon. */

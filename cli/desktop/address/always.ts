@@ -1,5 +1,6 @@
 // The stored address of a permanent page, so that a bookmark works after a reboot. The address contains the page's key,
 // so its file is private. There is one such page per daemon.
+
 import { spawn } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,12 +9,13 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
-import { errorWireSchema, MtError } from '../../../codec/errors.ts';
+import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { IS_SINGLE } from '../../../codec/system/base/own-files.ts';
 import { stateDir } from '../../../codec/system/base/places.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
+import { waitForLock } from '../../../codec/system/files/process-lock.ts';
 import { signAsClient, signAsServer } from './sign.ts';
 
 /** A page on this computer that does not answer by then is gone. */
@@ -140,8 +142,21 @@ export async function startWithDaemon(socket: string): Promise<string> {
   return answer.output.url;
 }
 
+/**
+ * Lets one process at a time start the permanent page. A double click on a launcher would otherwise leave two pages and two icons.
+ * If the lock cannot be made, as on a full disk, `start` runs without it.
+ */
+export async function withStartLock<T>(socket: string, signal: AbortSignal, start: () => Promise<T>): Promise<T> {
+  orNull(() => makePrivateDirectory(stateDir(process.env)));
+  using _lock = await waitForLock(pageFile(socket, 'lock.sqlite'), { signal }).catch((error: unknown) => {
+    if (isMtError(error)) throw error;
+    return null;
+  });
+  return await start();
+}
+
 /** The path of a file that belongs to this daemon's page. */
-export function pageFile(socket: string, kind: 'json' | 'lock' | 'declined' | 'standstills'): string {
+export function pageFile(socket: string, kind: 'json' | 'lock.sqlite' | 'declined' | 'standstills'): string {
   return join(stateDir(process.env), `page-${hash('sha256', socket).slice(0, 16)}.${kind}`);
 }
 

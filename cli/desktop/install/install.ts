@@ -1,5 +1,6 @@
 // `mt desktop install` and `uninstall`. Until the old daemon has stopped, a failure puts the old program back. Afterwards nothing does,
 // because the new daemon may have converted its data.
+
 import { existsSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
@@ -16,11 +17,12 @@ import {
 } from '../../../codec/system/desktop/autostart.ts';
 import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
+import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
+import { waitForLock } from '../../../codec/system/files/process-lock.ts';
 import { VERSION } from '../../client/version.ts';
 import { loginEntryName, PACKAGED_UNIT, stopAtLogin } from '../../common/at-login.ts';
 import { ENTRY_NAME as SERVER_ENTRY } from '../../server/at-login.ts';
 import { copiedMt, findLayout, type Layout, versionOf } from './layout.ts';
-import { lockInstallation } from './lock.ts';
 import { addMenus, removeMenus } from './menus.ts';
 import { isSameProgram, removeProgram, removeTemporaries, stageProgram, swapIn } from './program-files.ts';
 import { type Context, findRunning, type Running, runProgram, startAgain, stopRunning } from './running.ts';
@@ -172,4 +174,16 @@ function failWith(path: string, outcome: string): (cause: unknown) => never {
     const { code, message, suggestion } = toMtError(fileError(cause, `${path} cannot be written`));
     throw new MtError(code, message, [outcome, suggestion].filter(Boolean).join(' '), { cause });
   };
+}
+
+/** One installation at a time: people open a download again when nothing appears at once. @throws MtError */
+async function lockInstallation(signal: AbortSignal): Promise<Disposable> {
+  const directory = stateDir(process.env);
+  const path = join(directory, 'install-lock.sqlite');
+  try {
+    makePrivateDirectory(directory);
+    return await waitForLock(path, { signal });
+  } catch (error) {
+    throw isMtError(error) ? error : fileError(error, `Nothing was changed, because ${directory} cannot be written`);
+  }
 }

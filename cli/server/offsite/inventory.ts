@@ -6,10 +6,10 @@ import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import type { InventoryEntry, InventoryGroup, InventoryLine } from '../../../codec/control/inventory.ts';
 import { type ErrorWire, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { openDatabase } from '../../../codec/system/files/node-sqlite.ts';
 import { mtArguments } from '../run-mt.ts';
 import { BACKUP_FILE } from './copies.ts';
 import { forEachLine } from './lines.ts';
-import { openDatabase } from './sqlite.ts';
 
 /** Nothing is ever committed. `path` is null unless the entry is current, and `line` is the entry as JSON. */
 const SCHEMA = `PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN;

@@ -1,15 +1,14 @@
-// One process at a time works in a directory. The lock is SQLite's file lock, which the system releases when its holder dies.
+// One process at a time works in a directory.
+
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { MtError } from '../../../codec/errors.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
+import { SQLITE_FULL, sqliteCodeOf } from '../../../codec/system/files/node-sqlite.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
-import { openDatabase, SQLITE_BUSY, SQLITE_FULL, sqliteCodeOf } from './sqlite.ts';
+import { isLockHeld, waitForLock } from '../../../codec/system/files/process-lock.ts';
 
 const LOCK_FILE = 'lock.sqlite';
 const SCRATCH_PREFIX = 'scratch-';
-const RETRY_MS = 250;
 
 export interface Caller {
   readonly signal: AbortSignal;
@@ -29,12 +28,11 @@ export async function withLock<T>(
   };
   try {
     makePrivateDirectory(directory);
-    using db = openDatabase(join(directory, LOCK_FILE));
-    for (let count = 0; isBusy(() => db.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')); count++) {
-      if (count === 1) note('Waiting for the mt offsite that is already running.');
-      await sleep(RETRY_MS);
-      if (signal.aborted) throw new MtError('INTERRUPTED', 'Interrupted');
-    }
+    using _lock = await waitForLock(join(directory, LOCK_FILE), {
+      signal,
+      // A status may hold it for a moment.
+      onBusy: (attempts) => attempts === 3 && note('Waiting for the mt offsite that is already running.'),
+    });
     clean();
     try {
       return await work(mkdtempSync(join(directory, SCRATCH_PREFIX)));
@@ -47,8 +45,7 @@ export async function withLock<T>(
 }
 
 export function isLocked(directory: string): boolean {
-  using db = openDatabase(join(directory, LOCK_FILE));
-  return isBusy(() => db.exec('PRAGMA schema_version'));
+  return isLockHeld(join(directory, LOCK_FILE));
 }
 
 /** Any other error stays as it is. */
@@ -56,14 +53,4 @@ export function explainDiskError(error: unknown, directory: string): unknown {
   if (sqliteCodeOf(error) === SQLITE_FULL) return fileError({ code: 'ENOSPC' }, `${directory} cannot be written`);
   const { syscall, path = directory } = error as NodeJS.ErrnoException;
   return syscall ? fileError(error, `${path} cannot be used`) : error;
-}
-
-function isBusy(attempt: () => void): boolean {
-  try {
-    attempt();
-    return false;
-  } catch (error) {
-    if (sqliteCodeOf(error) === SQLITE_BUSY) return true;
-    throw error;
-  }
 }

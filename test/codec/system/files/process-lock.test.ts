@@ -1,0 +1,52 @@
+// The lock between processes: only the end of its holder frees it, whichever SQLite took it.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, utimesSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { isMtError } from '../../../../codec/errors.ts';
+import { holdPrivateDir } from '../../../../codec/service/private-dir.ts';
+import { isLockHeld, tryLock, waitForLock } from '../../../../codec/system/files/process-lock.ts';
+import { safety } from '../../../harness/safety.ts';
+
+const test = suite('process lock');
+const directory = mkdtempSync(join(tmpdir(), 'mt-lock-'));
+const MODULE = import.meta.resolve('../../../../codec/system/files/process-lock.ts');
+test.after(() => rmSync(directory, { recursive: true }));
+
+test('a lock holds however old it is, and is free as soon as its holder is killed', async () => {
+  const path = join(directory, 'killed.sqlite');
+  const script = `globalThis.lock = (await import('${MODULE}')).tryLock(process.argv[1]); console.log(); process.stdin.resume();`;
+  const holder = spawn(process.execPath, ['--input-type=module', '-e', script, path]);
+  try {
+    await once(holder.stdout, 'data');
+    utimesSync(path, 0, 0);
+    safety.is(tryLock(path), null);
+    safety.is(holdPrivateDir(directory, { store: join(directory, 'store'), lock: path }), null);
+    assert.ok(isLockHeld(path));
+    const onBusy = (attempts: number) => attempts === 2 && holder.kill('SIGKILL');
+    using _lock = await waitForLock(path, { onBusy });
+    safety.ok(holder.killed);
+  } finally {
+    holder.kill('SIGKILL');
+  }
+});
+
+test('a waiter can be interrupted, and a released lock can be taken again', async () => {
+  const path = join(directory, 'interrupted.sqlite');
+  const interrupt = new AbortController();
+  {
+    using _lock = tryLock(path);
+    const error = await waitForLock(path, { signal: interrupt.signal, onBusy: () => interrupt.abort() }).catch(
+      (error) => error,
+    );
+    assert.ok(isMtError(error, 'INTERRUPTED'));
+  }
+  assert.not(isLockHeld(path));
+  using again = tryLock(path);
+  assert.ok(again);
+});
+
+test.run();
