@@ -18,6 +18,10 @@ RUN if command -v apt-get >/dev/null; then \
       && apt-get install -y -qq --no-install-recommends restic ca-certificates openssh-client \
       && rm -rf /var/lib/apt/lists/*; \
     fi
+# For an SFTP repository. An upgrade replaces the home directory, so ssh looks in the volume first.
+RUN mkdir -p /etc/ssh/ssh_config.d \
+ && printf '%s\n' 'IdentityFile /data/ssh_key' 'IdentityFile ~/.ssh/id_ed25519' 'IdentityFile ~/.ssh/id_ecdsa' 'IdentityFile ~/.ssh/id_rsa' \
+      'UserKnownHostsFile /data/ssh_known_hosts ~/.ssh/known_hosts' > /etc/ssh/ssh_config.d/mini-torrent.conf
 # Monitoring listens on the container's own loopback: it is for the health check, and for who shares the network namespace.
 ENV NODE_ENV=production \
     XDG_STATE_HOME=/data \

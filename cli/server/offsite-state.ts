@@ -27,8 +27,13 @@ export const offsiteSettingsSchema = v.object({
   /** Bytes a second; 0 is no limit. */
   limit: count,
   ping: v.nullable(v.string()),
+  /** Where `start` found restic, rclone and ssh. Release 0.6.0 did not store them. */
+  tool_dirs: v.optional(v.array(v.string())),
 });
 export type OffsiteSettings = Readonly<v.InferOutput<typeof offsiteSettingsSchema>>;
+
+const missingFileSchema = v.object({ path: v.string(), unreadable: v.boolean() });
+export type MissingFile = v.InferOutput<typeof missingFileSchema>;
 
 const coverageSchema = v.object({
   group_id: v.string(),
@@ -36,6 +41,8 @@ const coverageSchema = v.object({
   files: count,
   size: count,
   missing: count,
+  /** Up to ten of them. */
+  missing_files: v.optional(v.array(missingFileSchema)),
   /** Current files that neither the copy nor any computer has. */
   lost: count,
   reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),

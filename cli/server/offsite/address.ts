@@ -10,6 +10,8 @@ interface Backend {
   readonly example: string;
   /** Without these, restic would look for this computer's own credentials, which are lost with it. */
   readonly needs?: readonly string[];
+  /** The start of the names of its variables. */
+  readonly prefix?: RegExp;
 }
 
 const BACKENDS: Readonly<Record<string, Backend>> = {
@@ -17,15 +19,16 @@ const BACKENDS: Readonly<Record<string, Backend>> = {
     // In the AWS tools' `s3://bucket/path`, restic would take the bucket for a host.
     form: /^(https?:\/\/|\/\/(?=[^/]*[.:]))?[^/\s]+\/[^/\s]/,
     example: 's3:https://s3.example.org/bucket',
+    prefix: /^AWS_/,
     needs: ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'],
   },
   sftp: { form: /^(\/\/[^-/\s][^/\s]*\/.|[^-/\s][^/\s]*:.)/, example: 'sftp:user@backup.example.org:lab' },
-  rest: { form: /^https?:\/\/[^/\s]/, example: 'rest:https://backup.example.org/lab' },
-  b2: { form: /^[\w-]+(:|$)/, example: 'b2:bucket:lab', needs: ['B2_ACCOUNT_ID', 'B2_ACCOUNT_KEY'] },
-  azure: { form: /^[\w-]+:/, example: 'azure:container:/lab', needs: ['AZURE_ACCOUNT_NAME'] },
-  gs: { form: /^[\w.-]+:/, example: 'gs:bucket:/lab', needs: ['GOOGLE_APPLICATION_CREDENTIALS'] },
-  swift: { form: /^[^:]+:\//, example: 'swift:container:/lab' },
-  rclone: { form: /^[^:]+:/, example: 'rclone:remote:lab' },
+  rest: { form: /^https?:\/\/[^/\s]/, example: 'rest:https://backup.example.org/lab', prefix: /^RESTIC_REST_/ },
+  b2: { form: /^[\w-]+(:|$)/, example: 'b2:bucket:lab', prefix: /^B2_/, needs: ['B2_ACCOUNT_ID', 'B2_ACCOUNT_KEY'] },
+  azure: { form: /^[\w-]+:/, example: 'azure:container:/lab', prefix: /^AZURE_/, needs: ['AZURE_ACCOUNT_NAME'] },
+  gs: { form: /^[\w.-]+:/, example: 'gs:bucket:/lab', prefix: /^GOOGLE_/, needs: ['GOOGLE_APPLICATION_CREDENTIALS'] },
+  swift: { form: /^[^:]+:\//, example: 'swift:container:/lab', prefix: /^(OS|ST)_/ },
+  rclone: { form: /^[^:]+:/, example: 'rclone:remote:lab', prefix: /^RCLONE_/ },
 };
 const NAMES_A_FILE = /(_FILE|_CREDENTIALS|CERT|^RCLONE_CONFIG)$/;
 
@@ -59,6 +62,16 @@ export function requireCredentials(variables: Variables): Variables {
     `${address} needs ${lacking.join(' and ')}`,
     "Write each as NAME=value into the file of --env, or into the recovery file if you have one. Your shell's variables are not used.",
   );
+}
+
+/** Finds a remote storage's key beside the address of a directory, as after `mt offsite start our-bucket`. */
+export function unusedKeysOf(variables: Variables): { name: string; example: string } | null {
+  if (!isAbsolute(variables.RESTIC_REPOSITORY!)) return null;
+  for (const { prefix, example } of Object.values(BACKENDS)) {
+    const name = Object.keys(variables).find((one) => prefix?.test(one));
+    if (name) return { name, example };
+  }
+  return null;
 }
 
 /** What a restore needs besides the recovery file. */

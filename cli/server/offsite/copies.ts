@@ -134,7 +134,8 @@ export async function storeCopy(
 
 /** Also writes BACKUP_FILE into the directory. @throws MtError */
 export async function fetchDocument(restic: Restic, copy: Copy, directory: string): Promise<CopyDocument> {
-  await restic.run(['restore', copy.id, `--target=${directory}`, '--verify', '--no-lock']);
+  // As root, restic fails to set the owner on exFAT and NFS. Both files are checked when they are read.
+  await restic.run(['restore', copy.id, `--target=${directory}`, '--verify', '--no-lock'], { mayBePartial: true });
   const path = join(directory, DOCUMENT_FILE);
   const json = orNull(() => (statSync(path).size > DOCUMENT_SIZE_MAX ? null : JSON.parse(readFileSync(path, 'utf8'))));
   if (v.is(documentSchema, json)) return json;

@@ -1,9 +1,11 @@
 // Measures which of a group's files a snapshot has. restic's exit code cannot tell: it skips a directory that is renamed during the backup.
-import { lstatSync } from 'node:fs';
+import { closeSync, constants, lstatSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import type { InventoryEntry } from '../../../codec/control/inventory.ts';
 import { TREE_BYTES_MIN } from '../../../codec/limits.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { errnoOf } from '../../../codec/system/base/errno.ts';
+import type { MissingFile } from '../offsite-state.ts';
 import { isFileOf } from './content.ts';
 import { ARCHIVES } from './copies.ts';
 import { type Inventory, needsContent } from './inventory.ts';
@@ -18,6 +20,8 @@ const SCHEMA = `CREATE TABLE IF NOT EXISTS nodes (path TEXT PRIMARY KEY, spellin
 const BUNDLE_SIZES = `SELECT total(size) AS files, total(octet_length(path) - octet_length(:top) - 1 + iif(type = 'dir', 3, 11)) AS tree
   FROM nodes WHERE path > :top || '/' AND path < :top || '0'`;
 
+const NAMED_MAX = 10;
+
 interface Source {
   readonly group_id: string;
   /** The folder. */
@@ -31,6 +35,8 @@ export interface Coverage {
   files: number;
   size: number;
   missing: number;
+  /** The first of them. Those that the server has come first. */
+  missing_files: MissingFile[];
   /** Files that neither the snapshot nor any computer has. They do not count as missing. */
   lost: number;
   /** Those of the missing files that the server held at the time of the backup. */
@@ -47,6 +53,8 @@ export async function measureCoverage(
   signal: AbortSignal,
 ): Promise<Coverage> {
   const { db } = inventory;
+  const held: string[] = [];
+  const absent: string[] = [];
   const coverage = {
     files: 0,
     size: 0,
@@ -76,9 +84,24 @@ export async function measureCoverage(
     else {
       coverage.missing++;
       coverage.skipped += Number(entry.held);
+      const named = entry.held ? held : absent;
+      if (named.length < NAMED_MAX) named.push(entry.path);
     }
   }
-  return coverage;
+  const named = [...held, ...absent].slice(0, NAMED_MAX);
+  return {
+    ...coverage,
+    missing_files: named.map((path) => ({ path, unreadable: isUnreadable(join(source.path, path)) })),
+  };
+}
+
+function isUnreadable(path: string): boolean {
+  try {
+    closeSync(openSync(path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0)));
+    return false;
+  } catch (error) {
+    return errnoOf(error) !== 'ENOENT';
+  }
 }
 
 /** An edit may keep the size, and a file may arrive after the backup. Only such files are hashed, in the folder, if they are still as restic saw them. */

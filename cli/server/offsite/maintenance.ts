@@ -1,5 +1,6 @@
 // Deletes old copies and reads data back: after each copy, and for `mt offsite check` and `forget`.
 import { isMtError, MtError } from '../../../codec/errors.ts';
+import { plural } from '../../render/units.ts';
 import { DAY_MS } from '../backup-names.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
 import { sentenceOf } from '../status.ts';
@@ -103,10 +104,20 @@ async function drop(
   dropped: readonly Copy[],
 ): Promise<void> {
   for (const snapshots of [dropped, unusedSnapshots(catalog, dropped, ownSeries())]) {
+    if (snapshots.length === 0) continue;
     for (let at = 0; at < snapshots.length; at += IDS_PER_CALL)
       await restic.run(['forget', ...snapshots.slice(at, at + IDS_PER_CALL).map(({ id }) => id)]);
+    // restic 0.18 reports success although the storage has refused every deletion.
+    const { copies, folders } = await readCatalog(restic);
+    updateRecord(settings, timesOf(copies));
+    const staying = snapshots.filter((one) => [...copies, ...folders].some(({ id }) => id.startsWith(one.id)));
+    if (staying.length === 0) continue;
+    throw new MtError(
+      'PERMISSION',
+      `The storage of ${settings.variables.RESTIC_REPOSITORY} has not deleted ${snapshots === dropped ? plural(staying.length, 'copy', 'copies') : 'the files of old copies'}`,
+      'Use a key that may delete. If the storage is append-only on purpose, run mt offsite start with --keep all.',
+    );
   }
-  updateRecord(settings, timesOf(catalog.copies.filter((copy) => !dropped.includes(copy))));
 }
 
 async function readBack(

@@ -36,8 +36,8 @@ export function requireSettings(): OffsiteSettings {
   throw new MtError('PATH_NOT_FOUND', 'This server has no off-site repository', `Give it one: ${HOW_TO_START}`);
 }
 
-export function resticOf({ variables, limit }: OffsiteSettings, signal: AbortSignal): Restic {
-  return new Restic({ variables, limit, signal, cacheDir: join(offsiteDir(), 'cache') });
+export function resticOf({ variables, limit, tool_dirs }: OffsiteSettings, signal: AbortSignal): Restic {
+  return new Restic({ variables, limit, signal, toolDirs: tool_dirs, cacheDir: join(offsiteDir(), 'cache') });
 }
 
 export function readRecord(settings: OffsiteSettings | null): OffsiteRecord {

@@ -5,9 +5,11 @@ import type { Variables } from './variables.ts';
 
 export const FULL =
   /no space left|not enough space|quota|insufficient storage|\(507\)|storage.?full|cap.exceeded|minimum free (disk|drive)/i;
-export const LOCKED = /repository is already locked/;
+const LOCKED = /repository is already locked/;
 const SECRET_NAME = /KEY|SECRET|PASS|TOKEN|SAS|PROXY/;
 const DETAIL_LENGTH_MAX = 300;
+
+export class RepositoryLocked extends MtError {}
 
 type Kind = readonly [pattern: RegExp, code: ErrorCode, message: string, advice: string];
 
@@ -74,7 +76,8 @@ export function resticError(said: readonly string[], variables: Variables, isSil
   const detail = withoutSecrets(lineWith(pattern) ?? said.at(-1) ?? '', variables)
     .replace(/^(Fatal: )+|^.*returned error, retrying after \S+ /, '')
     .slice(0, DETAIL_LENGTH_MAX);
-  return new MtError(code, `${message.replace('@', () => address)}${detail && ` (restic: ${detail})`}`, advice);
+  const Class = pattern === LOCKED ? RepositoryLocked : MtError;
+  return new Class(code, `${message.replace('@', () => address)}${detail && ` (restic: ${detail})`}`, advice);
 }
 
 function withoutSecrets(text: string, variables: Variables): string {

@@ -1,16 +1,17 @@
 // Runs restic 0.14 or later. Secrets reach it only through its environment. Each call derives the key anew, in about half a CPU second.
 import { spawn } from 'node:child_process';
+import { delimiter, dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { orNull } from '../../../codec/or-null.ts';
-import { findTool } from '../../../codec/system/base/tools.ts';
+import { findToolIn, pathDirectories } from '../../../codec/system/base/tools.ts';
 import { forEachLine } from './lines.ts';
-import { FULL, LOCKED, resticError } from './restic-errors.ts';
+import { FULL, RepositoryLocked, resticError } from './restic-errors.ts';
+import { messagesIn } from './restic-messages.ts';
 import type { Variables } from './variables.ts';
 
 /** No credential is inherited, so each copy proves that the recovery file is enough. */
 const INHERITED =
-  /^(PATH|HOME|USER|LOGNAME|TMPDIR|TE?MP|SYSTEMROOT|PROGRAMDATA|USERPROFILE|\w*APPDATA|XDG_CONFIG_HOME|SSH_AUTH_SOCK|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i;
+  /^(HOME|USER|LOGNAME|TMPDIR|TE?MP|SYSTEMROOT|PROGRAMDATA|USERPROFILE|\w*APPDATA|XDG_CONFIG_HOME|SSH_AUTH_SOCK|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i;
 const ANSWER_MS_MAX = 30_000;
 /** An outage of a minute or two does not end a long transfer. */
 const FAILED_PROBES_MAX = 4;
@@ -29,6 +30,8 @@ interface ResticOptions {
   readonly variables: Variables;
   readonly signal: AbortSignal;
   readonly cacheDir?: string;
+  /** Searched before the PATH, which a service manager leaves short. */
+  readonly toolDirs?: readonly string[] | undefined;
   /** Bytes a second, in each direction. */
   readonly limit?: number;
   readonly answerMsMax?: number;
@@ -41,14 +44,22 @@ interface Call {
   readonly mayBePartial?: boolean;
 }
 
+/** The directories in which this process finds restic, and the programs that restic starts. */
+export function findToolDirs(): string[] {
+  const programs = ['restic', 'rclone', 'ssh'].map((name) => findToolIn(pathDirectories(), name, `${name}.exe`));
+  return pathDirectories().filter((directory) => programs.some((path) => path && dirname(path) === resolve(directory)));
+}
+
 export class Restic {
+  readonly #directories: readonly string[];
   readonly #program: string;
   readonly #options: ResticOptions;
   #hasAnswered = false;
 
   /** @throws MtError NEEDS_ATTENTION */
   constructor(options: ResticOptions) {
-    const program = findTool('restic', 'restic.exe');
+    this.#directories = [...new Set([...(options.toolDirs ?? []), ...pathDirectories()])];
+    const program = findToolIn(this.#directories, 'restic', 'restic.exe');
     if (program === null) {
       const advice = 'Install it with "sudo apt install restic", or from https://restic.net.';
       throw new MtError('NEEDS_ATTENTION', 'Off-site copies need restic, which is not in the PATH', advice);
@@ -67,7 +78,7 @@ export class Restic {
     try {
       await this.#spawn(words, call);
     } catch (error) {
-      if (!isMtError(error) || !LOCKED.test(error.message)) throw error;
+      if (!(error instanceof RepositoryLocked)) throw error;
       // A killed restic leaves its lock. This removes only such stale ones.
       await this.#spawn(['unlock'], {});
       await this.#spawn(words, call);
@@ -85,7 +96,7 @@ export class Restic {
     ];
     const child = spawn(this.#program, [...words, ...flags], {
       cwd: call.cwd,
-      env: environmentOf(variables),
+      env: { ...environmentOf(variables), PATH: this.#directories.join(delimiter) },
       stdio: ['ignore', 'pipe', 'pipe'],
       windowsHide: true,
     });
@@ -116,13 +127,13 @@ export class Restic {
     output.catch(stop);
     const errors = forEachLine(child.stderr, (line) => {
       if (child.killed) return;
-      said.push(...messagesIn(line));
+      said.push(...messagesIn(line, words[0]!));
       said.splice(0, said.length - SAID_LINES_MAX);
       if (line.startsWith('Save(') && FULL.test(line.slice(line.lastIndexOf('/')))) stop();
       if (/^\w+\(<config\/.*retrying/.test(line) && ++openRetries >= OPEN_RETRIES_MAX) giveUp();
     });
     const reading = Promise.allSettled([output, errors]);
-    await new Promise((resolve) => child.on('close', resolve));
+    await new Promise((done) => child.on('close', done));
     ended.abort();
     signal.removeEventListener('abort', stop);
     const [read] = await reading;
@@ -170,13 +181,6 @@ function environmentOf(variables: Variables): NodeJS.ProcessEnv {
     RESTIC_REPOSITORY: address!.replace(/^rest:https?:\/\//, (start) => start + login),
     RESTIC_PROGRESS_FPS: '0.5',
   };
-}
-
-/** Without the names of files, which members choose: `quota.xlsx` must not look like a full disk. With --json, a file's error has no `message`. */
-function messagesIn(line: string): string[] {
-  if (line.startsWith('ignoring error for ')) return [line.replaceAll(/ ([A-Z]:)?[/\\].*?(?=: |$)/g, ' a file')];
-  const text: unknown = line.startsWith('{') ? orNull(() => JSON.parse(line).message) : line;
-  return typeof text === 'string' ? text.split('\n').flatMap((part) => part.trim() || []) : [];
 }
 
 function withoutClock(progressLine: string): string {

@@ -11,8 +11,8 @@ import { requireOutsideFolders } from '../../../codec/system/files/key-backups.t
 import { makePrivateFile } from '../../../codec/system/files/private.ts';
 import { readIntact, writeDocument } from '../files.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
-import { requireCredentials } from './address.ts';
-import { Restic } from './restic.ts';
+import { requireCredentials, unusedKeysOf } from './address.ts';
+import { findToolDirs, Restic } from './restic.ts';
 import { readEnvFile, readRecoveryFile, recoveryText, type Variables } from './variables.ts';
 
 export const KEEP_DAYS = 30;
@@ -53,6 +53,14 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
     ...(adopted ?? same?.variables ?? fresh),
     ...(envFile !== null && readEnvFile(envFile)),
   });
+  const unused = unusedKeysOf(variables);
+  if (unused) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${address} is a directory on this computer, but ${unused.name} is for remote storage`,
+      `Give the storage's whole address, such as ${unused.example}. For a directory, leave out the keys.`,
+    );
+  }
   const restic = new Restic({ variables, signal });
   const created = (await restic.probe().catch(nullOn('PATH_NOT_FOUND'))) === null;
   // A new repository on the empty mount point would put every later copy on the server's own disk.
@@ -67,7 +75,7 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   if (created) await restic.run(['init']);
   const settings = {
     ...{ keep: KEEP_DAYS, limit: 0, ping: null, ...stored, ...request.options },
-    ...{ id: same && !created ? same.id : randomUUID(), started_at: Date.now(), variables },
+    ...{ id: same && !created ? same.id : randomUUID(), started_at: Date.now(), variables, tool_dirs: findToolDirs() },
   };
   writeDocument('offsite', settings);
   return { settings, created };

@@ -6,6 +6,7 @@ import { DAY_MS } from '../backup-names.ts';
 import { readIntact } from '../files.ts';
 import type { GroupCoverage, OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
 import { sentenceOf } from '../status.ts';
+import { unusedKeysOf } from './address.ts';
 import { isLocked } from './lock.ts';
 import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
 
@@ -35,7 +36,12 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
   const wasKilled = is_running && !isHeld && record.attempts > 0;
   const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && sentenceOf(error);
   const gaps = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
-  const problem = [damage, ...(failure ? [failure] : [...gaps, ...record.problems])].filter(Boolean).join(' ') || null;
+  const unused = settings && unusedKeysOf(settings.variables);
+  const misplaced =
+    unused &&
+    `The copies go to a directory on this computer. Run mt offsite start with an address such as ${unused.example}.`;
+  const problem =
+    [damage, misplaced, ...(failure ? [failure] : [...gaps, ...record.problems])].filter(Boolean).join(' ') || null;
   const stateOf = (): OffsiteStatus['state'] => {
     if (!settings?.started_at) return 'off';
     // After `start`, the supervisor begins within seconds.
@@ -74,6 +80,7 @@ export function statusText(status: OffsiteStatus): string {
     ['oldest copy', time(status.oldest_at)],
     ['last check', time(status.checked_at)],
     ...groups.map((group) => ['group', groupText(group)] as const),
+    ...groups.flatMap(missingFilesOf).map((text) => ['missing', text] as const),
     ...(problem ? [['problem', problem] as const] : []),
   ]);
 }
@@ -82,6 +89,11 @@ function groupText({ group_id, files, size, missing, reason }: GroupCoverage): s
   if (reason === 'no_folder')
     return `${group_id}: not copied, since it has no folder here. Run: mt keep ${group_id} <directory>`;
   return `${group_id}: ${plural(files, 'file')}, ${formatSize(size)}${missing > 0 ? `; ${missing} missing` : ''}`;
+}
+
+/** They are not in `problem`, which people outside the group may read. */
+function missingFilesOf({ group_id, missing_files = [] }: GroupCoverage): string[] {
+  return missing_files.map(({ path, unreadable }) => `${group_id}: ${path}${unreadable ? ' (cannot be read)' : ''}`);
 }
 
 function gapsOf({ group_id, missing, lost, reason }: GroupCoverage): string[] {

@@ -28,7 +28,15 @@ export function systemProgram(name: string, system = SYSTEM): string {
 
 /** @returns the first of these programs that is in the PATH, or null. */
 export function findTool(...names: readonly string[]): string | null {
-  const directories = (process.env.PATH ?? '').split(delimiter).filter((directory) => isAbsolute(directory));
+  return findToolIn(pathDirectories(), ...names);
+}
+
+/** The absolute entries of the PATH. */
+export function pathDirectories(): string[] {
+  return (process.env.PATH ?? '').split(delimiter).filter((directory) => isAbsolute(directory));
+}
+
+export function findToolIn(directories: readonly string[], ...names: readonly string[]): string | null {
   return names.flatMap((name) => directories.map((directory) => join(directory, name))).find(isExecutable) ?? null;
 }
 

@@ -1,4 +1,5 @@
 // `mt offsite` under faults, with the system's restic and a small disk as the bucket. The parts share one server, and run in order.
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import {
   existsSync,
@@ -32,15 +33,17 @@ const REPOSITORY = 'bucket/lab';
 testOrSkip(
   test,
   'the previous copy restores, and the status is true',
-  netnsRefusal() ?? mountRefusal() ?? whyNo('restic'),
+  netnsRefusal() ?? mountRefusal() ?? whyNo('restic', 'bindfs'),
   () =>
     withSite(findTool('restic')!, (site) =>
       withMount(site.path('bucket'), 'size=4m', async () => {
         await firstStart(site);
         await killedRuns(site, { restoresEach: false });
         await absentAndFullBucket(site);
+        await skippedFile(site);
         await joinedWeeklyRun(site);
         await missingFolder(site);
+        await diskWithoutOwners(site);
         await damage(site);
         await replacedDisk(site);
         await correctedClock(site);
@@ -62,6 +65,10 @@ async function firstStart(site: Site): Promise<void> {
   await server.fails('INVALID_ARGUMENT', ...start, 'Team/file');
   safety.not.ok(existsSync(server.path('Team/file')));
   await server.fails('INVALID_ARGUMENT', 'offsite', 'start', 'Team/bucket', '--recovery', 'file');
+  writeFileSync(server.path('keys.env'), 'AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n');
+  const keys = ['--recovery', 'file', '--env', 'keys.env'];
+  assert.match(await server.fails('INVALID_ARGUMENT', 'offsite', 'start', 'our-bucket', ...keys), 's3:https://');
+  safety.not.ok(existsSync(server.path('our-bucket')));
   await site.start(site.path(REPOSITORY), '--ping', 'http://127.0.0.1:9000/');
   assert.is(pingCount(site), 1);
   writeFileSync(server.path('wrong'), readFileSync(site.recoveryFile, 'utf8').replace("PASSWORD='", "PASSWORD='x"));
@@ -70,6 +77,8 @@ async function firstStart(site: Site): Promise<void> {
   bare.env.PATH = bare.home;
   const { code } = await site.world.mt('', ['offsite', 'list', '--recovery', site.recoveryFile], bare.home, bare.env);
   assert.is(code, 9);
+  const asService = await site.world.mt('', ['offsite', 'list'], server.home, { ...server.env, PATH: server.home });
+  assert.is(asService.code, 0, 'the server finds restic where start found it');
 }
 
 async function absentAndFullBucket(site: Site): Promise<void> {
@@ -118,6 +127,27 @@ async function joinedWeeklyRun(site: Site): Promise<void> {
   assert.match(site.calls, /^check --read-data-subset=1\/26.*^prune/ms);
 }
 
+/** root can read every file, so restic is told to leave one out. */
+async function skippedFile(site: Site): Promise<void> {
+  writeFileSync(site.path('hook'), `case "$*" in ${FOLDER_BACKUP}) set -- "$@" --exclude=photo.txt;; esac\n`);
+  const { code, stdout } = await site.server.mt('offsite', 'run');
+  rmSync(site.path('hook'));
+  assert.is(code, 9);
+  assert.match(stdout, /^missing +lab: photo\.txt$/m);
+}
+
+/** As root on exFAT, or on NFS. */
+async function diskWithoutOwners({ server, recoveryFile }: Site): Promise<void> {
+  for (const name of ['stick', 'stick.content']) mkdirSync(server.path(name));
+  execFileSync('bindfs', ['--chown-deny', '--chgrp-deny', server.path('stick.content'), server.path('stick')]);
+  try {
+    await server.ok('offsite', 'restore', recoveryFile, 'stick/back', '--files-only');
+    safety.equal(contentOf(server.path('stick/back/lab')), contentOf(server.path('Team')));
+  } finally {
+    execFileSync('umount', ['-l', server.path('stick')]);
+  }
+}
+
 async function missingFolder(site: Site): Promise<void> {
   const { server } = site;
   const [content, pings] = [contentOf(server.path('Team')), pingCount(site)];
@@ -126,6 +156,9 @@ async function missingFolder(site: Site): Promise<void> {
   const { state, problem } = await answerOf(server, 9, 'offsite', 'run');
   safety.equal([state, problem!.includes('is missing'), pingCount(site)], ['incomplete', true, pings]);
   assert.match(await server.fails('USAGE', 'offsite', 'forget', '--before', 'now'), '--yes');
+  // restic 0.18 answers so when an append-only server refuses.
+  site.before('forget*', 'exit 0');
+  assert.match(await server.fails('PERMISSION', 'offsite', 'forget', '--before', 'now', '--yes'), 'has not deleted');
   assert.ok((await server.ok<{ forgotten: number }>('offsite', 'forget', '--before', 'now', '--yes')).forgotten > 0);
   const { copies } = await server.ok<{ copies: { complete: boolean }[] }>('offsite', 'list');
   safety.equal(
