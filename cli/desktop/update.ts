@@ -36,7 +36,7 @@ export async function findUpdate(ask: Ask, socket: string, nowMs: number = Date.
   const isDue = last === null || last.due_at <= nowMs || last.due_at > nowMs + CHECK_EVERY_MS;
   const gatewayUrl = isDue && (await gatewayUrlOf(ask));
   if (gatewayUrl) {
-    const check = await fetchOffer(gatewayUrl).then(
+    const check = await fetchOffer(gatewayUrl, await ask('proxy_variables', {}).catch(() => process.env)).then(
       (now) => ({ due_at: nowMs + CHECK_EVERY_MS, offered: now }),
       () => ({ due_at: nowMs + RETRY_MS, offered: offered?.url === `${gatewayUrl}/get/` ? offered : null }),
     );
@@ -57,7 +57,7 @@ async function gatewayUrlOf(ask: Ask): Promise<string | null> {
 }
 
 /** It follows no redirect. @returns null if the server offers nothing. @throws unless a valid index arrives. */
-async function fetchOffer(gatewayUrl: string): Promise<Update | null> {
+async function fetchOffer(gatewayUrl: string, proxy: NodeJS.ProcessEnv): Promise<Update | null> {
   if (!gatewayUrl.startsWith('https://')) return null;
   // Loaded on demand. The cached bundle of `mt` cannot use import() for Node's own modules.
   const { Agent, get } = process.getBuiltinModule('node:https');
@@ -69,9 +69,9 @@ async function fetchOffer(gatewayUrl: string): Promise<Update | null> {
     const request = get(url + PACKAGE_INDEX_NAME, { agent, signal }).on('error', () => {});
     return (await once(request, 'response', { signal }))[0];
   };
-  // A laptop keeps its proxy's variables when it leaves that network.
-  const hasProxy = Boolean(process.env.https_proxy || process.env.HTTPS_PROXY);
-  const response = await (hasProxy ? open(process.env).catch(() => open({})) : open({}));
+  // A laptop keeps its proxy setting when it leaves that network.
+  const hasProxy = Boolean(proxy.https_proxy || proxy.HTTPS_PROXY);
+  const response = await (hasProxy ? open(proxy).catch(() => open({})) : open({}));
   let text = '';
   for await (const chunk of response.setEncoding('utf8')) {
     text += chunk;

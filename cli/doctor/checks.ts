@@ -109,6 +109,10 @@ export function checkQuorum({ trackers, leader }: TrackerStatus): Finding {
   const detail = `${reachable} of ${voters.length} trackers answer, ${leader === null ? 'and none leads' : `tracker ${leader} leads`}`;
   const missing = voters.filter((row) => !row.reachable).map((row) => `${row.number} (${row.address})`);
   const toStart = `Start ${missing.length === 1 ? 'tracker' : 'trackers'} ${missing.join(', ')}`;
+  if (reachable === 0) {
+    const advice = `If they are running, this network blocks them; behind a proxy, run: mt proxy HOST:PORT. Otherwise: ${toStart}.`;
+    return bad('quorum', 'NO_QUORUM', detail, advice);
+  }
   if (leader === null) {
     const advice =
       missing.length === 0

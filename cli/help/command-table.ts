@@ -128,6 +128,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       'offsite',
       'gateway',
       'limits',
+      'proxy',
       'scrub',
       'tracker_status',
       ['shell completion', 'A prompt for mt, and completion for your shell'],

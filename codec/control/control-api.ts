@@ -36,6 +36,7 @@ import { leavingApi } from './leaving-api.ts';
 import { linkControl } from './link-control.ts';
 import { peopleControl } from './people-control.ts';
 import { previewApi } from './preview-api.ts';
+import { proxyApi } from './proxy-api.ts';
 import { purgeApi } from './purge-api.ts';
 import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
@@ -368,6 +369,7 @@ export const controlApi = {
   cancel_download: change(ofFile),
   /** `null` leaves a limit as it is. */
   limits: change({ up: v.nullable(rate), down: v.nullable(rate) }, v.strictObject({ up: rate, down: rate })),
+  ...proxyApi,
   stop_share: change(ofFile),
   /** `only_here`: only those of which no other daemon has a complete copy. `singles`: without the files of folders. */
   show_shares: read(

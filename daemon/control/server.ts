@@ -28,6 +28,7 @@ import { linkHandlers } from './links.ts';
 import { listenPrivately } from './listen.ts';
 import { lockHandlers } from './locks.ts';
 import { previewHandlers } from './previews.ts';
+import { proxyHandlers } from './proxy.ts';
 import { purgeHandlers } from './purge.ts';
 import { type ReadMethod, readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
@@ -83,6 +84,7 @@ export class ControlServer {
       ...purgeHandlers(context),
       ...shareHandlers(context),
       ...transferHandlers(context),
+      ...proxyHandlers(context),
       ...watchHandlers(context),
       ...keepHandlers(context),
       ...statusHandlers(context),

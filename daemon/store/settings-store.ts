@@ -41,6 +41,8 @@ const SETTINGS = {
   gateway: v.strictObject({ url: v.nullable(v.string()), cluster_key: fingerprintSchema }),
   /** The tunnel's web address as the trackers last told it, and the last one that worked. */
   tunnels: v.strictObject({ told: v.nullable(v.string()), used: v.nullable(v.string()) }),
+  /** The HTTP proxy and the hosts that it is not used for, or ''. `from_env`: both, as the environment last had them. */
+  proxy: v.strictObject({ url: v.string(), exceptions: v.string(), from_env: v.string() }),
   /** The last rates set by `mt limits`; null if never set. */
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),
   /** The size of the read cache, as last set by `--cache`. */

@@ -6,7 +6,7 @@ export const TUNNEL_PATH = '/tunnel';
 /** A receiver buffers a whole message. The stream that `ws` offers would send each write as one, of any size. */
 const MESSAGE_BYTES_MAX = 64 * 1024;
 
-/** TLS does not compress. The inner protocols have keepalives, and pongs would pile up for a sender of pings that does not read. */
+/** TLS does not compress. Automatic pongs would pile up for a sender of pings that does not read. */
 export const WEBSOCKET_OPTIONS = {
   maxPayload: MESSAGE_BYTES_MAX,
   maxFragments: 64,
@@ -39,5 +39,22 @@ export function streamOf(webSocket: WebSocket): Duplex {
   webSocket.on('message', (bytes: Buffer) => stream.push(bytes) || webSocket.pause());
   webSocket.on('close', () => stream.push(null));
   webSocket.on('error', () => stream.destroy());
+  answerPings(webSocket);
   return stream;
+}
+
+/** Proxies close a WebSocket that ignores their pings. While a pong is unsent, only the newest ping gets one (RFC 6455 §5.5.3). */
+function answerPings(webSocket: WebSocket): void {
+  let isSending = false;
+  let unanswered: Buffer | null = null;
+  const send = (): void => {
+    const data = unanswered;
+    unanswered = null;
+    isSending = data !== null;
+    if (data !== null) webSocket.pong(data, undefined, send);
+  };
+  webSocket.on('ping', (data: Buffer) => {
+    unanswered = data;
+    if (!isSending) send();
+  });
 }

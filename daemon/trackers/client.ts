@@ -141,6 +141,11 @@ export class TrackerClient {
     this.#connector.redial();
   }
 
+  /** Called when the routes have changed. An open connection stays. */
+  redial(): void {
+    this.#connector.redial();
+  }
+
   /** Also tries the addresses of an invitation. @param url its web address, if it came with one. */
   onInvitation(trackers: readonly Address[], url: string | null): void {
     this.hints = trackers;

@@ -5,14 +5,17 @@ import { GATEWAY_PORT_DEFAULT } from '../../codec/control/gateway-options.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
 import type { Setting, SettingsStore } from '../store/settings-store.ts';
+import { StoredProxy } from './proxy.ts';
 import { type Route, routesThrough } from './routes.ts';
 
 export class KnownTunnels {
+  readonly proxy: StoredProxy;
   readonly #settings: SettingsStore;
   #stored: Setting<'tunnels'>;
   #invited: readonly string[] = [];
 
   constructor(settings: SettingsStore) {
+    this.proxy = new StoredProxy(settings, process.env);
     this.#settings = settings;
     this.#stored = settings.get('tunnels') ?? { told: null, used: null };
   }
@@ -24,7 +27,7 @@ export class KnownTunnels {
   /** The likeliest first. */
   routes(): Route[] {
     const urls = new Set([this.#stored.told, this.#stored.used, ...this.#invited]);
-    return [...urls].flatMap((url) => (url === null ? [] : routesThrough(url, process.env)));
+    return [...urls].flatMap((url) => (url === null ? [] : routesThrough(url, this.proxy.variables)));
   }
 
   /** @param url the invitation's web address; null for a bare code, whose last tracker has the server's public host. */

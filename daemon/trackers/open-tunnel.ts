@@ -12,7 +12,9 @@ import { connectTcp } from '../system/connect.ts';
 import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../system/websocket-stream.ts';
 import { addressOf, type Tunnel } from './routes.ts';
 
-const PROXY_ADVICE = 'Check HTTPS_PROXY (http://user:password@host:port), then run: mt daemon stop && mt daemon start';
+const PROXY_ADVICE = 'Correct it with mt proxy HOST:PORT, or remove it with mt proxy off.';
+/** Web application firewalls and some proxies refuse a request without one. */
+const USER_AGENT = { 'User-Agent': 'mini-torrent' };
 
 /** The proxy or the web server is the cause, which tells a person more than a timeout does. */
 export class TunnelRefused extends MtError {
@@ -26,6 +28,8 @@ export async function openTunnel(
   { url, proxy }: Tunnel,
   signal: AbortSignal,
 ): Promise<{ stream: Duplex; tcp: Socket }> {
+  if (proxy !== null && 'why' in proxy)
+    throw new TunnelRefused(`The proxy setting ${proxy.why}, so it cannot be used`, PROXY_ADVICE);
   const gateway = new URL(url);
   const tcp = await connectTcp(addressOf(proxy ?? gateway), signal).catch((error: NodeJS.ErrnoException) => {
     if (!proxy || signal.aborted) throw error;
@@ -46,7 +50,11 @@ async function askProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSigna
   const { request } = await import('node:http');
   const path = formatAddress(to);
   const credentials = Buffer.from(percentDecode(`${proxy.username}:${proxy.password}`)).toString('base64');
-  const headers = { Host: path, ...(proxy.username && { 'Proxy-Authorization': `Basic ${credentials}` }) };
+  const headers = {
+    Host: path,
+    ...USER_AGENT,
+    ...(proxy.username && { 'Proxy-Authorization': `Basic ${credentials}` }),
+  };
   const createConnection = (): Socket => secured(tcp, proxy, { rejectUnauthorized: true });
   const asked = request({ method: 'CONNECT', path, headers, createConnection }).on('error', () => {});
   const [{ statusCode }, socket] = (await once(asked.end(), 'connect', { signal })) as [IncomingMessage, Socket];
@@ -59,7 +67,11 @@ async function upgrade(socket: Socket, gateway: URL, signal: AbortSignal): Promi
   const { WebSocket } = await import('ws');
   signal.throwIfAborted();
   const createConnection = (): Socket => secured(socket, gateway, { rejectUnauthorized: false });
-  const webSocket = new WebSocket(new URL(TUNNEL_PATH, gateway), { ...WEBSOCKET_OPTIONS, createConnection });
+  const webSocket = new WebSocket(new URL(TUNNEL_PATH, gateway), {
+    ...WEBSOCKET_OPTIONS,
+    headers: USER_AGENT,
+    createConnection,
+  });
   webSocket.on('error', () => {});
   webSocket.once('unexpected-response', (_request, { statusCode }) =>
     webSocket.emit('error', refusal(gateway, statusCode!)),

@@ -16,7 +16,11 @@ export async function checkTunnel({
   const url = tunnels.told;
   if (url === null) return null;
   try {
-    await probeTracker(routesThrough(url, process.env), { identity, trust, signal: AbortSignal.timeout(CHECK_MS_MAX) });
+    await probeTracker(routesThrough(url, tunnels.proxy.variables), {
+      identity,
+      trust,
+      signal: AbortSignal.timeout(CHECK_MS_MAX),
+    });
     return { url, problem: null };
   } catch (error) {
     const refused = (error as AggregateError).errors.find((one) => one instanceof TunnelRefused);

@@ -16,6 +16,7 @@ import { attempt } from '../widgets/notices.tsx';
 import { ChangePassword } from '../widgets/passwords.tsx';
 import { Some } from '../widgets/some.tsx';
 import { AtLoginSwitch } from './program.tsx';
+import { ProxyButton } from './proxy.tsx';
 
 const SHARES_MS = 3_000;
 const GATEWAY_MS = 30_000;
@@ -66,6 +67,9 @@ export function ComputerView() {
       </div>
       <AtLoginSwitch />
       <Limits />
+      <p>
+        <ProxyButton />
+      </p>
       <LocalFolders />
       <Shares />
       <Computers groupId={null} />

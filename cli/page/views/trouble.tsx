@@ -5,6 +5,7 @@ import { request } from '../api/server.ts';
 import { computer, isServerDown, refreshDaemon, status, trouble } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
+import { ProxyButton } from './proxy.tsx';
 
 type Outage = readonly [title: string, advice: string];
 
@@ -41,7 +42,9 @@ export function TroubleBar() {
   const { connected, error } = status.value!.tracker;
   const [title, advice] = connected ? NO_QUORUM : (REFUSALS[error?.code ?? ''] ?? UNREACHABLE);
   return (
-    <Bar title={title} text={`No changes are sent or received. You can keep working: they sync later. ${advice}`} />
+    <Bar title={title} text={`No changes are sent or received. You can keep working: they sync later. ${advice}`}>
+      {!connected && <ProxyButton />}
+    </Bar>
   );
 }
 

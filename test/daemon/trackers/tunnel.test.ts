@@ -11,7 +11,7 @@ import Database from 'better-sqlite3';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WebSocket } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import { mergeOptions } from '../../../cli/server/options.ts';
 import { reachVariables } from '../../../cli/server/reach-options.ts';
 import { SNAPSHOTS_DEFAULT } from '../../../cluster/node/base/settings.ts';
@@ -35,6 +35,7 @@ import { SettingsStore } from '../../../daemon/store/settings-store.ts';
 import { TrackerClient } from '../../../daemon/trackers/client.ts';
 import { dialTracker } from '../../../daemon/trackers/dial-tracker.ts';
 import { openTunnel } from '../../../daemon/trackers/open-tunnel.ts';
+import { StoredProxy } from '../../../daemon/trackers/proxy.ts';
 import { routesThrough } from '../../../daemon/trackers/routes.ts';
 import { ClusterTrust } from '../../../daemon/trackers/trust.ts';
 import { LocalCluster } from '../../cluster/in-process.ts';
@@ -108,7 +109,7 @@ test('from loopback too, it gives no open registration, dial-back, trust on firs
   const { session } = await tunnelled.command('login', { ...ann, address }, PATIENT);
   safety.is((await tunnelled.read('dial_back', {}, { ...PATIENT, session })).why, 'this computer uses the tunnel');
 
-  const route = routesThrough(url, {})[0]!;
+  const route = routesThrough(url, { HTTPS_PROXY: '', NO_PROXY: '' })[0]!;
   const trusting = new ClusterTrust(emptySettings(), [], true);
   safety.match(await outcomeOf(dialTracker(route, { identity, trust: trusting, signal })), 'UNTRUSTED_CLUSTER');
   const operator = await makeIdentity(key, ADMIN_NUMBER);
@@ -218,20 +219,60 @@ test("a guest network's login page is not blamed on the server", async () => {
   }
 });
 
+test('a proxy outlasts its variable, and an unchanged variable does not undo a later setting', () => {
+  const settings = emptySettings();
+  const start = (HTTPS_PROXY?: string) => new StoredProxy(settings, { HTTPS_PROXY });
+  start('first:1');
+  assert.is(start().variables.HTTPS_PROXY, 'first:1');
+  start().set('second:2', { user: 'CORP\\ann', password: 'p%41@/#' });
+  const { username, password, host } = new URL(start('first:1').variables.HTTPS_PROXY);
+  assert.equal(
+    [host, decodeURIComponent(username), decodeURIComponent(password)],
+    ['second:2', 'CORP\\ann', 'p%41@/#'],
+  );
+  assert.throws(() => start().set('socks5://third', null), /SOCKS/);
+  assert.is(start('fourth:4').variables.HTTPS_PROXY, 'fourth:4');
+  start().set('', null);
+  assert.is(start('fourth:4').variables.HTTPS_PROXY, '');
+});
+
+test('the tunnel names its program, and answers pings', async () => {
+  await using web = createHttpServer();
+  await once(web.listen(0, '127.0.0.1'), 'listening');
+  const accepted = once(new WebSocketServer({ server: web }), 'connection');
+  const url = `http://127.0.0.1:${(web.address() as AddressInfo).port}`;
+  const { stream } = await openTunnel({ url, proxy: null }, signal);
+  try {
+    const [webSocket, request] = await accepted;
+    assert.is(request.headers['user-agent'], 'mini-torrent');
+    for (const text of ['one', 'two']) {
+      webSocket.ping(text);
+      assert.is(String((await once(webSocket, 'pong'))[0]), text);
+    }
+  } finally {
+    stream.destroy();
+  }
+});
+
 test('proxies and web addresses, as people write them', () => {
   const HTTPS_PROXY = 'proxy:3128';
   const cases: [NodeJS.ProcessEnv, string | undefined][] = [
     [{}, undefined],
     [{ HTTPS_PROXY }, 'http://proxy:3128'],
     [{ HTTPS_PROXY, https_proxy: ' https://other/ ' }, 'https://other'],
-    [{ HTTPS_PROXY: 'socks5://proxy' }, undefined],
+    [{ HTTPS_PROXY: 'socks5://proxy' }, 'is a SOCKS proxy'],
+    [{ HTTPS_PROXY: 'http://wpad/proxy.pac' }, 'is the address of a PAC file'],
+    [{ HTTPS_PROXY: 'ann:12#34@proxy' }, 'is not an address'],
     [{ HTTPS_PROXY, NO_PROXY: 'ample.org,example.org:80' }, 'http://proxy:3128'],
     ...['*', 'a, Example.org', '.example.org', '*.example.org', 'files.example.org:443'].map(
       (NO_PROXY): [NodeJS.ProcessEnv, undefined] => [{ HTTPS_PROXY, NO_PROXY }, undefined],
     ),
   ];
-  for (const [env, origin] of cases)
-    assert.is(routesThrough('https://files.example.org', env)[0]!.tunnel!.proxy?.origin, origin, JSON.stringify(env));
+  for (const [env, expected] of cases) {
+    const { variables } = new StoredProxy(emptySettings(), env);
+    const { proxy } = routesThrough('https://files.example.org', variables)[0]!.tunnel!;
+    assert.is(proxy && 'why' in proxy ? proxy.why : proxy?.origin, expected, JSON.stringify(env));
+  }
   assert.is(
     gatewayUrlIn('See https://a.example, then <https://[2001:db8::1]:9443/#join=mt1x>'),
     'https://[2001:db8::1]:9443',

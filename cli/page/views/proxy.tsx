@@ -1,0 +1,60 @@
+// The dialog that sets this computer's HTTP proxy.
+import { useEffect, useState } from 'preact/hooks';
+import { ask } from '../api/server.ts';
+import { refreshDaemon } from '../state/store.ts';
+import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { PasswordField } from '../widgets/passwords.tsx';
+
+export function ProxyButton() {
+  return <DialogButton text="Proxy settings">{(close) => <ProxyDialog onClose={close} />}</DialogButton>;
+}
+
+function ProxyDialog({ onClose }: { onClose: () => void }) {
+  const [address, setAddress] = useState('');
+  const [user, setUser] = useState('');
+  const [password, setPassword] = useState('');
+  const [problem, setProblem] = useState<string | null>(null);
+  useEffect(() => {
+    void attempt(async () => {
+      const now = await ask('show_proxy', {});
+      setAddress((typed) => typed || (now.proxy ?? ''));
+      setUser((typed) => typed || (now.user ?? ''));
+      setProblem(now.problem);
+    });
+  }, []);
+  const hasLogin = address.trim() !== '' && user.trim() !== '';
+  const save = async () => {
+    const login = hasLogin ? { user: user.trim(), password } : null;
+    if (!(await attempt(() => ask('set_proxy', { address, login })))) return;
+    onClose();
+    await refreshDaemon();
+  };
+  return (
+    <FormDialog title="Proxy settings" action="Save" onSubmit={save} onClose={onClose}>
+      <p>Some office networks reach the internet only through a proxy. Leave the address empty to use none.</p>
+      {problem && <p>{problem}.</p>}
+      <label>
+        Address and port
+        <input
+          placeholder="proxy.example.org:3128"
+          spellcheck={false}
+          maxLength={1024}
+          value={address}
+          onInput={({ currentTarget }) => setAddress(currentTarget.value)}
+        />
+      </label>
+      <label>
+        Your name at the proxy, if it asks for one
+        <input
+          autocomplete="off"
+          spellcheck={false}
+          maxLength={256}
+          value={user}
+          onInput={({ currentTarget }) => setUser(currentTarget.value)}
+        />
+      </label>
+      {hasLogin && <PasswordField text="Your password at the proxy" value={password} onInput={setPassword} />}
+    </FormDialog>
+  );
+}
