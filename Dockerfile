@@ -6,6 +6,7 @@ ARG BASE_IMAGE=node:24-bookworm-slim
 FROM ${BASE_IMAGE} AS build
 WORKDIR /src
 COPY package.json package-lock.json ./
+COPY cli/packaging/node ./cli/packaging/node
 # No install script is needed: better-sqlite3 and esbuild carry their binaries, and the image's own node is the right one.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
