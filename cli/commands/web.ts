@@ -106,8 +106,9 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     // A new port gets a new key, since another program at the old port may have been sent the old one.
     let key = kept?.port === wanted ? kept.key : newKey();
     const page = await open(wanted).catch((error) => {
-      if (flags.port !== undefined || wanted === 0 || !isMtError(error, 'ADDRESS_IN_USE')) throw error;
-      // Another program has taken the port, so use a new one. The key is new too, since a browser may have sent the old
+      if (flags.port !== undefined || wanted === 0 || !isMtError(error, 'ADDRESS_IN_USE', 'PERMISSION')) throw error;
+      // Another program has taken the port, or Hyper-V has reserved it, so use a new one.
+      // The key is new too, since a browser may have sent the old
       // key to that program.
       key = newKey();
       return open(0);

@@ -37,12 +37,18 @@ interface MonitorOptions {
 export class Monitor {
   readonly #options: MonitorOptions;
   readonly #closed = new AbortController();
-  readonly #icon = new StatusIcon((action) => void this.#onAction(action));
+  readonly #icon = new StatusIcon(
+    (action) => void this.#onAction(action),
+    (awayMs) => {
+      this.#awayAtMs ??= Date.now() - awayMs;
+    },
+  );
   readonly #restarts = new Restarts();
   readonly #ask: Ask = (method, params) => this.#options.daemon.ask(method, params, { signal: this.#closed.signal });
   readonly #running: Promise<void>;
   #staleTimer: NodeJS.Timeout | undefined;
   #hasSeenDaemon = false;
+  #awayAtMs: number | null = null;
   #update: Update | null = null;
   #findUpdateAtMs = 0;
   #pollNow: () => void = () => {};
@@ -76,6 +82,8 @@ export class Monitor {
       const isSetUp = await notices.isSetUp(observation);
       // A newcomer's icon says that there is no folder yet.
       this.#show(isSetUp ? observation : []);
+      if (isSetUp) for (const text of notices.standstills(observation, this.#awayAtMs)) this.#icon.warn(text);
+      this.#awayAtMs = null;
       if (isSetUp) for (const text of await notices.after(observation)) this.#icon.notify(text);
       if (observation === 'not_running') void this.#restartIfCrashed().catch(() => {});
       else this.#hasSeenDaemon = true;

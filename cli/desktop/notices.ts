@@ -40,12 +40,18 @@ export class Notices {
     this.#standstills = new Standstills(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
   }
 
-  /** Call it only once this computer is set up. */
-  async after(observation: Observation): Promise<string[]> {
+  /** Call it only once this computer is set up. @param awayAtMs since when the user has missed notifications, if they are back. */
+  standstills(observation: Observation, awayAtMs: number | null): string[] {
+    if (awayAtMs !== null) this.#standstills.repeatSince(awayAtMs);
     const due = this.#standstills.update(observation, Date.now());
     this.#store();
-    if (typeof observation === 'string') return due;
-    return [...due, ...this.#newConflicts(observation), ...(await this.#newRequests())];
+    return due;
+  }
+
+  /** The other notifications. */
+  async after(observation: Observation): Promise<string[]> {
+    if (typeof observation === 'string') return [];
+    return [...this.#newConflicts(observation), ...(await this.#newRequests())];
   }
 
   /** A newcomer on the welcome page has no daemon or no login, and nothing has stopped. */

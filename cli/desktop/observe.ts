@@ -1,5 +1,8 @@
 // Asks the daemon for the state of its folders. A failure is an observation too.
+import { hasCause, reasonIn } from '../../codec/causes/causes.ts';
+import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { isMtError, nullOn } from '../../codec/errors.ts';
+import { ASKS_FOR_LOCAL_NETWORK } from '../../codec/system/network/local-network.ts';
 import type { Ask } from '../client/folders.ts';
 import type { Observation } from './status.ts';
 
@@ -8,11 +11,20 @@ export async function observe(ask: Ask): Promise<Observation> {
   try {
     // CANCELLED: a folder was closed during the request, as by a logout.
     const answer = await ask('list_folders', {}).catch(nullOn('CANCELLED'));
-    return (answer ?? (await ask('list_folders', {}))).folders;
+    return await withBlockedNetwork(ask, (answer ?? (await ask('list_folders', {}))).folders);
   } catch (error) {
     if (isMtError(error, 'INTERRUPTED')) throw error;
     if (isMtError(error, 'NOT_LOGGED_IN')) return 'logged_out';
     if (isMtError(error, 'DAEMON_VERSION')) return 'other_version';
     return isMtError(error, 'DAEMON_UNREACHABLE') ? 'not_running' : 'no_answer';
   }
+}
+
+/** Adds a trouble to the folders that are offline because the system may be refusing the local network. */
+async function withBlockedNetwork(ask: Ask, folders: readonly FolderRow[]): Promise<readonly FolderRow[]> {
+  if (!ASKS_FOR_LOCAL_NETWORK || !folders.some(({ status }) => status === 'offline')) return folders;
+  const { error } = (await ask('status', {})).tracker;
+  if (!hasCause(error, 'local_network')) return folders;
+  const trouble = { file: null, code: error!.code, ...reasonIn(error!) };
+  return folders.map((one) => (one.status === 'offline' ? { ...one, troubles: [trouble, ...one.troubles] } : one));
 }

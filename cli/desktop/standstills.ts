@@ -41,16 +41,22 @@ export class Standstills {
     return this.#known.filter(({ delayMs }) => delayMs === DAY_MS);
   }
 
+  /** The user was away since then. What was announced meanwhile is due again, if it still holds. */
+  repeatSince(awayAtMs: number): void {
+    const isMissed = ({ announcedMs }: Standstill): boolean => announcedMs !== null && announcedMs >= awayAtMs;
+    this.#known = this.#known.map((one) => (isMissed(one) ? { ...one, announcedMs: null } : one));
+  }
+
   /** @returns the notifications that are due. */
   update(observation: Observation, nowMs: number): string[] {
     if (Math.abs(nowMs - this.#observedMs) > MINUTE_MS) this.#awakeSinceMs = nowMs;
     this.#observedMs = nowMs;
     const absent = new Set(this.#known);
     const due = new Set<string>();
-    const current = standstillsIn(observation).map(({ path, cause, state, text, advice }): Standstill => {
+    const current = standstillsIn(observation).map(({ path, cause, state, text, advice, isBlocked }): Standstill => {
       const known = this.#known.find((other) => other.path === path && other.cause === cause);
       if (known) absent.delete(known);
-      const delayMs = DELAYS_MS[state]!;
+      const delayMs = isBlocked ? MINUTE_MS : DELAYS_MS[state]!;
       // Math.min and Math.abs allow for a clock that was set back.
       const sinceMs = Math.min(known?.sinceMs ?? nowMs, nowMs);
       const announcedMs = known?.announcedMs ?? null;

@@ -58,13 +58,15 @@ export function isFinal(error: MtError): boolean {
 
 /** The error of a failed round that tells a person most. */
 export function explainRound(errors: readonly MtError[], addresses: readonly Address[]): MtError {
-  const telling = errors.find(isFinal) ?? errors.find(({ reason }) => hasCause(reason, 'large_packets'));
+  const telling =
+    errors.find(isFinal) ?? errors.find(({ reason }) => hasCause(reason, 'large_packets', 'local_network'));
   if (telling) return telling;
   const refused = errors.find((error) => error instanceof TunnelRefused);
+  const message = `No tracker can be reached (${addresses.map(formatAddress).join(', ')})`;
   return new MtError(
     'TRACKER_UNREACHABLE',
-    `No tracker can be reached (${addresses.map(formatAddress).join(', ')})${refused ? `. ${refused.message}` : ''}`,
-    refused?.suggestion ??
+    refused ? { ...refused.reason, message: `${message}. ${refused.message}` } : message,
+    refused?.advice ??
       withCommand('Check your network with ', 'mt doctor', ', or ask the person who runs the trackers.'),
   );
 }

@@ -6,10 +6,12 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
+import { worded } from '../../codec/causes/causes.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress, plainHost } from '../../codec/ids.ts';
 import { HEARTBEAT_MS, PROTOCOL_VERSION_MAX, TEAMS_SINCE } from '../../codec/limits.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
+import { mayBeRefusedLocally } from '../../codec/system/network/local-network.ts';
 import { NAMES_PROTOCOL } from '../../codec/tracker/people-api.ts';
 import { STORE_PROTOCOL } from '../../codec/tracker/store-api.ts';
 import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
@@ -161,7 +163,12 @@ function checkCertificate(socket: TLSSocket, address: Route, trust: ClusterTrust
 function unreachable(address: Address, cause: Error): MtError {
   const code = (cause as NodeJS.ErrnoException).code;
   const why = code === 'ECONNREFUSED' ? 'nothing listens there' : (code ?? cause.message);
-  return new MtError('TRACKER_UNREACHABLE', `The tracker at ${formatAddress(address)} cannot be reached: ${why}`);
+  const message = `The tracker at ${formatAddress(address)} cannot be reached: ${why}`;
+  // A host name with several addresses fails with one error for each.
+  const failures = cause instanceof AggregateError ? cause.errors : [cause];
+  if (!failures.some(mayBeRefusedLocally)) return new MtError('TRACKER_UNREACHABLE', message);
+  const advice = 'If that computer is on, allow node in System Settings, Privacy & Security, Local Network.';
+  return new MtError('TRACKER_UNREACHABLE', worded(message, 'local_network'), advice);
 }
 
 /** Explains that a tracker of an earlier release does not support the call. */

@@ -6,19 +6,20 @@ import { isIP, type Socket } from 'node:net';
 import { unescape as percentDecode } from 'node:querystring';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
-import { MtError } from '../../codec/errors.ts';
+import { worded } from '../../codec/causes/causes.ts';
+import { type Advice, MtError, type Reason, withCommand } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { connectTcp } from '../system/connect.ts';
 import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../system/websocket-stream.ts';
 import { addressOf, type Tunnel } from './routes.ts';
 
-const PROXY_ADVICE = 'Correct it with mt proxy HOST:PORT, or remove it with mt proxy off.';
+const PROXY_ADVICE = withCommand('Correct it with ', 'mt proxy HOST:PORT', ', or remove it with mt proxy off.');
 /** Web application firewalls and some proxies refuse a request without one. */
 const USER_AGENT = { 'User-Agent': 'mini-torrent' };
 
 /** The proxy or the web server is the cause, which tells a person more than a timeout does. */
 export class TunnelRefused extends MtError {
-  constructor(message: string, advice: string) {
+  constructor(message: string | Reason, advice: string | Advice) {
     super('TRACKER_UNREACHABLE', message, advice);
   }
 }
@@ -29,11 +30,15 @@ export async function openTunnel(
   signal: AbortSignal,
 ): Promise<{ stream: Duplex; tcp: Socket }> {
   if (proxy !== null && 'why' in proxy)
-    throw new TunnelRefused(`The proxy setting ${proxy.why}, so it cannot be used`, PROXY_ADVICE);
+    throw new TunnelRefused(
+      worded(`The proxy setting ${proxy.why}, so it cannot be used`, 'proxy_unusable', { why: proxy.why }),
+      PROXY_ADVICE,
+    );
   const gateway = new URL(url);
   const tcp = await connectTcp(addressOf(proxy ?? gateway), signal).catch((error: NodeJS.ErrnoException) => {
     if (!proxy || signal.aborted) throw error;
-    throw new TunnelRefused(`The proxy at ${proxy.host} cannot be reached (${error.code})`, PROXY_ADVICE);
+    const message = `The proxy at ${proxy.host} cannot be reached (${error.code})`;
+    throw new TunnelRefused(worded(message, 'proxy_unreachable', { proxy: proxy.host }), PROXY_ADVICE);
   });
   tcp.on('error', () => {});
   try {
@@ -60,7 +65,11 @@ async function askProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSigna
   const [{ statusCode }, socket] = (await once(asked.end(), 'connect', { signal })) as [IncomingMessage, Socket];
   if (statusCode === 200) return socket;
   const what = statusCode === 407 ? 'needs a valid user name and password' : `does not connect to ${path}`;
-  throw new TunnelRefused(`The proxy at ${proxy.host} ${what} (HTTP ${statusCode})`, PROXY_ADVICE);
+  const cause = statusCode === 407 ? 'proxy_login' : 'proxy_refuses';
+  throw new TunnelRefused(
+    worded(`The proxy at ${proxy.host} ${what} (HTTP ${statusCode})`, cause, { proxy: proxy.host }),
+    PROXY_ADVICE,
+  );
 }
 
 async function upgrade(socket: Socket, gateway: URL, signal: AbortSignal): Promise<Duplex> {

@@ -26,4 +26,6 @@ export type ToIcon =
 export type FromIcon =
   | { readonly type: 'shown'; readonly isShown: boolean }
   | { readonly type: 'notified'; readonly id: number; readonly isDelivered: boolean }
+  /** The user is back after this long, and may have missed the notifications. */
+  | { readonly type: 'returned'; readonly awayMs: number }
   | { readonly type: 'action'; readonly action: Action };

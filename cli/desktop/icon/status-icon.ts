@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Worker } from 'node:worker_threads';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
-import { notify } from '../../../codec/system/desktop/desktop.ts';
+import { notify, showAlert } from '../../../codec/system/desktop/desktop.ts';
 import { sessionBusAddress } from '../../../codec/system/desktop/session.ts';
 import { startThread } from '../../../codec/system/process/thread.ts';
 import type { Action, FromIcon, IconView, ToIcon } from './messages.ts';
@@ -17,6 +17,7 @@ export class StatusIcon {
   /** Whether a panel has accepted the icon. */
   isShown = false;
   readonly #onAction: (action: Action) => void;
+  readonly #onReturn: (awayMs: number) => void;
   #worker: Worker | null = null;
   #view: IconView | null = null;
   #failures = 0;
@@ -25,8 +26,9 @@ export class StatusIcon {
   readonly #pending = new Map<number, string>();
   #lastId = 0;
 
-  constructor(onAction: (action: Action) => void) {
+  constructor(onAction: (action: Action) => void, onReturn: (awayMs: number) => void) {
     this.#onAction = onAction;
+    this.#onReturn = onReturn;
   }
 
   /** Call it regularly, because it also starts the worker. */
@@ -34,6 +36,11 @@ export class StatusIcon {
     if (this.#worker === null) this.#start(view);
     else if (!isDeepStrictEqual(view, this.#view)) this.#post({ type: 'view', view });
     this.#view = view;
+  }
+
+  /** For a standstill, which the user must not miss. */
+  warn(text: string): void {
+    if (!showAlert(text)) this.notify(text);
   }
 
   notify(text: string): void {
@@ -62,6 +69,7 @@ export class StatusIcon {
 
   #onMessage(message: FromIcon): void {
     if (message.type === 'action') this.#onAction(message.action);
+    else if (message.type === 'returned') this.#onReturn(message.awayMs);
     else if (message.type === 'notified') this.#settle(message.id, message.isDelivered);
     else this.isShown = message.isShown;
     if (this.isShown) this.#failures = 0;

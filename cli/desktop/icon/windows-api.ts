@@ -10,11 +10,13 @@ export const NIF = { MESSAGE: 1, ICON: 2, TIP: 4, INFO: 0x10 } as const;
 export const MF = { STRING: 0, GRAYED: 1, SEPARATOR: 0x800 } as const;
 export const TPM = { RIGHTBUTTON: 2, RETURNCMD: 0x100 } as const;
 export const NIN_BALLOONUSERCLICK = 0x405;
+export const QUNS_ACCEPTS_NOTIFICATIONS = 5;
 /** The size of a MSG, whose fields we never read. */
 export const MSG_BYTES = 48;
 
 const ffi = loadFfi();
 const user32 = ffi.load('user32.dll');
+const shell32 = ffi.load('shell32.dll');
 /** Longer text is cut to fit. */
 const text = (length: number) => ffi.array('char16_t', length, 'String');
 
@@ -62,9 +64,11 @@ export const api = {
   dispatchMessage: user32.func('intptr_t DispatchMessageW(void *)'),
   endMenu: user32.func('int EndMenu()'),
   getCursorPos: user32.func('int GetCursorPos(_Out_ POINT *)'),
+  getLastInputInfo: user32.func('int GetLastInputInfo(void *)'),
   getMessage: user32.func('int GetMessageW(void *, intptr_t, uint32_t, uint32_t)'),
-  notifyIcon: ffi.load('shell32.dll').func('int Shell_NotifyIconW(uint32_t, NOTIFYICONDATAW *)'),
+  notifyIcon: shell32.func('int Shell_NotifyIconW(uint32_t, NOTIFYICONDATAW *)'),
   postMessage: user32.func('int PostMessageW(intptr_t, uint32_t, uintptr_t, intptr_t)'),
+  queryNotificationState: shell32.func('int SHQueryUserNotificationState(void *)'),
   registerWindowMessage: user32.func('uint32_t RegisterWindowMessageW(str16)'),
   setForegroundWindow: user32.func('int SetForegroundWindow(intptr_t)'),
   setTimer: user32.func('uintptr_t SetTimer(intptr_t, uintptr_t, uint32_t, intptr_t)'),

@@ -13,12 +13,15 @@ import {
   NIM,
   NIN_BALLOONUSERCLICK,
   NOTIFYICONDATA_BYTES,
+  QUNS_ACCEPTS_NOTIFICATIONS,
   TPM,
   WM,
 } from './windows-api.ts';
 
 const TITLE = 'mini-torrent';
 const READ_PORT_MS = 1_000;
+/** After this long without input, the user counts as away. */
+const AWAY_MS = 60_000;
 /** The size at a scale of 200 %. Windows scales it down. */
 const SIZE = 32;
 /** Broadcast when Explorer has started, and has no icons yet. */
@@ -27,6 +30,8 @@ const TASKBAR_CREATED: number = api.registerWindowMessage('TaskbarCreated');
 let { view } = workerData as { view: IconView };
 let isShown = false;
 let isClosed = false;
+let lastInputTick = -1;
+let presentAtMs = Date.now();
 const icons = new Map<Shape, Handle>();
 const post = (message: FromIcon): void => parentPort!.postMessage(message);
 
@@ -50,6 +55,7 @@ try {
 function onTimer(): void {
   // A busy Explorer refuses icons, as it may at login.
   if (!isShown) show();
+  noticeReturn();
   for (;;) {
     const message = receiveMessageOnPort(parentPort!)?.message as ToIcon | undefined;
     if (message === undefined) return;
@@ -64,6 +70,21 @@ function onTimer(): void {
       api.endMenu();
     }
   }
+}
+
+/** Windows 11 keeps no balloon in its notification centre, so one that is shown to nobody is lost. */
+function noticeReturn(): void {
+  // LASTINPUTINFO: its size, and the tick count of the last input.
+  const input = Uint32Array.of(8, 0);
+  if (!api.getLastInputInfo(input) || input[1] === lastInputTick) return;
+  // A lock screen and a presentation take input, but show no balloons.
+  const state = Int32Array.of(QUNS_ACCEPTS_NOTIFICATIONS);
+  api.queryNotificationState(state);
+  if (state[0] !== QUNS_ACCEPTS_NOTIFICATIONS) return;
+  const awayMs = Date.now() - presentAtMs;
+  lastInputTick = input[1]!;
+  presentAtMs = Date.now();
+  if (awayMs >= AWAY_MS) post({ type: 'returned', awayMs });
 }
 
 function onIconEvent(event: number): void {

@@ -19,6 +19,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { IS_SINGLE } from '../../../codec/system/base/own-files.ts';
 import { syncDirectorySync } from '../../../codec/system/files/durable.ts';
+import { renamePatiently } from '../../../codec/system/files/rename-patiently.ts';
 import { isSealed } from '../../../codec/system/packages/seal.ts';
 import { VERSION } from '../../client/version.ts';
 import { formatSize } from '../../render/numbers.ts';
@@ -71,13 +72,13 @@ export async function stageProgram(source: string, target: string): Promise<stri
  */
 export function swapIn(staged: string, target: string): () => void {
   const aside = existsSync(target) ? temporaryBeside(target) : null;
-  if (aside !== null) renameSync(target, aside);
+  if (aside !== null) renamePatiently(target, aside);
   const undo = (): void => {
-    if (!existsSync(staged)) orNull(() => renameSync(target, staged));
-    if (aside !== null) renameSync(aside, target);
+    if (!existsSync(staged)) orNull(() => renamePatiently(target, staged));
+    if (aside !== null) renamePatiently(aside, target);
   };
   try {
-    renameSync(staged, target);
+    renamePatiently(staged, target);
     syncDirectorySync(dirname(target));
   } catch (error) {
     undo();

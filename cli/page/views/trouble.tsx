@@ -1,27 +1,12 @@
 // The banner for what stops every folder: a daemon that is not running, trackers that do not answer, or a logout.
 import { useState } from 'preact/hooks';
+import { causeOf, explain } from '../../../codec/causes/causes.ts';
 import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';
 import { computer, isServerDown, refreshDaemon, status, trouble } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ProxyButton } from './proxy.tsx';
-
-type Outage = readonly [title: string, advice: string];
-
-const UNREACHABLE: Outage = ['The server cannot be reached', 'Check your connection, or tell whoever runs the server.'];
-const NO_QUORUM: Outage = ['The server is not available', 'If this lasts, tell whoever runs it.'];
-/** By error code. */
-const REFUSALS: Readonly<Record<string, Outage>> = {
-  UNTRUSTED_CLUSTER: [
-    'The server is not the one that this computer knows',
-    'Ask whoever runs it whether it was replaced.',
-  ],
-  PROTOCOL_VERSION: [
-    'The server has a version that does not work with this one',
-    'Ask whoever runs it which to upgrade.',
-  ],
-};
 
 export function TroubleBar() {
   const why = trouble.value;
@@ -40,9 +25,10 @@ export function TroubleBar() {
     return <Bar title="The server is not available" text={text} />;
   }
   const { connected, error } = status.value!.tracker;
-  const [title, advice] = connected ? NO_QUORUM : (REFUSALS[error?.code ?? ''] ?? UNREACHABLE);
+  const reason = error && causeOf(error)?.isOfOutage ? error : { message: '', cause: 'offline' };
+  const { title, text: advice } = explain(connected ? { message: '', cause: 'unavailable' } : reason);
   return (
-    <Bar title={title} text={`No changes are sent or received. You can keep working: they sync later. ${advice}`}>
+    <Bar title={title!} text={`No changes are sent or received. You can keep working: they sync later. ${advice}.`}>
       {!connected && <ProxyButton />}
     </Bar>
   );

@@ -91,6 +91,8 @@ export function launchdAgent({ name, program, args, env, forks, waitFlag, log }:
     ...Object.entries(env).map(([variable, value]) => `    <key>${variable}</key>${plistString(value)}`),
     '  </dict>',
     '  <key>RunAtLoad</key><true/>',
+    // Without it, reading a file that iCloud has evicted fails.
+    '  <key>MaterializeDatalessFiles</key><true/>',
     '  <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>',
     ...(forks ? ['  <key>AbandonProcessGroup</key><true/>'] : []),
     `  <key>SoftResourceLimits</key><dict><key>NumberOfFiles</key><integer>${OPEN_FILES_MAX}</integer></dict>`,

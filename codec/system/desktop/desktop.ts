@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
+import { outsideLoginUnit } from './session.ts';
 
 const OPENERS = {
   linux: ['xdg-open'],
@@ -25,7 +26,8 @@ export const CLOCK_ADVICE = {
 export function openBrowser(url: string): void {
   const [command, ...words] = OPENERS[SYSTEM];
   const isScript = SYSTEM === 'macos';
-  const child = spawn(systemProgram(command), isScript ? words : [...words, url], {
+  const [program, ...args] = outsideLoginUnit([systemProgram(command), ...words, ...(isScript ? [] : [url])]);
+  const child = spawn(program!, args, {
     stdio: [isScript ? 'pipe' : 'ignore', 'ignore', 'ignore'],
     detached: true,
   });
@@ -37,7 +39,7 @@ export function openBrowser(url: string): void {
 /** Each takes the text from the environment or as an argument, never as a part of its script. */
 const NOTIFIERS = {
   linux: (text: string) => ['notify-send', '--app-name=mini-torrent', '--', 'mini-torrent', text],
-  macos: () => ['osascript', '-e', 'display notification (system attribute "MT_TEXT") with title "mini-torrent"'],
+  macos: (text: string) => appleScript('display notification (item 1 of argv) with title "mini-torrent"', text),
   windows: () => [
     'powershell',
     '-NoProfile',
@@ -48,7 +50,25 @@ const NOTIFIERS = {
 
 /** Shows a desktop notification. A computer without the command shows none, and that is no error. */
 export function notify(text: string): void {
-  const [command, ...words] = NOTIFIERS[SYSTEM](text);
+  start(NOTIFIERS[SYSTEM](text), text);
+}
+
+/**
+ * Shows a window that stays for a day, where notifications cannot be relied on: macOS posts ours as Script Editor's, which usually lacks
+ * the permission. @returns whether this is such a system.
+ */
+export function showAlert(text: string): boolean {
+  if (SYSTEM !== 'macos') return false;
+  const alert = 'display alert "mini-torrent" message (item 1 of argv) as warning giving up after 86400';
+  start(appleScript(alert, text), text);
+  return true;
+}
+
+function appleScript(statement: string, argument: string): string[] {
+  return ['osascript', '-e', 'on run argv', '-e', statement, '-e', 'end run', '--', argument];
+}
+
+function start([command, ...words]: readonly string[], text: string): void {
   const child = spawn(systemProgram(command!), words, {
     stdio: 'ignore',
     windowsHide: true,

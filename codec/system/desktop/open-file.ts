@@ -5,6 +5,7 @@ import { dirname, join, sep } from 'node:path';
 import { MtError } from '../../errors.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
+import { outsideLoginUnit } from './session.ts';
 
 /** @param path absolute. @throws MtError PATH_NOT_FOUND if the system has no program for it. */
 export function openFile(path: string): Promise<void> {
@@ -27,7 +28,8 @@ export function openDirectory(path: string): Promise<void> {
 
 function launch(command: string, words: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = spawn(systemProgram(command), words, { stdio: 'ignore', detached: true });
+    const [program, ...args] = outsideLoginUnit([systemProgram(command), ...words]);
+    const child = spawn(program!, args, { stdio: 'ignore', detached: true });
     child.once('spawn', resolve).once('error', (cause) => {
       reject(
         new MtError('PATH_NOT_FOUND', `This computer has no ${command}`, 'Open the file from your file manager.', {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { orNull } from '../../or-null.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { runtimeDir } from '../base/places.ts';
-import { runTool } from '../base/tools.ts';
+import { findTool, runTool } from '../base/tools.ts';
 
 type Env = NodeJS.ProcessEnv;
 
@@ -44,6 +44,12 @@ export function mustRestartDaemon(): boolean {
 /** Whether this process belongs to the unit of `mt daemon start --at-login`. */
 export function isInLoginUnit(): boolean {
   return /\/mini-torrent(-[0-9a-f]{8})?\.service$/m.test(orNull(() => readFileSync('/proc/self/cgroup', 'utf8')) ?? '');
+}
+
+/** systemd ends all of a unit's processes with it, so a browser or an editor that we start gets a scope of its own. */
+export function outsideLoginUnit(command: readonly string[], isInUnit = isInLoginUnit()): readonly string[] {
+  const run = isInUnit && existsSync(command[0]!) ? findTool('systemd-run') : null;
+  return run ? [run, '--user', '--scope', '--collect', '--quiet', '--', ...command] : command;
 }
 
 function hasDisplay(env: Env): boolean {

@@ -33,7 +33,7 @@ const [good, busy, stuck, offline, paused] = (['up_to_date', 'syncing', 'attenti
   (status) => [folder(status)],
 ) as [Observation, Observation, Observation, Observation, Observation];
 
-type Phase = readonly [what: Observation | 'asleep' | 'shut down', seconds: number];
+type Phase = readonly [what: Observation | 'asleep' | 'shut down' | 'back after', seconds: number];
 
 /** The time of each notification. */
 function announcedIn(phases: readonly Phase[]): number[] {
@@ -41,6 +41,10 @@ function announcedIn(phases: readonly Phase[]): number[] {
   let now = 0;
   const times: number[] = [];
   for (const [what, seconds] of phases) {
+    if (what === 'back after') {
+      standstills.repeatSince((now - seconds) * 1_000);
+      continue;
+    }
     const end = now + seconds;
     if (what === 'shut down') standstills = new Standstills(standstills.lasting);
     else if (what !== 'asleep')
@@ -66,6 +70,10 @@ const STORIES: readonly (readonly [name: string, phases: readonly Phase[], annou
   ['a growing hold is announced at once, then daily', [[held(100), 50], [held(200), DAY]], [0, DAY]],
   ['a pause counts across a shutdown', [[paused, HOUR], ['shut down', 22 * HOUR], [paused, 2 * HOUR]], [DAY]],
   ['a laptop that wakes up may reconnect first', [[offline, 20], ['asleep', 2 * DAY], [offline, 50], [good, 50]], []],
+  ['a notification that nobody saw is repeated', [[stuck, 200], ['back after', 150], [stuck, 100]], [60, 200]],
+  ['one that the user saw is not', [[stuck, 200], ['back after', 100], [stuck, 100]], [60]],
+  ['nor is one whose cause has ended', [[stuck, 200], [good, 10], ['back after', 200], [good, 100]], [60]],
+  ['a Mac that may not use the local network says so after a minute', [[[folder('offline', { troubles: [{ file: null, ...worded('', 'local_network') }] })], 100]], [60]],
   ['a clock that is set back delays nothing for long', [[stuck, 10], ['asleep', -DAY], [stuck, 100]], [70 - DAY]],
 ];
 for (const [name, phases, announced] of STORIES) test(name, () => assert.equal(announcedIn(phases), announced));

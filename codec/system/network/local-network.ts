@@ -1,0 +1,18 @@
+// Since version 15, macOS asks before a program may use the local network, and asks anew for one that launchd starts (Apple's TN3179).
+import { BlockList, isIP } from 'node:net';
+import { SYSTEM } from '../base/kind.ts';
+
+export const ASKS_FOR_LOCAL_NETWORK = SYSTEM === 'macos';
+
+/** A refusal looks like a missing route. So does a computer that is off, so this cannot be certain. */
+export function mayBeRefusedLocally({ code, address = '' }: { code?: string | undefined; address?: string }): boolean {
+  if (!ASKS_FOR_LOCAL_NETWORK || code !== 'EHOSTUNREACH' || isIP(address) === 0) return false;
+  const local = new BlockList();
+  local.addSubnet('10.0.0.0', 8);
+  local.addSubnet('172.16.0.0', 12);
+  local.addSubnet('192.168.0.0', 16);
+  local.addSubnet('169.254.0.0', 16);
+  local.addSubnet('fc00::', 7, 'ipv6');
+  local.addSubnet('fe80::', 10, 'ipv6');
+  return local.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4');
+}
