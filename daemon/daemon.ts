@@ -37,6 +37,7 @@ import { SettingsStore } from './store/settings-store.ts';
 import { ShareStore } from './store/share-store.ts';
 import { isUnused, openStore, type Sqlite } from './store/store.ts';
 import { every } from './system/ticks.ts';
+import { TopFolder } from './top/top-folder.ts';
 import { TrackerClient } from './trackers/client.ts';
 import type { TrackerConnection } from './trackers/dial-tracker.ts';
 import { Outbox } from './trackers/outbox.ts';
@@ -135,6 +136,9 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     });
     closers.push(() => dataPlane.close());
     closers.push(() => folders.close());
+    const modes = new Modes(folders, client);
+    const top = new TopFolder({ client, folders, modes, settings, isStore: (): boolean => session.isStore, log });
+    closers.push(() => top.close());
     const access = { fetching, paths: makePathPort(client) };
     const reads = new OwnReads({ access, client, directory: join(args.dataDir, 'cache'), settings, log });
     closers.push(() => reads.close());
@@ -142,6 +146,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     const session: Session = new Session({
       ...{ ...place, db, settings, client, shares, outbox, dataPlane, lostVersions, log },
       folders,
+      top,
       reads,
     });
     onTracker = () => session.onTracker();
@@ -149,7 +154,6 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
 
     const about = { ...place, version: VERSION, ...placesOf(args), startedAtMs, canMove: () => canMove(args, db) };
     const sharing = startSharing({ args, pool, client, shares, folders, dataPlane, log }, closers);
-    const modes = new Modes(folders, client);
     const context = {
       client,
       trust,
@@ -158,6 +162,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       copies,
       folders,
       modes,
+      top,
       outbox,
       dataPlane,
       reads,

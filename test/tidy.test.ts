@@ -20,7 +20,7 @@ const LAYERS: Record<string, string> = {
   'cluster/state/rules': 'accounts files gateway groups cluster',
   'cluster/node': 'base transport replication maintenance membership presence server .',
   daemon:
-    'pieces system store process disk copies transfer trackers peer fetch proof download reader shares session folder subtree rewind browse space control gateway . bin',
+    'pieces system store process disk copies transfer trackers peer fetch proof download reader shares session folder subtree rewind browse space top control gateway . bin',
   'daemon/disk': 'tree .',
   'daemon/peer': 'link auth nat swarm . serve',
   'daemon/fetch': '. delta swarm staged batch',

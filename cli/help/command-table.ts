@@ -63,6 +63,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
     title: 'Work in a folder',
     families: [
       ['sync unsync', 'Syncs a folder with a group in both directions, or stops'],
+      'top_folder',
       'web',
       'link',
       'wait',

@@ -41,6 +41,7 @@ import { purgeApi } from './purge-api.ts';
 import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
 import { spaceApi } from './space-api.ts';
+import { topFolderApi } from './top-folder-api.ts';
 
 export const controlHelloSchema = v.strictObject({
   program: v.picklist(['mt', 'mt-peerd']),
@@ -387,6 +388,7 @@ export const controlApi = {
   ...careApi,
   ...keepApi,
   ...folderApi,
+  ...topFolderApi,
   ...previewApi,
   ...rewindApi,
   ...readApi,

@@ -12,6 +12,7 @@ import type { ShareMaintenance } from '../shares/integrity/share-maintenance.ts'
 import type { Shares } from '../shares/registry.ts';
 import type { Uploads } from '../shares/upload.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
+import type { TopFolder } from '../top/top-folder.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { Outbox } from '../trackers/outbox.ts';
 import type { ClusterTrust } from '../trackers/trust.ts';
@@ -27,6 +28,7 @@ export interface ControlContext {
   readonly uploads: Uploads;
   readonly folders: Folders;
   readonly modes: Modes;
+  readonly top: TopFolder;
   readonly scrubber: Scrubber;
   readonly outbox: Outbox;
   readonly dataPlane: DataPlane;

@@ -26,6 +26,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
   return {
     sync: async ({ group_id, path, selection, paused, ...rest }, { signal }) => {
       const { folder, isNew } = await modes.sync(group_id, path, { selection, isPaused: paused }, waitOf(rest, signal));
+      await untilAnnounced(folder, signal);
       return { group_id, path: folder.record.path, new_sync: isNew };
     },
     list_folders: async ({ or_none }, { signal }) => {
@@ -88,6 +89,11 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       };
     },
   };
+}
+
+/** Once the command that started a folder has returned, `mt wait --everyone` on another computer must wait for that folder. */
+export async function untilAnnounced({ engine }: Folder, signal: AbortSignal): Promise<void> {
+  while (engine.isAnnouncing && !signal.aborted && !engine.signal.aborted) await engine.nextChange(20, signal);
 }
 
 /** @returns `group` null: the trackers did not answer. */

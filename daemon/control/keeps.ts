@@ -5,7 +5,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
-import { currentStatus } from './folders.ts';
+import { currentStatus, untilAnnounced } from './folders.ts';
 
 type Methods = 'keep' | 'show_kept';
 
@@ -23,6 +23,7 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
       );
       const deadline = AbortSignal.any([signal, folder.signal, AbortSignal.timeout(MOVE_MS_MAX)]);
       while (folder.engine.isMoving && !folder.view.failure && !deadline.aborted) await sleep(20);
+      await untilAnnounced(folder, signal);
       return { group_id, directory: folder.record.path, room, copies, versions, new_keep: isNew };
     },
     show_kept: async (_params, { signal }) => {

@@ -35,6 +35,7 @@ import { rewindHandlers } from './rewind.ts';
 import { shareHandlers } from './shares.ts';
 import { spaceHandlers } from './space.ts';
 import { statusHandlers } from './status.ts';
+import { topFolderHandlers } from './top-folder.ts';
 import { transferHandlers } from './transfers.ts';
 import { treeHandlers } from './tree.ts';
 import { watchHandlers } from './watches.ts';
@@ -75,6 +76,7 @@ export class ControlServer {
       ...treeHandlers(context),
       ...rewindHandlers(context),
       ...folderHandlers(context),
+      ...topFolderHandlers(context),
       ...spaceHandlers(context),
       ...lockHandlers(context),
       ...linkHandlers(context),

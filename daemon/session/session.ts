@@ -59,6 +59,7 @@ export interface SessionParts extends HeartbeatParts {
     /** Notifications were missed (null), or the user has left this group. */
     onGap(groupId: string | null): void;
   };
+  readonly top?: { onMemberships(): void };
   readonly reads?: Pick<OwnReads, 'onLogout' | 'onMemberships' | 'onPurged'>;
   readonly log: Logger;
   readonly lostVersions?: AnnouncerParts['lostVersions'];
@@ -378,6 +379,8 @@ export class Session {
     const { shares, client, dataPlane } = this.#parts;
     if (event.reset && !event.session_ended) this.#noteAccepted();
     if (event.trackers) this.#note(() => client.setMembers(event.trackers!));
+    const hasJoined = event.epochs.some(({ group_id }) => !this.#groupEpochs.has(group_id));
+    if (event.reset || hasJoined || event.left_groups.length > 0) this.#parts.top?.onMemberships();
     for (const { group_id, epoch } of event.epochs) {
       this.#groupEpochs.set(group_id, epoch);
       dataPlane.onEpoch(group_id, epoch, event.reset);

@@ -107,7 +107,7 @@ function amountOf(parts: readonly Part[]): { files: number; size: number } {
 }
 
 /** The bytes of the files at or below a path. It follows no symlink. */
-async function bytesAt(path: string, wait: CallSettings): Promise<number> {
+export async function bytesAt(path: string, wait: CallSettings): Promise<number> {
   wait.signal?.throwIfAborted();
   const stats = await lstat(path).catch(() => null);
   if (!stats?.isDirectory()) return stats?.isFile() ? stats.size : 0;

@@ -53,6 +53,10 @@ const SETTINGS = {
   outbox_client: tokenSchema,
   /** What removed folders ignored, until another folder has inherited it (folder/rules/inheritance.ts). */
   removed_folders: v.array(removedFolderSchema),
+  /** Where each user's team groups appear (top/top-folder.ts). */
+  top_folders: v.array(
+    v.object({ userId: idSchema, path: v.string(), namedPath: v.string(), askAboveBytes: v.nullable(countSchema) }),
+  ),
 } as const;
 export type SettingKey = keyof typeof SETTINGS;
 export type Setting<K extends SettingKey> = v.InferOutput<(typeof SETTINGS)[K]>;

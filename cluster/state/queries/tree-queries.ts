@@ -164,6 +164,20 @@ export function listDevices(state: State, actor: Actor, { group_id }: OfGroup, n
       last_seen: online ? nowMs : (newest?.seenAt ?? daemon.user.seenAt),
     };
   });
+  // The store is about to make its folder, so whoever waits for every computer waits for it too.
+  for (const daemon of group.seat?.user.daemons.items() ?? []) {
+    if (daemon.session === null || state.keepers.get(group, daemon)) continue;
+    const { online } = daemon.session;
+    devices.push({
+      user_id: daemon.user.id,
+      name: daemon.name,
+      is_caller: daemon === caller,
+      online,
+      applied: 0,
+      state: 'syncing',
+      last_seen: online ? nowMs : daemon.user.seenAt,
+    });
+  }
   // A frame holds one page. Those furthest behind matter most to whoever waits for them.
   if (devices.length > PAGE_ITEMS_MAX) {
     devices.sort((a, b) => Number(b.is_caller) - Number(a.is_caller) || (a.applied ?? 0) - (b.applied ?? 0));

@@ -9,9 +9,10 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Hold, Waiting } from '../../../codec/control/folder-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { Claim } from '../../copies/holder.ts';
-import type { Row } from '../core/entries.ts';
+import { isLitter, isSame, type Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
+import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
 import { withoutRules } from '../rules/kept-rules.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
@@ -99,6 +100,12 @@ export class Engine {
     return this.#move.isPending;
   }
 
+  /** Whether the trackers are about to learn that this folder receives the group's files. */
+  get isAnnouncing(): boolean {
+    const { failure, trackerError, trackers } = this.#space;
+    return this.#loop.isUnannounced && !failure && !trackerError && trackers.epoch() !== null && !this.isMoving;
+  }
+
   /** Whether a keeper's plan is under way or owed. */
   get isPlanning(): boolean {
     return this.#keeper.isBusy;
@@ -119,6 +126,12 @@ export class Engine {
   /** Asks for a round. */
   wake(): void {
     if (!this.#isCloned) this.#turns.wake();
+  }
+
+  /** Has the folder report to the trackers before its first scan, so that `mt wait` on another computer waits for it. */
+  announce(): void {
+    this.#loop.mustAnnounce = true;
+    this.wake();
   }
 
   /** A watcher's event. @param isDeep everything below the path may have changed too. */
@@ -236,6 +249,21 @@ export class Engine {
    */
   publishOpenFiles(path: string): Disposable {
     return this.#space.inUse.markAwaited(path);
+  }
+
+  /** Scans the folder. @returns whether the user has changed anything in an arrived folder, published or not. */
+  hasLocalChanges(): Promise<boolean> {
+    return this.#turns.change(async () => {
+      const { scanner } = this.#parts;
+      if (this.#space.db.progress.hasPublished) return true;
+      scanner.request('', true);
+      await this.#loop.scanPending();
+      for (const row of this.#space.trees.below('')) {
+        const isUsers = row.path !== PRIVATE_DIRECTORY && !isLitter(row);
+        if (isUsers && !isSame(row.local, row.base?.local) && !isSame(row.local, row.remote)) return true;
+      }
+      return false;
+    });
   }
 
   /** Resolves after the rounds and commands that are queued now. */

@@ -36,6 +36,8 @@ export interface FolderRecord {
   readonly movingFrom: MoveSource | null;
   /** A keeper of release 0.2.0 that its user has not named again. Until it has a marker, its archive directory proves the root. */
   readonly isUpgraded?: boolean;
+  /** A top folder has chosen its directory, and the user has not named another one. */
+  readonly isArrived?: boolean;
 }
 
 export interface FolderSettings {

@@ -95,7 +95,7 @@ export class Folder {
   }
 
   /** Whether it belongs to an earlier group of this group's name. */
-  predates(group: GroupSettings): boolean {
+  predates(group: Pick<GroupSettings, 'created_at'>): boolean {
     return isAnother(this.view.progress.settings?.created_at ?? this.record.groupMadeAt, group.created_at);
   }
 

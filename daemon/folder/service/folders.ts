@@ -75,6 +75,11 @@ export class Folders implements FolderPort {
     return this.#folders;
   }
 
+  /** Also of the folders that `runOnly` has stopped. */
+  get records(): FolderRecord[] {
+    return this.#userId === null ? [] : this.#records.of(this.#userId);
+  }
+
   get userId(): string | null {
     return this.#userId;
   }
@@ -200,6 +205,17 @@ export class Folders implements FolderPort {
     await folder.close();
     this.#records.delete(folder.record);
     for (const end of ['', '-wal']) rmSync(this.#databasePath(folder.record) + end, { force: true });
+  }
+
+  /** Stops the other folders, which keep their records and bases, and starts the wanted ones again. It lasts until the next login or start. */
+  async runOnly(isWanted: (record: FolderRecord) => boolean): Promise<void> {
+    const { wanted = [], others = [] } = Object.groupBy(this.#folders, ({ record }) =>
+      isWanted(record) ? 'wanted' : 'others',
+    );
+    const records = this.records.filter(isWanted);
+    const stopped = records.filter(({ id }) => !wanted.some(({ record }) => record.id === id));
+    this.#folders = [...wanted, ...stopped.map((record) => this.#start(record, records))];
+    await Promise.all(others.map((folder) => folder.close()));
   }
 
   async close(): Promise<void> {

@@ -8,6 +8,7 @@ import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/control/folde
 import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
+import { hasTopMarker } from '../../../codec/system/files/top-folder.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { DirectoryIdentity } from '../../system/directory-handle.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
@@ -21,6 +22,7 @@ import {
   requireDirectory,
   requireWritableDirectory,
 } from '../disk/root.ts';
+import { GroupReplaced, isTopFolder } from '../rules/failures.ts';
 import { type Inheritance, inheritanceAt } from '../rules/inheritance.ts';
 import type { FolderRecord, MoveSource } from '../rules/settings.ts';
 import type { Folder } from './folder.ts';
@@ -69,7 +71,8 @@ export class Modes {
         return { folder, isNew: false };
       }
       const group = await this.#enterGroup(groupId, wait);
-      const known = this.#folders.receiver(groupId);
+      const arrived = await this.#yieldingTo(groupId, typed);
+      const known = arrived ? undefined : this.#folders.receiver(groupId);
       if (known && hasFilesApartFrom(known.record.path, await realpath(typed).catch(() => typed), known.record)) {
         throw new MtError(
           'INVALID_ARGUMENT',
@@ -83,10 +86,9 @@ export class Modes {
       }
       const isNew = known?.record.mode !== 'two-way';
       const directory = await requireWritableDirectory(typed);
-      return {
-        folder: await this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, wait, known),
-        isNew,
-      };
+      const place = () =>
+        this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, wait, known);
+      return { folder: await this.#insteadOf(arrived, place), isNew };
     });
   }
 
@@ -111,7 +113,8 @@ export class Modes {
     return this.#folders.inTurn(async () => {
       const group = await this.#enterGroup(groupId, wait);
       const directory = await requireWritableDirectory(typed);
-      const known = this.#folders.receiver(groupId);
+      const arrived = await this.#yieldingTo(groupId, directory.path);
+      const known = arrived ? undefined : this.#folders.receiver(groupId);
       const isSending = known?.record.mode === 'two-way' || this.#at(groupId, directory.path)?.record.isActive === true;
       const mode: Mode =
         known?.record.mode === 'receive' && known.record.path === directory.path
@@ -120,11 +123,31 @@ export class Modes {
             ? 'two-way'
             : 'receive';
       const movingFrom = known ? this.#moveSource(known, directory.path) : null;
-      return {
-        folder: await this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known),
-        isNew: !known,
-      };
+      const place = () => this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known);
+      return { folder: await this.#insteadOf(arrived, place), isNew: !known };
     });
+  }
+
+  /** Starts a folder in a directory of the top folder, or moves the store's folder there. Call it in the folders' turn. @throws MtError */
+  async arrive(
+    { group_id: groupId, created_at }: { readonly group_id: string; readonly created_at: number },
+    path: string,
+    mode: Mode,
+    wait: CallSettings,
+  ): Promise<void> {
+    const group = await this.#enterGroup(groupId, wait);
+    if (group.created_at !== created_at) throw new GroupReplaced(groupId);
+    const known = this.#folders.receiver(groupId);
+    const movingFrom = known ? this.#moveSource(known, path) : null;
+    await this.#place(groupId, group, await requireDirectory(path), { mode, movingFrom, isArrived: true }, wait, known);
+  }
+
+  /** Goes on in the directory to which the folder was moved with its marker. Call it in the folders' turn. @throws MtError */
+  async follow(folder: Folder, path: string, wait: CallSettings): Promise<void> {
+    const { groupId, mode, isArrived = false } = folder.record;
+    const group = await this.settingsOf(groupId, wait);
+    if (folder.predates(group)) throw new GroupReplaced(groupId);
+    await this.#place(groupId, group, await requireDirectory(path), { mode, isArrived }, wait, folder);
   }
 
   /** @param isDeep null: as before, and at first without subdirectories. */
@@ -253,6 +276,32 @@ export class Modes {
     return group;
   }
 
+  /** The arrived folder that is to end because the user names another directory. One that the user has worked in counts as the user's own. */
+  async #yieldingTo(groupId: string, typed: string): Promise<Folder | undefined> {
+    const folder = this.#folders.receiver(groupId);
+    if (!folder?.record.isArrived || folder.record.mode !== 'two-way') return undefined;
+    const { record, engine } = folder;
+    const path = await realpath(typed).catch(() => typed);
+    if (path === record.path || (hasMarker(path, record) && !hasFilesApartFrom(record.path, path, record)))
+      return undefined;
+    // Without its marker it is missing, and goes on in the new directory. Or it has not had its first round yet.
+    await engine.afterQueued();
+    if (!hasMarker(record.path, record)) return undefined;
+    return (await engine.hasLocalChanges()) ? undefined : folder;
+  }
+
+  /** A group has one receiving folder, so the arrived one ends first. It starts again if the new one is refused. */
+  async #insteadOf(arrived: Folder | undefined, place: () => Promise<Folder>): Promise<Folder> {
+    if (!arrived) return await place();
+    await this.#folders.update(arrived, { isActive: false });
+    try {
+      return await place();
+    } catch (error) {
+      await this.#folders.update(arrived, { isActive: true });
+      throw error;
+    }
+  }
+
   /** Starts a folder in a directory, or changes the one that is there. @param moved the folder that is to be there from now on. */
   async #place(
     groupId: string,
@@ -269,6 +318,7 @@ export class Modes {
         'Name another directory.',
       );
     }
+    if (hasTopMarker(path)) throw isTopFolder(path);
     const there = this.#at(groupId, path);
     const folder = moved ?? there ?? this.#endedMovedTo(groupId, path);
     this.#requireOwnEvictions({ ...folder?.record, groupId, path, ...change });
@@ -278,16 +328,21 @@ export class Modes {
     const isStarting = !folder?.record.isActive || folder !== there;
     if (folder && isStarting) await this.#folders.inherit(folder, inheritance);
     if (replaced) await this.#folders.remove(replaced);
-    const record = { groupId, path, inode, groupMadeAt: group.created_at, isActive: true, ...change };
+    const isArrived = !isStarting && folder.record.isArrived === true;
+    const record = { groupId, path, inode, groupMadeAt: group.created_at, isActive: true, isArrived, ...change };
     if (folder) {
+      if (isStarting || folder.record.mode === 'send') folder.engine.announce();
       await this.#folders.update(folder, record, true);
       if (isStarting) this.#folders.removed.onInherited(folder.record);
       // The trackers count the contents of the replaced folder until this one has declared whether it has them.
       if (inherited.length > 0) await folder.engine.declare(inherited);
       return folder;
     }
-    if (this.#folders.all.filter((other) => other.record.isActive).length < FOLDERS_MAX)
-      return await this.#folders.add(record, group, inheritance);
+    if (this.#folders.all.filter((other) => other.record.isActive).length < FOLDERS_MAX) {
+      const added = await this.#folders.add(record, group, inheritance);
+      added.engine.announce();
+      return added;
+    }
     throw new MtError(
       'TOO_LARGE',
       `At most ${FOLDERS_MAX} directories can be synced, kept or watched`,

@@ -81,6 +81,7 @@ export class Committer {
   /** Sends a batch, and with it some claims. @throws MtError; then `settle` must run before the next commit. */
   async send(batch: Batch): Promise<CommitResult> {
     const hasSteps = batch.steps.length > 0;
+    if (hasSteps && this.#space.record.isArrived) this.#space.db.progress.hasPublished = true;
     // No step may overtake the report of a replaced entry.
     while (hasSteps && (this.#space.db.progress.replaced?.length ?? 0) > BATCH_ITEMS_MAX) {
       const early = await this.#send(NO_STEPS, true);

@@ -103,6 +103,8 @@ export interface Progress {
   isFirstScanOwed?: true;
   /** The folder has ended and its directory is missing, so the trackers do not count its contents. */
   isWithdrawn?: true;
+  /** Only of an arrived folder: its user has changed something in it. */
+  hasPublished?: true;
   /** Identifies the log from which the remote tree came. Present exactly when the trackers follow log rules 4. */
   cursor?: Cursor | undefined;
   /** The trackers have forgotten commits of this folder, so the group is to be treated as after a recovery. */

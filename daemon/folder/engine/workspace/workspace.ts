@@ -6,7 +6,7 @@ import type { ConflictAuthor } from '../../../system/conflict-name.ts';
 import { localDate } from '../../../system/local-date.ts';
 import type { Policy } from '../../core/steps.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { Disk } from '../../ports/disk.ts';
+import { type Disk, RootChanged } from '../../ports/disk.ts';
 import type { FolderTrackers } from '../../ports/trackers.ts';
 import { PRIVATE_DIRECTORY, type Rules } from '../../rules/ignore.ts';
 import type { Quota } from '../../rules/policy.ts';
@@ -161,7 +161,10 @@ export class Workspace {
 
   async #flushDisk(): Promise<void> {
     const { db, trees } = this;
-    await this.flushes.run();
+    await this.flushes.run().catch((error: unknown) => {
+      // What a failed round has left stays owed. It must not fail the command that names the directory's new place.
+      if (!(error instanceof RootChanged) || this.failure === null || trees.isBaseChanged) throw error;
+    });
     if (trees.isBaseChanged && this.hasMarker && db.progress.generation > 0) {
       await this.marker.advance(db.progress.generation);
       db.progress.generation++;

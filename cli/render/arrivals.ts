@@ -1,0 +1,24 @@
+// Sentences about a top folder that `mt top_folder`, the page and the notifications share.
+import type { WaitingGroup } from '../../codec/control/top-folder-api.ts';
+import { formatSize } from './numbers.ts';
+
+const LOOSE_NAMED_MAX = 3;
+
+/** Why a group waits, as a sentence without its full stop. */
+export function whyWaiting({ cause, size, added_by, error }: WaitingGroup): string {
+  switch (cause) {
+    case 'stranger':
+      return `${added_by ?? 'Somebody'} has added you to it, and it has ${formatSize(size)}`;
+    case 'size':
+      return `It has ${formatSize(size)}`;
+    case 'room':
+      return `It has ${formatSize(size)}, which does not fit on the disk`;
+    case 'error':
+      return error?.message ?? 'Its folder could not be made';
+  }
+}
+
+export function looseText(names: readonly string[]): string {
+  const named = names.slice(0, LOOSE_NAMED_MAX).join(', ') + (names.length > LOOSE_NAMED_MAX ? ' and more' : '');
+  return `Not in a group's folder, and so not synced: ${named}`;
+}

@@ -1,0 +1,29 @@
+// The output of `mt top_folder`.
+import type { TopFolderStatus } from '../../codec/control/top-folder-api.ts';
+import { nameWithId } from '../../codec/text/display-name.ts';
+import { looseText, whyWaiting } from './arrivals.ts';
+import { escapeForTerminal } from './escape.ts';
+import { formatSize } from './numbers.ts';
+import { quoted } from './quoted.ts';
+
+export function topFolderText({ path, state, ask_above, arrived, waiting, loose }: TopFolderStatus): string {
+  if (path === null) return 'This computer has no top folder. Choose one: mt top_folder <directory>';
+  const limit = ask_above === null ? '' : ` Groups above ${formatSize(ask_above)} wait for you.`;
+  const lines =
+    state === 'missing'
+      ? [
+          `The top folder ${path} is missing, so no group appears.`,
+          'Mount its disk, or name its new place if you moved it.',
+          `To create it again: mt top_folder ${quoted(path)}`,
+        ]
+      : [
+          `Your team groups appear in ${path}.${limit}`,
+          ...arrived.map((folder) => `  ${folder.group_id}: ${folder.path}`),
+          ...waiting.flatMap((group) => [
+            `${nameWithId(group.group_id, group.display_name)} waits. ${whyWaiting(group)}.`,
+            `  To get it: mt sync ${group.group_id} <directory>`,
+          ]),
+          ...(loose.length > 0 ? [looseText(loose)] : []),
+        ];
+  return lines.map((line) => escapeForTerminal(line)).join('\n');
+}

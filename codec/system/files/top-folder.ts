@@ -1,0 +1,92 @@
+// The marks that a top folder and the store's directories have on the disk, and the places where a top folder may be. The marker is in a
+// directory named like a folder's private one, so that daemons of every release leave a top folder out of what they publish.
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmdirSync, rmSync } from 'node:fs';
+import { basename, dirname, join, sep } from 'node:path';
+import * as v from 'valibot';
+import { MtError } from '../../errors.ts';
+import { countSchema, idSchema } from '../../ids.ts';
+import { orNull } from '../../or-null.ts';
+import { replaceFileSync, syncDirectorySync } from './durable.ts';
+import { hideDirectory } from './folders.ts';
+
+const MARKS = '.mt-kept';
+/** No group's id begins with a dot, so neither name can be that of an archive. */
+export const TOP_MARKER = `${MARKS}/.top-folder`;
+export const STORED_TAG = `${MARKS}/.stored-group`;
+
+/** `created_at` null: restored, and of whichever group has this id when the store first sees it. */
+const tagSchema = v.object({ group_id: idSchema, created_at: v.nullable(countSchema) });
+export type StoredTag = v.InferOutput<typeof tagSchema>;
+
+export function hasTopMarker(directory: string): boolean {
+  return existsSync(join(directory, TOP_MARKER));
+}
+
+/** @throws NodeJS.ErrnoException */
+export function markTopFolder(directory: string): void {
+  writeMark(directory, TOP_MARKER, '');
+}
+
+export function unmarkTopFolder(directory: string): void {
+  removeMark(directory, TOP_MARKER);
+}
+
+/** Says whose files a directory has. The store adopts no directory without it. @throws NodeJS.ErrnoException */
+export function tagStoredDirectory(directory: string, { group_id, created_at }: StoredTag): void {
+  writeMark(directory, STORED_TAG, `${JSON.stringify({ group_id, created_at })}\n`);
+}
+
+export function untagStoredDirectory(directory: string): void {
+  removeMark(directory, STORED_TAG);
+}
+
+export function storedTagOf(directory: string): StoredTag | null {
+  return orNull(() => v.parse(tagSchema, JSON.parse(readFileSync(join(directory, STORED_TAG), 'utf8'))));
+}
+
+/**
+ * @param directory absolute. It need not exist.
+ * @param roots the folders that the daemon has named, without symlinks.
+ * @throws MtError INVALID_ARGUMENT
+ */
+export function requireTopPlace(directory: string, roots: readonly string[], home: string): void {
+  const real = resolved(directory);
+  if (real === dirname(real) || `${resolved(home)}${sep}`.startsWith(`${real}${sep}`)) {
+    const what = real === resolved(home) ? 'is the home directory' : 'contains the home directory';
+    throw new MtError('INVALID_ARGUMENT', `${real} ${what}`, 'Name a new directory in it.');
+  }
+  for (let path = real; path !== dirname(path); path = dirname(path)) {
+    const isNamed = roots.includes(path);
+    if (!isNamed && !hasFolderMarks(path)) continue;
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${real} is ${path === real ? '' : `inside ${path}, which is `}a synced, kept or watched folder`,
+      `Name a directory outside it.${isNamed ? '' : ` If it is no longer synced, delete its ${MARKS}.`}`,
+    );
+  }
+}
+
+/** A folder has a directory there that is named after its group. */
+function hasFolderMarks(directory: string): boolean {
+  return (orNull(() => readdirSync(join(directory, MARKS))) ?? []).some((name) => !name.startsWith('.'));
+}
+
+/** Without symlinks, as far as it exists. */
+function resolved(path: string): string {
+  if (path === dirname(path)) return path;
+  return orNull(() => realpathSync.native(path)) ?? join(resolved(dirname(path)), basename(path));
+}
+
+function writeMark(directory: string, name: string, text: string): void {
+  if (!existsSync(join(directory, MARKS))) {
+    mkdirSync(join(directory, MARKS));
+    hideDirectory(join(directory, MARKS));
+    syncDirectorySync(directory);
+  }
+  replaceFileSync(join(directory, name), text, { isDurable: true });
+}
+
+function removeMark(directory: string, name: string): void {
+  orNull(() => rmSync(join(directory, name)));
+  orNull(() => rmdirSync(join(directory, MARKS)));
+}

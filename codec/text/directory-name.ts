@@ -1,0 +1,33 @@
+// Turns a display name into the name of a new directory.
+
+/** Leaves room for a suffix below the 255 bytes that disks allow. */
+const NAME_BYTES_MAX = 200;
+
+/**
+ * A name that every system accepts, and that is not hidden: a directory named `.git` could run commands.
+ * @param taken the names beside it. One that differs only in case or normalisation counts as the same.
+ */
+export function directoryName(wanted: string, taken: readonly string[]): string {
+  const fold = (name: string): string => name.normalize().toUpperCase().toLowerCase();
+  const folded = new Set(taken.map(fold));
+  const safe = shortened(wanted)
+    .replaceAll(/[<>:"/\\|?*\p{Cc}]/gu, '_')
+    // HFS+ skips invisible characters when it compares names.
+    .replace(/^\p{Default_Ignorable_Code_Point}*\.|^$/u, '_')
+    .replace(/[. ]$/, '_')
+    .replace(/^(con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²³])(?= *(?:\.|$))/i, '$1_');
+  for (let number = 1; ; number++) {
+    const name = number === 1 ? safe : `${safe} (${number})`;
+    if (!folded.has(fold(name))) return name;
+  }
+}
+
+function shortened(name: string): string {
+  let bytes = 0;
+  const fits = (character: string): boolean => {
+    const code = character.codePointAt(0)!;
+    bytes += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+    return bytes <= NAME_BYTES_MAX;
+  };
+  return [...name].filter(fits).join('');
+}

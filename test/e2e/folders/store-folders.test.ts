@@ -1,0 +1,118 @@
+// The top folder of the server's store, in a daemon that is started by hand.
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { DaemonClient } from '../../../cli/client/daemon-client.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { tagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
+import type { Params } from '../../../codec/wire/rpc-types.ts';
+import { Folder } from '../../harness/folders.ts';
+import { safety } from '../../harness/safety.ts';
+import { until } from '../../harness/until.ts';
+import { type Daemon, inWorld, type World } from '../../harness/world.ts';
+
+const test = suite('store folders');
+
+async function trackerd(world: World, ...words: string[]): Promise<string> {
+  const program = world.spawn(words[0]!, world.bins.trackerd, [
+    ...words,
+    '--tracker-info',
+    world.trackerInfo,
+    '--json',
+  ]);
+  assert.is((await program.exit()).code, 0, program.stderr);
+  return program.stdout;
+}
+
+async function startStore(world: World, name: string): Promise<Daemon> {
+  const store = await world.daemon(name).start();
+  await store.ok('join', JSON.parse(await trackerd(world, 'store_code')).code);
+  return store;
+}
+
+/** For the methods that only the supervisor of `mt server` calls. */
+function ask<M extends keyof ControlApi>({ socket }: Daemon, method: M, params: Params<ControlApi, M>) {
+  const client = new DaemonClient(socket, 60_000);
+  return client.ask(method, params, { signal: new AbortController().signal }).finally(() => client.close());
+}
+
+async function untilLeftovers(store: Daemon, ...paths: string[]): Promise<void> {
+  await until(`the leftovers are ${paths}`, async () => {
+    const { leftovers } = await ask(store, 'show_store', {});
+    return leftovers.map(({ path }) => path).join() === paths.join();
+  });
+}
+
+async function storedTeam(world: World, owner: Daemon, directory: string, text: string): Promise<Folder> {
+  await owner.ok('create_group', 'lab', '--team');
+  await trackerd(world, 'groups', 'store', 'lab');
+  const folder = new Folder(owner, 'lab', owner.path(directory));
+  folder.write({ [text]: text });
+  return await folder.sync();
+}
+
+test(
+  'the store keeps each group in a directory of its own, through off and on, a reused id, a move and a restore',
+  inWorld(
+    async (world) => {
+      await world.startTrackers();
+      const [ann, store] = await Promise.all([world.person('ann'), startStore(world, 'store')]);
+      const top = store.path('top');
+      const stored = (...path: string[]) => new Folder(store, 'lab', store.path(...path));
+      const first = await storedTeam(world, ann, 'first', 'one');
+      await first.ok('wait');
+      const { message } = await ann.fails('TIMEOUT', 'wait', 'lab', '--everyone', '--timeout', '1');
+      assert.match(message, 'behind: server', 'a store without a folder is waited for');
+      await store.ok('top_folder', top, '--ask-above', '1K');
+      await first.ok('wait', '--everyone');
+      assert.equal(stored('top', 'lab').content(), { one: 'one' });
+      safety.is(statSync(join(top, 'lab')).mode & 0o077, 0);
+      const shown = await ask(store, 'show_store', {});
+      assert.equal([shown.size, shown.groups[0]!.folder!.mode, shown.leftovers], [3, 'receive', []]);
+
+      const inode = stored('top', 'lab').inodeOf('one');
+      await ann.ok('store', 'lab', 'off');
+      await untilLeftovers(store, join(top, 'lab'));
+      first.write({ more: 'more' });
+      await ann.ok('store', 'lab', 'on');
+      await trackerd(world, 'groups', 'store', 'lab');
+      await first.ok('wait', '--everyone');
+      assert.equal(stored('top', 'lab').content(), { one: 'one', more: 'more' });
+      assert.is(stored('top', 'lab').inodeOf('one'), inode);
+      await untilLeftovers(store);
+
+      await ann.ok('leave_group', 'lab', '--yes');
+      const second = await storedTeam(world, ann, 'second', 'two');
+      await second.ok('wait', '--everyone');
+      safety.equal(stored('top', 'lab').content(), { one: 'one', more: 'more' });
+      safety.equal(stored('top', 'lab (2)').content(), { two: 'two' });
+      await untilLeftovers(store, join(top, 'lab'));
+
+      renameSync(top, store.path('unmounted'));
+      const missing = await ask(store, 'set_top_folder', { path: top, unless_set: true });
+      assert.equal([missing.state, existsSync(top)], ['missing', false]);
+      renameSync(store.path('unmounted'), top);
+      await store.ok('top_folder', store.path('larger'));
+      await stored('larger', 'lab').untilHas('two', 'two');
+      rmSync(store.path('larger', 'lab'), { recursive: true });
+      await store.ok('top_folder');
+      await stored('larger', 'lab').untilHas('two', 'two');
+      await second.ok('wait', '--everyone');
+
+      await Promise.all([ann.program.stop(), store.program.stop()]);
+      const heir = await startStore(world, 'heir');
+      const restored = new Folder(heir, 'lab', heir.path('restored', 'lab+1'));
+      mkdirSync(heir.path('restored', 'lab'), { recursive: true });
+      cpSync(store.path('larger', 'lab', 'two'), restored.path('two'));
+      tagStoredDirectory(restored.root, { group_id: 'lab', created_at: null });
+      await heir.ok('top_folder', heir.path('restored'));
+      await restored.ok('wait');
+      assert.is((await restored.status()).path, restored.root);
+      safety.equal(readdirSync(heir.path('restored', 'lab')), [], 'a directory without the tag is not adopted');
+    },
+    { trackerCount: 1 },
+  ),
+);
+
+test.run();
