@@ -14,6 +14,7 @@ export const EXIT_OF = {
   NOT_LOGGED_IN: 4,
   INVALID_INVITATION: 4,
   BAD_CREDENTIALS: 4,
+  SECOND_FACTOR_NEEDED: 4,
   TOO_MANY_ATTEMPTS: 4,
   ALREADY_LOGGED_IN: 4,
   NOT_MEMBER: 5,
@@ -82,6 +83,8 @@ const CODES_OF_VERSION_1: ReadonlySet<string> = new Set(
 );
 /** From this protocol version on, a program accepts unknown error codes. */
 const ANY_CODE_SINCE = 2;
+/** Earlier programs would end with exit number 1 at SECOND_FACTOR_NEEDED, and their gateway would answer 503. */
+export const SECOND_FACTOR_PROTOCOL = 8;
 
 /** Why something has failed: a sentence for a terminal, and a cause with its arguments for programs (codec/causes/causes.ts). */
 export interface Reason {
@@ -136,7 +139,7 @@ export class MtError extends Error {
   }
 
   /** @param version protocol version of the reader. */
-  toWire(version = ANY_CODE_SINCE): ErrorWire {
+  toWire(version = Number.POSITIVE_INFINITY): ErrorWire {
     const code = codeFor(this.code, version);
     const { message, suggestion, command } = this;
     const { cause, args } = this.reason;
@@ -157,6 +160,7 @@ function adviceOf({ suggestion, command }: Pick<ErrorWire, 'suggestion' | 'comma
 
 /** Maps a code to one that this protocol version accepts. */
 export function codeFor(code: ErrorCode, version: number): ErrorCode {
+  if (code === 'SECOND_FACTOR_NEEDED' && version < SECOND_FACTOR_PROTOCOL) return 'BAD_CREDENTIALS';
   if (version >= ANY_CODE_SINCE || CODES_OF_VERSION_1.has(code)) return code;
   return EXIT_OF[code] === EXIT_OF.OVERLOADED ? 'OVERLOADED' : 'FORBIDDEN'; // keeps whether it is retryable
 }

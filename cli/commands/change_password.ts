@@ -1,11 +1,9 @@
 import * as Flags from '@oclif/core/flags';
-import type { ComputerRow } from '../../codec/control/computer-api.ts';
 import { unanswered } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { describeOthers, othersIn } from '../common/still-logged-in.ts';
 import { readPasswordChange, tryPassword } from '../input/passwords.ts';
-import { escapeForTerminal } from '../render/escape.ts';
-import { formatTime, plural } from '../render/units.ts';
 
 export default class ChangePassword extends BaseCommand {
   static override description = `Changes your password.
@@ -42,8 +40,7 @@ Your app passwords end. Your other computers stay logged in, and are named. mt c
     const changed = await tryPassword(oldPassword, (old_password) =>
       this.ask('change_password', { old_password, new_password: newPassword.text }),
     );
-    const listing = await this.ask('list_computers', { group_id: null }).catch(unanswered);
-    const others = listing?.computers.filter(({ logged_in, this_computer }) => logged_in && !this_computer) ?? null;
+    const others = othersIn(await this.ask('list_computers', { group_id: null }).catch(unanswered));
     const apps = changed.ended_app_passwords ?? 0;
     const ended = apps > 0 ? [`Your ${apps === 1 ? 'app password has' : `${apps} app passwords have`} ended.`] : [];
     this.done(
@@ -51,16 +48,4 @@ Your app passwords end. Your other computers stay logged in, and are named. mt c
       ['Password changed.', ...ended, ...describeOthers(others)].join('\n'),
     );
   }
-}
-
-/** @param others null if the daemon or the trackers could not list them. */
-function describeOthers(others: readonly ComputerRow[] | null): string[] {
-  if (others === null) return ['Any other computer of yours stays logged in. See them with: mt sessions'];
-  if (others.length === 0) return [];
-  const lines = others.map((one) => {
-    const seen = one.online ? 'online' : `last seen ${formatTime(one.last_seen)}`;
-    return `  ${one.computer_id}  ${escapeForTerminal(one.name) || '-'} (${seen})`;
-  });
-  const count = plural(others.length, 'other computer stays', 'other computers stay');
-  return [`${count} logged in:`, ...lines, 'To log one out: mt computers --forget <computer_id>'];
 }

@@ -6,6 +6,8 @@ import {
   extractInvitation,
   INVITATION_TEXT_LENGTH_MAX,
   isServerCode,
+  loginCodeOfAnother,
+  loginCodeOver,
 } from '../../codec/auth/invitation.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
@@ -15,11 +17,12 @@ import type { Result } from '../../codec/wire/rpc-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
-import { BaseCommand } from '../common/base-command.ts';
 import { replaceDrawnPassword } from '../common/drawn-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { type Credentials, OtpCommand } from '../common/otp-command.ts';
 import { passwordArg } from '../input/arguments.ts';
 import { joinCodeWords } from '../input/code-words.ts';
+import { otpFlag } from '../input/otp.ts';
 import {
   askHidden,
   askLine,
@@ -31,13 +34,16 @@ import {
   requireTerminal,
   tryPassword,
 } from '../input/passwords.ts';
+import { issueLoginCode } from '../server/factor-policy.ts';
 import { addAccount } from '../server/registration.ts';
 
-export default class Join extends BaseCommand {
+type Opened = Result<ControlApi, 'open_invitation'>;
+
+export default class Join extends OtpCommand {
   static override description =
     `Joins with an invitation code. You need nothing else on this computer than mini-torrent.
 
-It starts the daemon, creates your account and makes you a member of the group. If you already have an account, give its name and password. You can safely run it again.`;
+It starts the daemon, creates your account and makes you a member of the group. If you already have an account, give its name and password. It takes a code from mt login_code too. You can safely run it again.`;
   static override examples = [
     'mt join mt1…',
     {
@@ -58,6 +64,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
     'password-stdin': Flags.boolean({
       description: 'Read the password from stdin, after the code if that is there too',
     }),
+    otp: otpFlag('If your account has an authenticator app: its code, or a recovery code'),
     'data-dir': Flags.string({ description: "The daemon's data directory, when it is started", helpValue: 'DIR' }),
   };
   static override errors = [
@@ -67,6 +74,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
     'INVALID_ARGUMENT',
     'USER_EXISTS',
     'BAD_CREDENTIALS',
+    'SECOND_FACTOR_NEEDED',
     'TOO_MANY_ATTEMPTS',
     'ALREADY_LOGGED_IN',
     'FORBIDDEN',
@@ -86,24 +94,29 @@ It starts the daemon, creates your account and makes you a member of the group. 
     const invitation = text === null ? null : decodeInvitation(text);
     const code = text === null ? null : extractInvitation(text);
     const cluster = invitation ?? (await ownCluster(process.env));
-    const name = args.user_id === undefined ? undefined : requireId('user', args.user_id);
+    const typedName = args.user_id === undefined ? undefined : requireId('user', args.user_id);
     const here = await this.#userHere(cluster, flags);
-    const isHere = here !== null && (name ?? here) === here;
     const isLogin = invitation !== null && isServerCode(invitation);
+    // The daemon learns the server's addresses from the code, and then refuses it as an invitation.
+    if (isLogin) await this.ask('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
     const opened = code === null || isLogin ? null : await this.ask('open_invitation', { code });
+    const name = typedName ?? (opened?.is_login_code ? opened.user_id : undefined);
+    const isHere = here !== null && (name ?? here) === here;
     if (opened?.store) return this.#joinAsStore(code!);
     if (!isHere && name === undefined) {
       requireTerminal('A name', flags['no-input'], 'Say who joins: mt join <code> <user_id>');
     }
-    // The daemon learns the server's addresses from the code, and then refuses it as an invitation.
-    if (isLogin) await this.ask('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
+    if (opened?.is_login_code) requireOwnLoginCode(opened, name, isHere);
     else if (opened) this.#announce(opened, isHere || name !== undefined);
     const user = isHere ? null : await this.#readUser(name, password, { argument: args.password, fromStdin }, isLogin);
-    const join = (user: { user_id: string; password: string } | null) => {
-      if (isLogin) return this.#logIn(user, here);
-      return code === null ? this.#enter(user, here, cluster) : this.ask('join', { code, user });
+    const join = async (proven: Credentials | null) => {
+      if (code !== null && !isLogin) return this.ask('join', { code, user: proven });
+      if (proven) await (isLogin ? this.ask('login', proven) : this.#enter(proven, cluster));
+      return { user_id: user?.user_id ?? here!, group_id: null };
     };
-    const joined = await (user ? tryPassword(user.password, (password) => join({ ...user, password })) : join(null));
+    const joined = await (user
+      ? tryPassword(user.password, (password) => this.withProof({ ...user, password }, flags.otp, join))
+      : join(null));
     const { user_id, group_id } = joined;
     if (user)
       await replaceDrawnPassword(this.ask.bind(this), {
@@ -140,25 +153,25 @@ It starts the daemon, creates your account and makes you a member of the group. 
   }
 
   /** Creates the account, or logs in to the existing one. @param own the cluster whose tracker runs here. */
-  async #enter(user: { user_id: string; password: string } | null, here: string | null, own: Cluster | null) {
-    if (user === null) return { user_id: here!, group_id: null };
+  async #enter({ otp, ...user }: Credentials, own: Cluster | null): Promise<void> {
+    const isOfOwn = async () => own !== null && (await this.ask('status', {})).cluster_keys?.includes(own.fingerprint);
     try {
       await this.ask('create_user', user).catch(nullOn('USER_EXISTS'));
     } catch (error) {
-      if (own === null || !isMtError(error, 'FORBIDDEN')) throw error;
-      if (!(await this.ask('status', {})).cluster_keys?.includes(own.fingerprint)) throw error;
+      if (!isMtError(error, 'FORBIDDEN') || !(await isOfOwn())) throw error;
       await addAccount(user, this.signal);
     }
-    return await this.#logIn(user, here);
-  }
-
-  async #logIn(user: { user_id: string; password: string } | null, here: string | null) {
-    if (user !== null) await this.ask('login', user);
-    return { user_id: user?.user_id ?? here!, group_id: null };
+    try {
+      await this.ask('login', { ...user, otp });
+    } catch (error) {
+      // Whoever has the cluster key could reset the second factor anyway.
+      if (!isMtError(error, 'SECOND_FACTOR_NEEDED') || otp !== undefined || !(await isOfOwn())) throw error;
+      await this.ask('join', { code: await issueLoginCode(user.user_id, this.signal), user });
+    }
   }
 
   /** Prints the invitation's author and group. @throws MtError INVALID_INVITATION before the user is prompted. */
-  #announce({ user_id, group_id, is_over }: Result<ControlApi, 'open_invitation'>, isNamed: boolean): void {
+  #announce({ user_id, group_id, is_over }: Opened, isNamed: boolean): void {
     if (is_over && !isNamed) throw overError();
     this.note(`${user_id} invites you${group_id === null ? '' : ` to the group ${group_id}`}.`);
   }
@@ -217,6 +230,12 @@ It starts the daemon, creates your account and makes you a member of the group. 
 function suggestedName(): string | undefined {
   const username = process.env.USER;
   return username !== 'root' && v.is(idSchema, username) ? username : undefined;
+}
+
+/** @throws MtError INVALID_INVITATION before the user is prompted. */
+function requireOwnLoginCode({ user_id, is_over }: Opened, name: string | undefined, isHere: boolean): void {
+  if (name !== user_id) throw loginCodeOfAnother(user_id);
+  if (is_over && !isHere) throw loginCodeOver();
 }
 
 function overError(): MtError {

@@ -1,22 +1,24 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
-import { BaseCommand } from '../common/base-command.ts';
 import { replaceDrawnPassword } from '../common/drawn-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { OtpCommand } from '../common/otp-command.ts';
 import { passwordArg, userArg } from '../input/arguments.ts';
+import { otpFlag } from '../input/otp.ts';
 import { readPassword, tryPassword } from '../input/passwords.ts';
 import { waitingRequests } from '../render/units.ts';
 
-export default class Login extends BaseCommand {
+export default class Login extends OtpCommand {
   static override description = `Logs in on this computer. Everything that you shared from here before is shared again.
 
-You are asked for your password. You stay logged in until mt logout, even after a restart. You can be logged in on several computers at once.`;
+You are asked for your password, and on a new computer for your second factor, if you have one. You stay logged in until mt logout, even after a restart. You can be logged in on several computers at once.`;
   static override examples = [
     'mt login alice',
     { description: 'From a script:', command: `printf %s "$PASSWORD" | mt login alice --password-stdin` },
   ];
   static override args = { user_id: userArg, password: passwordArg };
   static override flags = {
+    otp: otpFlag('The code of your authenticator app, or a recovery code'),
     'password-stdin': Flags.boolean({ description: 'Read the password from stdin, for scripts' }),
   };
   static override errors = [
@@ -24,6 +26,8 @@ You are asked for your password. You stay logged in until mt logout, even after 
     'INVALID_NAME',
     'INVALID_ARGUMENT',
     'BAD_CREDENTIALS',
+    'SECOND_FACTOR_NEEDED',
+    'INVALID_INVITATION',
     'TOO_MANY_ATTEMPTS',
     'ALREADY_LOGGED_IN',
     'UNTRUSTED_CLUSTER',
@@ -40,7 +44,11 @@ You are asked for your password. You stay logged in until mt logout, even after 
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    const { requests = 0 } = await tryPassword(password, (text) => this.ask('login', { user_id, password: text }));
+    const { requests = 0 } = await tryPassword(password, (text) =>
+      this.withProof({ user_id, password: text }, flags.otp, async (user) =>
+        user ? this.ask('login', user) : { requests: 0 },
+      ),
+    );
     await replaceDrawnPassword(this.ask.bind(this), { userId: user_id, password, signal: this.signal });
     this.done({ user_id }, `Logged in as ${user_id}.`);
     if (requests > 0) this.note(waitingRequests(requests));

@@ -55,6 +55,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       'join',
       ['create_user change_password', 'Your account'],
       ['login logout whoami', 'Your login on this computer'],
+      ['second_factor login_code', 'A second proof beside your password'],
       'computers',
       ['sessions revoke_session', 'Your logins on other computers'],
     ],

@@ -60,10 +60,15 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     why: 'For safety, the trackers do not say which of the two it is.',
     todo: 'Try again. If you have no account yet, create one with `mt create_user <user_id>`. If you forgot your password, the person who runs the trackers can give you a new one with `mt trackerd users reset_password <user_id>`.',
   },
+  SECOND_FACTOR_NEEDED: {
+    means: 'The password is right, but the account needs a second proof too.',
+    why: 'You have set up an authenticator app, or the server requires a second factor. The code was missing, wrong or used already. A right code is refused if the clock of the phone or of the server is wrong by more than 30 seconds.',
+    todo: "Give the app's code or a recovery code with `--otp CODE`. Or run `mt login_code` where you are logged in, and `mt join <code>` here. If you have none of these, the person who runs the server helps with `mt trackerd users reset_second_factor <user_id>`.",
+  },
   TOO_MANY_ATTEMPTS: {
     means: 'There were too many failed logins.',
-    why: 'After five failures, each further one needs a longer wait. This stops others from guessing passwords.',
-    todo: 'Wait as long as the message says, then log in with the right password. If somebody else keeps guessing and you are logged in on another computer, run `mt invite` there and `mt join <code>` here: then their guesses do not count.',
+    why: 'After five failures, each further one needs a longer wait. This stops others from guessing passwords. Ten wrong codes in a row block the codes of your authenticator app until you change the password.',
+    todo: 'Wait as long as the message says, then log in with the right password. If somebody else keeps guessing and you are logged in on another computer, run `mt login_code` there and `mt join <code>` here: then their guesses do not count.',
   },
   ALREADY_LOGGED_IN: {
     means: 'Another user is logged in at this daemon.',

@@ -5,6 +5,7 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   login: ['signin', 'sign_in', 'log_in', 'auth'],
   logout: ['signout', 'sign_out', 'log_out'],
   change_password: ['passwd', 'password', 'set_password'],
+  second_factor: ['2fa', 'mfa', 'totp', 'otp', 'two_factor', 'authenticator'],
   computers: ['devices', 'laptops', 'machines', 'list_computers', 'list_devices', 'forget', 'retire'],
   app_password: ['app_passwords', 'token', 'api_key'],
   whoami: ['who', 'me', 'id'],

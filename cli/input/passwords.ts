@@ -93,6 +93,18 @@ export async function readPasswordChange(
   return { oldPassword, newPassword };
 }
 
+/** The password from the first line of stdin, and this many further lines. @throws MtError USAGE with `needed`. */
+export async function readPasswordAndLines(
+  count: number,
+  needed: string,
+): Promise<{ password: Password; lines: string[] }> {
+  const { text, former } = await readStdin((1 + count) * PASSWORD_BYTES_MAX);
+  const [first, ...lines] = text.split(/\r?\n/).map(withoutMark);
+  if (lines.length !== count) throw new MtError('USAGE', needed);
+  const formerFirst = former.map((one) => one.split(/\r?\n/)[0]!);
+  return { password: passwordOf(first!, formerFirst), lines };
+}
+
 /** An invitation code from stdin, with any text around it, and the password on the last line. */
 export async function readCodeAndPassword(): Promise<{ code: string; password: Password }> {
   const { text, former } = await readStdin(INVITATION_TEXT_LENGTH_MAX);

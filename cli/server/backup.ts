@@ -166,6 +166,7 @@ function remainingSteps(
         ]),
     'Browsers log in again, and WebDAV apps need new app passwords.',
     'Repeat what has withdrawn access since the backup: removals, roles, passwords, revoked links and invitations, purges.',
+    'Second factors are as they were then too: an app that was set up since is missing, and used recovery codes work again.',
   ];
 }
 

@@ -57,6 +57,6 @@ export async function accountsWithoutGroup(): Promise<string[]> {
 }
 
 /** By default, a tracker file in the working directory would come first. */
-function ofOwnTracker(...words: string[]): string[] {
+export function ofOwnTracker(...words: string[]): string[] {
   return ['trackerd', ...words, `--tracker-info=${knownTrackers(process.env)}`];
 }

@@ -160,7 +160,10 @@ export class Supervisor {
       ),
       warnings: [
         ...this.#watch.warnings(this.#certificateMessage() !== null),
-        ...PROGRAM_NAMES.flatMap((name) => this.#programs[name].warnings),
+        ...PROGRAM_NAMES.flatMap((name) => this.#programs[name].warnings).filter(
+          // Only --domain shows that the server is on the internet.
+          ({ code }) => code !== 'PASSWORD_ONLY' || this.#options.domain !== undefined,
+        ),
       ],
       last_backup_at: readDocument('last-backup')?.at ?? null,
       backup_dir: (this.#options.backup as string | undefined) ?? null,

@@ -42,13 +42,15 @@ export class History {
 }
 
 /**
- * Strips passwords and invitation codes from a line. A line with an unknown command is dropped, since it may be a
+ * Strips passwords and codes from a line. A line with an unknown command is dropped, since it may be a
  * mistyped one that takes a password.
  */
 export function withoutPassword(words: readonly string[]): string[] {
   const command = commandNamed(words[0] ?? '');
   if (command === undefined && words[0] !== 'help') return [];
   if (command === 'join' || command === 'change_password') return [command];
+  const otpAt = words.findIndex((word) => word.startsWith('--otp'));
+  if (otpAt !== -1) return withoutPassword(words.slice(0, otpAt));
   if (command !== 'create_user' && command !== 'login') return [...words];
   const positionals = words.slice(1).filter((word) => !word.startsWith('-'));
   return [command, ...positionals.slice(0, 1)];

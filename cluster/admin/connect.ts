@@ -1,10 +1,11 @@
 // Connects a subcommand to a running cluster. It dials the trackers of the tracker file in turn with a certificate
 // signed by the cluster key, and uses the first that answers.
+
 import { existsSync } from 'node:fs';
 import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { closing } from '../../codec/closing.ts';
 import { ADMIN_NUMBER, type AdminApi, adminApi } from '../../codec/cluster/admin-api.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, SECOND_FACTOR_PROTOCOL } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import { pagesOf } from '../../codec/pages.ts';
@@ -16,6 +17,7 @@ import { dial, makeIdentity } from '../node/transport/tls.ts';
 import { openClusterKey } from '../process/cluster-key.ts';
 import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
+import { needsNewerTrackers } from '../state/access/guards.ts';
 
 /** From the first dial to the last answer. A membership change may wait for another one. */
 export const ADMIN_MS = 15_000;
@@ -94,6 +96,19 @@ function usualInfoFiles(env: NodeJS.ProcessEnv): string[] {
     existsSync(path),
   );
   return there.length > 0 ? there : [INFO_DEFAULT];
+}
+
+/** An older tracker would call the request malformed. @throws MtError PROTOCOL_VERSION */
+export function requireSecondFactors({ version }: AdminConnection): void {
+  if (version < SECOND_FACTOR_PROTOCOL) throw needsNewerTrackers('A second factor');
+}
+
+/** Every account. */
+export function listUsers(cluster: AdminConnection) {
+  return listAll(async (page) => {
+    const { users, next } = await cluster.call('users', page, { timeoutMs: ADMIN_MS });
+    return { rows: users, next };
+  });
 }
 
 /** A whole listing, page after page. */

@@ -1,15 +1,18 @@
-// mt-trackerd limits: shows or sets the per-user quotas and the registration policy. They are stored in the log, so all
+// mt-trackerd limits: shows or sets the per-user quotas, and the policies for new accounts and logins. They are stored in the log, so all
 // trackers agree.
 
 import * as v from 'valibot';
 import { parseGatewayUrl } from '../../codec/auth/link-secret.ts';
-import { METADATA_PER_USER_MIN } from '../../codec/cluster/admin-api.ts';
+import { type FactorPolicy, METADATA_PER_USER_MIN } from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { fingerprintSchema, printable } from '../../codec/ids.ts';
 import { parseCount, parseSize } from '../../codec/text/typed-size.ts';
 import { parseOptions, parseRegistration, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
+import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireSecondFactors, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
+
+/** --json names all. */
+const NAMED_MAX = 20;
 
 const OWN = {
   'groups-per-user': { type: 'string' },
@@ -18,14 +21,15 @@ const OWN = {
   'entries-total': { type: 'string' },
   'history-per-group': { type: 'string' },
   registration: { type: 'string' },
+  'second-factor': { type: 'string' },
   'gateway-url': { type: 'string' },
   'gateway-key': { type: 'string' },
 } as const;
 
 export const limits: Subcommand = {
-  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--history-per-group SIZE] [--registration open|invited] [--gateway-url URL|none] [--gateway-key FINGERPRINT]   ${CLUSTER_USAGE}`,
+  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--history-per-group SIZE] [--registration open|invited] [--second-factor required|optional] [--gateway-url URL|none] [--gateway-key FINGERPRINT]   ${CLUSTER_USAGE}`,
   summary:
-    'show or set what one user and one group may have, whether accounts need an invitation, and where links lead',
+    'show or set what one user and one group may have, whether accounts need an invitation or a second factor, and where links lead',
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
     if (positionals.length > 0) throw usage('limits takes options only');
@@ -33,17 +37,24 @@ export const limits: Subcommand = {
     const history_per_group = parseBytes('history-per-group', values['history-per-group']);
     const { 'gateway-url': url, 'gateway-key': key } = values;
     if (key !== undefined && (url ?? 'none') === 'none') throw usage('--gateway-key needs --gateway-url URL');
+    const second_factor = parseFactorPolicy(values['second-factor']);
     const change = {
       groups_per_user: countOf('groups-per-user', values['groups-per-user']),
       files_per_user: countOf('files-per-user', values['files-per-user']),
       metadata_per_user: parseBytes('metadata-per-user', values['metadata-per-user']),
       registration: parseRegistration(values.registration),
+      ...(second_factor !== null && { second_factor }),
       ...(entries_total !== null && { entries_total }),
       ...(history_per_group !== null && { history_per_group }),
       ...(url !== undefined && { gateway_url: url === 'none' ? '' : parseGatewayUrl('--gateway-url', url) }),
       ...(key !== undefined && { gateway_key: parseKey(key) }),
     };
-    const now = await withCluster(values, env, (cluster) => cluster.call('limits', change, { timeoutMs: ADMIN_MS }));
+    const now = await withCluster(values, env, async (cluster) => {
+      if (second_factor !== null) requireSecondFactors(cluster);
+      const inForce = await cluster.call('limits', change, { timeoutMs: ADMIN_MS });
+      const users = inForce.second_factor && (await listUsers(cluster));
+      return { ...inForce, without_app: users?.filter(({ app }) => !app).map(({ user_id }) => user_id) };
+    });
     const sentences = [
       `Groups that one user may own: ${now.groups_per_user}`,
       `Files that one user may share: ${now.files_per_user}`,
@@ -53,11 +64,25 @@ export const limits: Subcommand = {
         ? []
         : [`The history of one group: 30 days, within ${Math.floor(now.history_per_group / 1024)} KiB`]),
       now.registration === 'open' ? 'Everybody may make an account' : 'New accounts need an invitation',
+      ...(now.without_app === undefined ? [] : factorSentences(now.second_factor!, now.without_app)),
       ...(now.gateway_url === undefined ? [] : [`Links lead to the gateway at ${now.gateway_url}`]),
     ];
     process.stdout.write(values.json ? `${JSON.stringify(now)}\n` : `${sentences.join('\n')}\n`);
   },
 };
+
+function factorSentences(policy: FactorPolicy, withoutApp: readonly string[]): string[] {
+  if (policy === 'optional') return ['A second factor is optional'];
+  const more = withoutApp.length > NAMED_MAX ? ` and ${withoutApp.length - NAMED_MAX} more` : '';
+  const names = `${withoutApp.slice(0, NAMED_MAX).join(', ')}${more}`;
+  const lacking = `These have no app, so a new computer or browser of theirs needs a login code: ${names}`;
+  return ['Every account needs a second factor', ...(withoutApp.length > 0 ? [lacking] : [])];
+}
+
+function parseFactorPolicy(text: string | undefined): FactorPolicy | null {
+  if (text === undefined || text === 'required' || text === 'optional') return text ?? null;
+  throw new MtError('INVALID_ARGUMENT', `--second-factor is required or optional, not "${printable(text)}"`);
+}
 
 function parseBytes(name: string, text: string | undefined): number | null {
   if (text === undefined) return null;

@@ -205,7 +205,7 @@ function nextSteps(args: TrackerArguments, address: Address | undefined, isAlone
   return [
     ...(address ? [`Members look for it at ${formatAddress(address)}, so this computer needs that address.`] : []),
     isAlone
-      ? 'Their computers publish again what changed after the backup. Access is as it was then, so repeat every later removal, retired computer, change of a role or password, revoked invitation or link, and purge.'
+      ? 'Their computers publish again what changed after the backup. Access is as it was then, so repeat every later removal, retired computer, change of a role, password or second factor, revoked invitation or link, and purge.'
       : `It will join the other trackers. Only if most of them are lost too, first run: ${recover.map((word) => shellWord(word)).join(' ')}`,
   ];
 }

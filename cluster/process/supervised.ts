@@ -11,6 +11,8 @@ import type { StateEvent } from '../state/log/types.ts';
 /** A restore of an earlier backup would return access that these withdraw, or lock out the people whom they admit. */
 const ACCESS_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'password_changed',
+  'second_factor_changed',
+  'recovery_code_used',
   'user_removed',
   'member_left',
   'computer_retired',

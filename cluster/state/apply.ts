@@ -16,6 +16,8 @@ import type { State } from './model/state.ts';
 import { accountRules } from './rules/accounts/accounts.ts';
 import { displayNameRules } from './rules/accounts/display-names.ts';
 import { invitationRules } from './rules/accounts/invitations.ts';
+import { loginCodeRules } from './rules/accounts/login-codes.ts';
+import { secondFactorRules } from './rules/accounts/second-factor.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
 import { operatorRules } from './rules/cluster/operators.ts';
@@ -44,6 +46,8 @@ import { enforceHistoryQuotas } from './tree/expiry.ts';
 
 const RULES: Rules = {
   ...accountRules,
+  ...secondFactorRules,
+  ...loginCodeRules,
   ...groupRules,
   ...additionRules,
   ...displayNameRules,

@@ -32,6 +32,7 @@ import {
   TABLE,
   User,
 } from './model/records.ts';
+import { Authenticator, LoginCode } from './model/second-factors.ts';
 import type { State } from './model/state.ts';
 import { StoreAccount, StoreChoice } from './model/store-records.ts';
 import { Day, Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './model/tree-records.ts';
@@ -228,6 +229,23 @@ export const RECORD_LOADERS: readonly Loader[] = [
     },
     6,
   ),
+  loader(
+    TABLE.authenticator,
+    ['text', 'text', 'count', 'count', 'text', 'count', 'count'],
+    (found, [, user, secret, version, lastStep, hashes, wrongCount, wrongUnder]) => {
+      const app = new Authenticator(found.user(user), secret, version);
+      Object.assign(app, { lastStep, recoveryHashes: hashes.split(' '), wrongCount, wrongUnder });
+      return added(app, (one) => found.state.factors.setApp(one));
+    },
+  ),
+  loader(
+    TABLE.loginCode,
+    ['text', 'text', 'text', 'count', 'text', 'count', 'count', 'flag'],
+    (found, [, id, user, secretHash, index, session, endsAt, expiresAt, isSpent]) => {
+      const code = new LoginCode({ id, user: found.user(user), secretHash, index, session, endsAt, expiresAt });
+      return added(Object.assign(code, { isSpent }), (one) => found.state.factors.addCode(one));
+    },
+  ),
   loader(TABLE.exclusion, ['text', 'text'], ({ state }, [, invitation, user]) =>
     added(new Exclusion(known(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),
   ),
@@ -239,7 +257,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.policy,
-    ['count', 'flag', 'count', 'count'],
+    ['count', 'flag', 'count', 'count', 'flag'],
     ({ state }, [, ...fields]) => added(new Policy(...fields), (one) => state.setPolicy(one)),
     2,
   ),

@@ -8,10 +8,12 @@
 //
 // Base58 has only letters and digits, without 0, O, I and l. A double click selects the whole code, Markdown and URLs
 // leave it alone, and no two characters look alike. With three IPv4 trackers it has 113 characters.
+
 import { createHash, randomBytes } from 'node:crypto';
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import * as v from 'valibot';
-import { MtError } from '../errors.ts';
+import { worded } from '../causes/causes.ts';
+import { MtError, withCommand } from '../errors.ts';
 import { type Address, addressSchema } from '../ids.ts';
 import { HOST_LENGTH_MAX } from '../limits.ts';
 
@@ -38,6 +40,10 @@ const START = /(?<!\w{20})m ?t ?1/gi;
 const LATER_FORM = /\bmt[2-9][1-9A-HJ-NP-Za-km-z]{40}/i;
 
 const COPY_IT = 'Copy all of it, from "mt1" to its end, and try again. Nothing was changed.';
+const NEW_LOGIN_CODE = withCommand(
+  'Ask whoever runs the server, or make a new one where you are logged in: ',
+  'mt login_code',
+);
 
 export interface Invitation {
   /** One to three of them, in the order in which they are tried. */
@@ -92,6 +98,24 @@ export function refuseServerCode(code: Pick<Invitation, 'id' | 'secret'>): void 
   if (!isServerCode(code)) return;
   const message = 'This code is no invitation: it only tells the program where the server is';
   throw new MtError('INVALID_INVITATION', message, 'Log in with your name and password.');
+}
+
+/** A login code has the form of an invitation too. It is the second proof for one login of one account. */
+export function loginCodeOver(): MtError {
+  return new MtError(
+    'INVALID_INVITATION',
+    worded('This login code was used already, or has ended', 'ask_for_login_code'),
+    NEW_LOGIN_CODE,
+  );
+}
+
+/** The bearer of the secret may know whose it is. */
+export function loginCodeOfAnother(userId: string): MtError {
+  return new MtError(
+    'INVALID_INVITATION',
+    worded(`This login code is only for the account ${userId}`, 'ask_for_login_code'),
+    NEW_LOGIN_CODE,
+  );
 }
 
 /** Browsers send no fragment, neither to a server nor as a referrer, so the code reaches no log. `decodeInvitation` reads the address too. */

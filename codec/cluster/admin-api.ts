@@ -45,6 +45,14 @@ export const METADATA_PER_USER_MIN = 64 * 1024;
 /** Who may create an account: everybody, or only holders of an invitation. */
 const registrationSchema = v.picklist(['open', 'invited']);
 export type Registration = v.InferOutput<typeof registrationSchema>;
+/** Whether every account needs a second factor, or only those with an authenticator app. */
+const factorPolicySchema = v.picklist(['required', 'optional']);
+export type FactorPolicy = v.InferOutput<typeof factorPolicySchema>;
+/** A login code, and the gateway's page with it; null without a gateway. */
+const issuedCodeSchema = v.strictObject({ code: v.string(), url: v.nullable(v.string()) });
+export type IssuedCode = v.InferOutput<typeof issuedCodeSchema>;
+/** It has a login code if the account is protected and has no app, since it could not log in otherwise. */
+const admittedSchema = v.strictObject({ login_code: v.optional(issuedCodeSchema) });
 const userLimit = v.pipe(positive, v.maxValue(999_999_999));
 
 /** `is_drawn`: its user is asked to replace it. Trackers before log rules 7 ignore that. */
@@ -70,6 +78,7 @@ export const adminApi = {
        */
       entries_total: v.optional(userLimit),
       history_per_group: v.optional(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN))),
+      second_factor: v.optional(factorPolicySchema),
       /** Where links lead; '' for nowhere. */
       gateway_url: v.optional(v.union([gatewayUrlSchema, v.literal('')])),
       /** With `gateway_url`: the key of that gateway. */
@@ -84,6 +93,8 @@ export const adminApi = {
       entries_total: v.optional(countSchema),
       /** Bytes. Since rules 4. */
       history_per_group: v.optional(countSchema),
+      /** Since protocol 8. */
+      second_factor: v.optional(factorPolicySchema),
       /** Absent: none. */
       gateway_url: v.optional(gatewayUrlSchema),
     }),
@@ -96,6 +107,8 @@ export const adminApi = {
         groups: countSchema,
         /** Since protocol 7: the groups that it is in. */
         memberships: v.optional(countSchema),
+        /** Since protocol 8: it has an authenticator app. */
+        app: v.optional(v.boolean()),
         files: countSchema,
         metadata_bytes: countSchema,
         last_seen: v.nullable(countSchema),
@@ -115,13 +128,20 @@ export const adminApi = {
       }),
     ),
   }),
-  add_user: { params: newPasswordSchema, result: v.strictObject({}) },
+  add_user: { params: newPasswordSchema, result: admittedSchema },
   remove_user: { params: v.strictObject({ user_id: idSchema }), result: storeCopiesSchema },
   reset_password: {
     params: newPasswordSchema,
     /** Each is absent if there were none. */
-    result: v.strictObject({ ended_invitations: v.optional(countSchema), suspended_links: v.optional(countSchema) }),
+    result: v.strictObject({
+      ...admittedSchema.entries,
+      ended_invitations: v.optional(countSchema),
+      suspended_links: v.optional(countSchema),
+    }),
   },
+  /** Removes the account's app and recovery codes, and logs it out. */
+  reset_second_factor: { params: v.strictObject({ user_id: idSchema }), result: issuedCodeSchema },
+  login_code: { params: v.strictObject({ user_id: idSchema }), result: issuedCodeSchema },
   grant_membership: { params: v.strictObject(addingEntries), result: v.strictObject({}) },
   assign_display_name: { params: v.strictObject(namingEntries), result: v.strictObject({}) },
   remove_group: { params: v.strictObject({ group_id: idSchema }), result: storeCopiesSchema },

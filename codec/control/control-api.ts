@@ -7,6 +7,7 @@ import { invitationIdSchema } from '../auth/invitation.ts';
 import { causeEntries, errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
+import { withOtp } from '../tracker/factor-rpc.ts';
 import { memberRoleSchema, roleSchema } from '../tracker/lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from '../tracker/logged-commands.ts';
 import {
@@ -30,6 +31,7 @@ import { careApi } from './care-api.ts';
 import { appPasswordApi, computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, wait } from './control-method.ts';
 import { ofKind, versionMethods } from './control-versions.ts';
+import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
 import { keepApi } from './keep-api.ts';
 import { leavingApi } from './leaving-api.ts';
@@ -93,7 +95,10 @@ export const controlApi = {
     v.strictObject({ similar: v.optional(idSchema) }),
   ),
   /** `requests` as in `status`. */
-  login: change({ user_id: idSchema, password: passwordSchema }, v.strictObject({ requests: v.optional(countSchema) })),
+  login: change(
+    { user_id: idSchema, password: passwordSchema, ...withOtp },
+    v.strictObject({ requests: v.optional(countSchema) }),
+  ),
   logout: change({}),
   change_password: change(
     { old_password: passwordSchema, new_password: passwordSchema },
@@ -136,7 +141,7 @@ export const controlApi = {
    * invitation's group.
    */
   join: change(
-    { code: v.string(), user: v.nullable(v.strictObject({ user_id: idSchema, password: passwordSchema })) },
+    { code: v.string(), user: v.nullable(v.strictObject({ user_id: idSchema, password: passwordSchema, ...withOtp })) },
     v.strictObject({ user_id: idSchema, ...ofGroups }),
   ),
   /** Logs in with a code of `mt-trackerd store_code`. */
@@ -289,6 +294,7 @@ export const controlApi = {
     }),
   ),
   ...computerApi,
+  ...factorApi,
   ...appPasswordApi,
   ...leavingApi,
   ...peopleControl,

@@ -1,16 +1,19 @@
 // What the page and a gateway say to each other, beside the control methods that both of the page's servers answer.
+
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema, passwordSchema } from '../ids.ts';
+import { withOtp } from '../tracker/factor-rpc.ts';
 import type { DownloadRow } from './control-api.ts';
 
 const codeSchema = v.pipe(v.string(), v.maxLength(4_096));
 export const pageInvitationSchema = v.strictObject({ code: codeSchema });
 
-/** `code`: an invitation, which creates the account unless it exists. */
+/** `code`: an invitation, which creates the account unless it exists, or a login code. */
 export const pageLoginSchema = v.strictObject({
   user_id: v.pipe(v.string(), v.maxLength(200)),
   password: passwordSchema,
+  ...withOtp,
   code: v.optional(codeSchema),
   /** With `code`: a person has typed the password, so a new account needs one that passes codec/text/new-password.ts. */
   is_typed: v.optional(v.boolean()),

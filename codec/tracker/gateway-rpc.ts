@@ -4,6 +4,7 @@
 //   a session       of a browser, bound to a key of its own. It also opens every method of a daemon
 //   a link's pass   for that link's content
 //   the caller's key, for the spools that uploads have created under it: it holds those uploads, and can read nothing
+
 import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
 import { pathTextSchema } from '../entry-order.ts';
@@ -23,6 +24,7 @@ import {
 import { MANIFEST_BYTES_MAX, OTHER_ADDRESSES_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
 import { batchReads } from './batch.ts';
+import { withOtp } from './factor-rpc.ts';
 import {
   gatewayUrlSchema,
   linkedFileSchema,
@@ -159,6 +161,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
     request,
     user_id: idSchema,
     password: passwordSchema,
+    ...withOtp,
     address: addressSchema,
     browser: browserSchema,
   };

@@ -21,6 +21,7 @@ import {
 } from '../ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import type { Schema } from '../wire/rpc-types.ts';
+import { FACTOR_SINCE, hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, suspendedLinksSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
@@ -156,6 +157,11 @@ const daemonCommands = {
     },
     { since: 2, result: v.strictObject({ expires_at: countSchema }) },
   ),
+  /** For the caller's own account. As for an invitation, the daemon generates the secret. */
+  create_login_code: command(hashedCodeSchema.entries, {
+    since: FACTOR_SINCE,
+    result: v.strictObject({ expires_at: countSchema }),
+  }),
   /** Makes this daemon a partial source while it downloads. */
   begin_download: command(ofContent),
   /** Makes this daemon a seeder after a complete download. */

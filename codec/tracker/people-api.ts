@@ -67,6 +67,8 @@ export const openedInvitationSchema = v.strictObject({
   ...ofGroups,
   user_id: idSchema,
   is_over: v.boolean(),
+  /** It is a login code, and `user_id` is its account. */
+  is_login_code: v.optional(v.boolean()),
   /** Its author's. */
   display_name: optionalName,
   /** Those of its groups that have a name. */

@@ -28,6 +28,7 @@ import type { Api } from '../wire/rpc.ts';
 import { appMethods } from './app-rpc.ts';
 import { batchReads } from './batch.ts';
 import { computerReads } from './computer-rpc.ts';
+import { factorMethods, hashedCodeSchema, withOtp } from './factor-rpc.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import { gatewayMethods } from './gateway-rpc.ts';
 import { lockRowSchema } from './lock-api.ts';
@@ -147,17 +148,19 @@ export const trackerApi = {
       request: requestIdSchema,
       user_id: idSchema,
       password: passwordSchema,
+      ...withOtp,
       address: addressSchema,
     }),
     result: v.strictObject({ session: tokenSchema, epoch: countSchema }),
   },
-  /** Uses an invitation in one log entry: creates the account or logs in to it, and makes it a member. */
+  /** Uses an invitation in one log entry: creates the account or logs in to it, and makes it a member. It takes a login code too. */
   join: {
     params: v.strictObject({
       request: requestIdSchema,
       ...ofInvitation,
       user_id: idSchema,
       password: passwordSchema,
+      ...withOtp,
       address: addressSchema,
     }),
     result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...ofGroups }),
@@ -185,11 +188,18 @@ export const trackerApi = {
     result: v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
   },
   change_password: {
-    params: v.strictObject({ ...ofSession, old_password: passwordSchema, new_password: passwordSchema }),
+    params: v.strictObject({
+      ...ofSession,
+      old_password: passwordSchema,
+      new_password: passwordSchema,
+      /** For a browser of a protected account, whose session ends: the code with which it logs in again. */
+      login_code: v.optional(hashedCodeSchema),
+    }),
     result: v.strictObject({ ended_app_passwords: v.optional(countSchema) }),
   },
   /** Since protocol 8. */
   password_status: { params: v.strictObject({ session: tokenSchema }), result: passwordStatusSchema },
+  ...factorMethods(requestIdSchema),
   ...methodsOf(loggedCommands, ofSession),
 
   /** Makes this daemon a seeder. `new_file` is false when the group had this very content under this name already. */

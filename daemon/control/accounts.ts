@@ -33,8 +33,8 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
       return found?.similar ? { similar: found.similar } : {};
     },
     find_user: ({ user_id, ...rest }, { signal }) => client.read('find_user', { user_id }, waitOf(rest, signal)),
-    login: async ({ user_id, password, timeout_ms }, { signal }) => {
-      await session.login(user_id, password, timeout_ms);
+    login: async ({ user_id, password, otp, timeout_ms }, { signal }) => {
+      await session.login(user_id, password, { otp, timeoutMs: timeout_ms });
       return { requests: await requestsFor(context, signal) };
     },
     logout: async ({ timeout_ms }) => {

@@ -34,10 +34,7 @@ type Method = 'join_as_store' | 'invite' | 'open_invitation' | 'join' | 'list_in
 export function invitationHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Method> {
   const { client, session } = context;
   return {
-    ...invitingHandlers(
-      client,
-      async () => (await readGatewayUrl(client, { timeoutMs: GATEWAY_URL_MS_MAX }))?.url ?? null,
-    ),
+    ...invitingHandlers(client, () => findGateway(client)),
     open_invitation: ({ code, ...rest }, { signal }) =>
       client.read('open_invitation', secretOf(context, code), waitOf(rest, signal)),
     join_as_store: ({ code, ...rest }) => joinAsStore(context, code, waitOf(rest)),
@@ -84,7 +81,7 @@ export async function joinAsStore(
 /** The methods that a gateway offers too. */
 export function invitingHandlers(
   client: TrackerClient,
-  findGateway: () => Promise<string | null>,
+  gatewayUrl: () => Promise<string | null>,
 ): Pick<Handlers<ControlApi>, 'invite' | 'list_invitations'> {
   return {
     invite: async ({ group_id, uses, life_ms, role, further_groups = [], ...rest }) => {
@@ -106,7 +103,7 @@ export function invitingHandlers(
       const { expires_at } = await client.command('invite', payload, waitOf(rest));
       const own = ownCluster(client);
       const outer = own.trackers.filter(({ host }) => !isLoopback(host));
-      const [gateway, isAnswering] = await Promise.all([findGateway(), isAnyAnswering(client, outer)]);
+      const [gateway, isAnswering] = await Promise.all([gatewayUrl(), isAnyAnswering(client, outer)]);
       const code = encodeInvitation({ ...own, id, secret });
       const url = gateway && invitationUrlOf(gateway, code);
       const made = {
@@ -131,6 +128,11 @@ export function invitingHandlers(
       return { invitations, removals_hold };
     },
   };
+}
+
+/** The gateway's address; null if there is none, or if the trackers do not tell it in time. */
+export async function findGateway(client: TrackerClient): Promise<string | null> {
+  return (await readGatewayUrl(client, { timeoutMs: GATEWAY_URL_MS_MAX }))?.url ?? null;
 }
 
 /** The trackers' addresses, with loopback ones last, and the fingerprint of the cluster key. */

@@ -32,6 +32,7 @@ import { proxyHandlers } from './proxy.ts';
 import { purgeHandlers } from './purge.ts';
 import { type ReadMethod, readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
+import { secondFactorHandlers } from './second-factor.ts';
 import { shareHandlers } from './shares.ts';
 import { spaceHandlers } from './space.ts';
 import { statusHandlers } from './status.ts';
@@ -66,6 +67,7 @@ export class ControlServer {
     this.#log = log;
     this.#handlers = reportingDiskFull({
       ...accountHandlers(context),
+      ...secondFactorHandlers(context),
       ...commandHandlers(context),
       ...computerHandlers(context),
       ...appPasswordHandlers(context),

@@ -123,10 +123,14 @@ export class Session {
   }
 
   /** @throws MtError ALREADY_LOGGED_IN if another user is; or the trackers' refusal, such as BAD_CREDENTIALS. */
-  login(userId: string, password: string, timeoutMs?: number): Promise<void> {
+  login(
+    userId: string,
+    password: string,
+    { otp, timeoutMs }: { otp?: string | undefined; timeoutMs?: number | undefined } = {},
+  ): Promise<void> {
     const wait = timeoutMs === undefined ? {} : { timeoutMs };
     return this.begin(userId, (address) =>
-      this.#parts.client.command('login', { user_id: userId, password, address }, wait),
+      this.#parts.client.command('login', { user_id: userId, password, otp, address }, wait),
     );
   }
 

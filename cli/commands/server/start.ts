@@ -18,6 +18,7 @@ import {
 import { markBackupDirectory } from '../../server/backup-marker.ts';
 import { currentStatus } from '../../server/current-status.ts';
 import type { ServerOptions } from '../../server/documents.ts';
+import { requireSecondFactor } from '../../server/factor-policy.ts';
 import { areStored, hasDocument, storedOptions } from '../../server/files.ts';
 import { launchInBackground, launchInForeground } from '../../server/launch.ts';
 import { WAITING_FOR_NETWORK, waitsForNetwork } from '../../server/network.ts';
@@ -25,7 +26,7 @@ import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../../server/options
 import { packageWarnings } from '../../server/packages.ts';
 import { isFounding, requestRegistration, setRegistration } from '../../server/registration.ts';
 import { alreadyRunning } from '../../server/socket.ts';
-import { type ProgramStatus, sentenceOf } from '../../server/status.ts';
+import { type ProgramStatus, type ServerWarning, sentenceOf } from '../../server/status.ts';
 
 /** `typedOptions` reads them by the table, so they need no types. */
 const OPTION_FLAGS: Record<never, never> = Object.fromEntries(
@@ -117,7 +118,8 @@ It returns when all three are ready. The first start founds a cluster; mt join f
     const isBroken = ({ name, state }: ProgramStatus): boolean =>
       state === 'failed' || (name === 'tracker' && state !== 'running');
     if (status.programs.some(isBroken)) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    const warnings = [...status.warnings, ...(await packageWarnings())];
+    const ofServer = isFirst ? await this.#offerSecondFactor(status.warnings) : status.warnings;
+    const warnings = [...ofServer, ...(await packageWarnings())];
     this.done({ ...status, warnings }, text);
     for (const { message } of warnings) this.warning(message);
     await this.#warnOfDaemon();
@@ -144,6 +146,21 @@ It returns when all three are ready. The first start founds a cluster; mt join f
     if (!chosen && isFounding() && this.canAsk && process.stdout.isTTY && process.pid !== 1)
       chosen = (await askYesOrNo('Should new accounts need an invitation? [Y/n]', this.signal)) ? 'invited' : 'open';
     if (chosen && !requestRegistration(chosen)) this.warning('The disk is full, so --registration was not applied.');
+  }
+
+  /** The server runs, so a failure only leaves the warning. @returns the warnings that still hold. */
+  async #offerSecondFactor(warnings: readonly ServerWarning[]): Promise<readonly ServerWarning[]> {
+    const others = warnings.filter(({ code }) => code !== 'PASSWORD_ONLY');
+    if (others.length === warnings.length || !this.canAsk || !process.stdout.isTTY) return warnings;
+    try {
+      if (!(await askYesOrNo('Should logins need a second factor beside the password? [Y/n]', this.signal)))
+        return warnings;
+      await requireSecondFactor(this.signal);
+      return others;
+    } catch (error) {
+      if (isMtError(error)) return warnings;
+      throw error;
+    }
   }
 
   async #chooseAtLogin(wanted: boolean | undefined, isFirst: boolean): Promise<void> {

@@ -3,6 +3,7 @@
 
 import { createHmac } from 'node:crypto';
 import { MtError, withCommand } from '../../../codec/errors.ts';
+import { FACTOR_SINCE } from '../../../codec/tracker/factor-rpc.ts';
 import { type BrowserLogin, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
@@ -11,6 +12,7 @@ import { randomToken } from '../base/tokens.ts';
 import type { ClusterKey } from '../transport/tls.ts';
 import { proposeAs, requireRules, type Speaker } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
+import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
 
 /** In hex. Enough to tell repeated attempts from different ones. */
 const NAME_DIGEST_LENGTH = 8;
@@ -63,8 +65,9 @@ const login: Handler<'login' | 'browser_login'> = async (context, caller, params
     address,
     remote: caller.remote,
     ...browser,
+    ...verdictOn(context, user_id, params.otp),
   };
-  return proposeAs(context.engine, speaker, 'login', payload, { timeoutMs });
+  return proposeAs(context.engine, speaker, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
 };
 
 /** The fields that a login through a gateway adds to the log's entries for its success and its failure. */
@@ -79,17 +82,36 @@ export async function throughGateway(
 }
 
 const changePassword: Handler<'change_password'> = async (context, caller, params, { timeoutMs }) => {
-  const { request, session, old_password, new_password } = params;
+  const { request, session, old_password, new_password, login_code } = params;
   const speaker = { request, session, fingerprint: caller.fingerprint };
-  await context.engine.readBarrier(timeoutMs);
-  const info = requireSessionInfo(context.state(), { fingerprint: caller.fingerprint, session });
-  // A browser counts as a gateway's visitor, by its key: its guesses delay no computer's login, and guesses at the trackers do not delay it.
-  const shown = context.state().sessions.get(session)?.gateway ? { visitor: caller.fingerprint.slice(0, 32) } : {};
-  const passwordVersion = await verify(context, caller, speaker, info.user_id, old_password, timeoutMs, shown);
-  const password = await context.passwords.hash(new_password, { asker: caller.remote, subject: info.user_id });
-  const payload = { password_version: passwordVersion, password };
-  return proposeAs(context.engine, speaker, 'change_password', payload, { timeoutMs });
+  const { userId, password_version } = await verifyOwn(context, caller, speaker, old_password, timeoutMs);
+  const password = await context.passwords.hash(new_password, { asker: caller.remote, subject: userId });
+  const renewal = login_code && context.state().version >= FACTOR_SINCE && { login_code };
+  return proposeAs(
+    context.engine,
+    speaker,
+    'change_password',
+    { password_version, password, ...renewal },
+    { timeoutMs },
+  );
 };
+
+/** Verifies the password of the user who is logged in. @throws MtError NOT_LOGGED_IN, or as `verify`. */
+export async function verifyOwn(
+  context: ServerContext,
+  caller: Caller,
+  speaker: Speaker & { readonly session: string },
+  password: string,
+  timeoutMs: number,
+): Promise<{ userId: string; password_version: number }> {
+  await context.engine.readBarrier(timeoutMs);
+  const { user_id: userId } = requireSessionInfo(context.state(), speaker);
+  // A browser counts as a gateway's visitor, by its key: its guesses delay no computer's login, and guesses at the trackers do not delay it.
+  const shown = context.state().sessions.get(speaker.session)?.gateway
+    ? { visitor: caller.fingerprint.slice(0, 32) }
+    : {};
+  return { userId, password_version: await verify(context, caller, speaker, userId, password, timeoutMs, shown) };
+}
 
 /**
  * The version of the password that was verified.

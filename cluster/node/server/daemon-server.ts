@@ -26,6 +26,7 @@ import { peerHandlers } from './peers.ts';
 import { purgeHandlers } from './purge.ts';
 import { readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
+import { secondFactorHandlers } from './second-factor.ts';
 import { selfCheckHandlers } from './self-check.ts';
 import { spoolHandlers } from './spools.ts';
 import { storeHandlers } from './store.ts';
@@ -36,6 +37,7 @@ import { watchSession } from './watch-session.ts';
 const HANDLERS = {
   ...commandHandlers,
   ...accountHandlers,
+  ...secondFactorHandlers,
   ...invitationHandlers,
   ...readHandlers,
   ...peerHandlers,

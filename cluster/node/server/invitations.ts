@@ -15,6 +15,8 @@ import { randomToken } from '../base/tokens.ts';
 import { similarUser, throughGateway, verify } from './accounts.ts';
 import { proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
+import { acceptLoginCode, describeLoginCode, logInByCode, loginCodeIn } from './login-codes.ts';
+import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
 
 const join: Handler<'join' | 'browser_join'> = async (context, caller, params, { timeoutMs }) => {
   const { request, invitation_id, user_id, address } = params;
@@ -22,6 +24,8 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
   const { browser, visitor } = await throughGateway(context, params, timeoutMs);
   const speaker = { request, session: null, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
+  const loginCode = loginCodeIn(context, params);
+  if (loginCode) return logInByCode(context, caller, loginCode, params, timeoutMs);
   const invitation = find(context.state(), params);
   const user = context.state().users.get(user_id);
   if (user === undefined || !isIn(invitation, user))
@@ -44,8 +48,14 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
   const shown = { invitation_id, ...visitor };
   const verifying = verify(context, caller, speaker, user_id, params.password, timeoutMs, shown);
   const password_version = await verifying.catch(explain(user_id));
-  const payload = { ...ofInvitation, ...login, password: null, password_version };
-  return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs });
+  const payload = {
+    ...ofInvitation,
+    ...login,
+    password: null,
+    password_version,
+    ...verdictOn(context, user_id, params.otp),
+  };
+  return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs }).catch(adviseOldCaller(caller));
 };
 
 function isAnswered({ clients }: State, { request }: { request: RequestId }): boolean {
@@ -69,6 +79,8 @@ const accept: Handler<'accept_invitation'> = async (context, caller, params, { t
   await requireRules(context, 2, 'accept_invitation', timeoutMs);
   const speaker = { request, session, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
+  const loginCode = loginCodeIn(context, params);
+  if (loginCode) return acceptLoginCode(context, speaker, loginCode);
   const state = context.state();
   if (!isAnswered(state, params)) {
     const { user } = requireSession(state, speaker).daemon;
@@ -81,6 +93,8 @@ const accept: Handler<'accept_invitation'> = async (context, caller, params, { t
 
 const open: Handler<'open_invitation'> = async (context, _caller, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
+  const loginCode = loginCodeIn(context, params);
+  if (loginCode) return describeLoginCode(context, loginCode);
   const state = context.state();
   const store = storeWithCode(state, params.invitation_id, toHex(hashOf(params)));
   if (store)

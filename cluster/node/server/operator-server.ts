@@ -2,11 +2,13 @@
 // tracker serves them.
 
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
+import { FACTOR_SINCE } from '../../../codec/tracker/factor-rpc.ts';
 import { GATEWAY_KEYS_SINCE, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import { NAMES_SINCE } from '../../../codec/tracker/people-api.ts';
 import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
 import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
+import { isProtected } from '../../state/access/second-factor.ts';
 import { BOUNDED_SINCE, CLOSED_SINCE, hasOldRules, RESETS_SINCE } from '../../state/base/limits.ts';
 import type { CommandType, Payloads, ResultOf } from '../../state/log/types.ts';
 import type { Group } from '../../state/model/records.ts';
@@ -17,6 +19,7 @@ import { everyGroup, everyUser } from '../../state/queries/operator-queries.ts';
 import { storedOf } from '../../state/queries/store-queries.ts';
 import { requireRules, resultOf } from './commands.ts';
 import type { ServerContext } from './context.ts';
+import { drawLoginCode } from './login-codes.ts';
 
 type Method =
   | 'store_code'
@@ -30,6 +33,8 @@ type Method =
   | 'add_user'
   | 'remove_user'
   | 'reset_password'
+  | 'reset_second_factor'
+  | 'login_code'
   | 'remove_group';
 type ClusterCommand =
   | 'set_limits'
@@ -61,12 +66,33 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
   };
   const storeCopies = (call: Call, groupsIn: (state: State) => Iterable<Group>) =>
     read(call, ({ state }) => storeCopiesIn(state(), groupsIn(state())));
+  const withNewCode = async (
+    type: 'issue_login_code' | 'reset_second_factor',
+    user_id: string,
+    { timeoutMs }: Call,
+  ) => {
+    await requireRules(context(), FACTOR_SINCE, 'A second factor', timeoutMs);
+    const { hashed, issued } = drawLoginCode(context());
+    await proposeForCluster(context(), type, { user_id, login_code: hashed }, timeoutMs);
+    return issued;
+  };
+  /** The answer for an account that got a password. Without an app, a protected one could not log in with that alone. */
+  const admit = async (user_id: string, call: Call) => {
+    const needsCode = await read(call, ({ state }) => {
+      const user = state().users.get(user_id);
+      return user !== undefined && isProtected(state(), user) && state().factors.appOf(user) === undefined;
+    });
+    return needsCode ? { login_code: await withNewCode('issue_login_code', user_id, call) } : {};
+  };
   return {
+    reset_second_factor: ({ user_id }, call) => withNewCode('reset_second_factor', user_id, call),
+    login_code: ({ user_id }, call) => withNewCode('issue_login_code', user_id, call),
     users: (page, call) => read(call, ({ state }) => everyUser(state(), page, Date.now())),
     groups: (page, call) => read(call, ({ state }) => everyGroup(state(), page)),
     add_user: async (params, call) => {
       await requireRules(context(), CLOSED_SINCE, 'Adding an account', call.timeoutMs);
-      return proposeForCluster(context(), 'add_user', await withHash(context(), params), call.timeoutMs);
+      await proposeForCluster(context(), 'add_user', await withHash(context(), params), call.timeoutMs);
+      return admit(params.user_id, call);
     },
     remove_user: async (payload, call) => {
       const copies = await storeCopies(call, ({ users }) =>
@@ -101,7 +127,10 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
       await requireRules(context(), NAMES_SINCE, 'A display name', timeoutMs);
       return proposeForCluster(context(), 'assign_display_name', payload, timeoutMs);
     },
-    reset_password: async (params, call) => change('reset_password', await withHash(context(), params), call),
+    reset_password: async (params, call) => {
+      const ended = await change('reset_password', await withHash(context(), params), call);
+      return { ...ended, ...(await admit(params.user_id, call)) };
+    },
     limits: async ({ gateway_url, gateway_key: key, ...wanted }, call) => {
       if (gateway_url !== undefined) {
         await requireRules(context(), GATEWAY_SINCE, 'A gateway', call.timeoutMs);
@@ -141,6 +170,7 @@ function limitsNow({ state }: Log): UserLimits {
     files_per_user: limits.filesPerUser,
     metadata_per_user: policy.metadataPerUser,
     registration: policy.byInvitation ? 'invited' : 'open',
+    second_factor: policy.requiresSecondFactor ? 'required' : 'optional',
     ...(policy.entriesTotal > 0 && { entries_total: policy.entriesTotal }),
     ...(!hasOldRules(state()) && { history_per_group: policy.historyPerGroup }),
     ...(gateway.url !== null && { gateway_url: gateway.url }),
@@ -149,7 +179,14 @@ function limitsNow({ state }: Log): UserLimits {
 
 async function setLimits(
   context: Log,
-  { metadata_per_user = null, registration = null, entries_total, history_per_group, ...counts }: UserLimitsChange,
+  {
+    metadata_per_user = null,
+    registration = null,
+    entries_total,
+    history_per_group,
+    second_factor,
+    ...counts
+  }: UserLimitsChange,
   now: UserLimits,
   timeoutMs: number,
 ): Promise<UserLimits> {
@@ -175,6 +212,11 @@ async function setLimits(
     await requireRules(context, BOUNDED_SINCE, 'this limit', timeoutMs);
     payload.history_per_group = history_per_group;
     set.history_per_group = history_per_group;
+  }
+  if (second_factor !== undefined) {
+    await requireRules(context, FACTOR_SINCE, 'A second factor', timeoutMs);
+    payload.requires_second_factor = second_factor === 'required';
+    set.second_factor = second_factor;
   }
   await proposeForCluster(context, 'set_limits', payload, timeoutMs);
   return set;

@@ -3,7 +3,7 @@
 //
 // A daemon that was logged in as this user before is known by its TLS key, and has a count of its own: whatever strangers do, its user
 // never waits for them ("device cookies", OWASP). All strangers to an account share one, and each address has one for guesses at many
-// accounts. Who shows an invitation that this user made is no stranger either: that is how a user gets into a new computer while somebody
+// accounts. Who shows this user's invitation or login code is no stranger either: that is how a user gets into a new computer while somebody
 // guesses. All of these share one count, whatever the invitation. What strangers can fill (names that no user has, addresses) never makes room at an account's cost.
 //
 // Logins and links' passwords that come through a gateway have counts of their own, so that the internet never makes a computer wait. They
@@ -25,6 +25,7 @@ import {
 import { Failures } from '../model/caller-records.ts';
 import type { User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { isUsable } from './second-factor.ts';
 
 /** A login attempt. */
 export interface Attempt {
@@ -52,7 +53,10 @@ export function isKnownDevice(state: State, { userId, fingerprint }: Pick<Attemp
 }
 
 function isInvitedByUser(state: State, { userId, invitationId }: Attempt): boolean {
-  const invitation = invitationId === undefined ? undefined : state.invitations.get(invitationId);
+  if (invitationId === undefined) return false;
+  const code = state.factors.code(invitationId);
+  if (code?.terms.user.id === userId && isUsable(state, code, state.elapsed)) return true;
+  const invitation = state.invitations.get(invitationId);
   return invitation?.maker.id === userId && invitation.usesLeft > 0 && invitation.endsAt > state.elapsed;
 }
 
@@ -75,7 +79,7 @@ export function tooManyAttempts(waitMs: number): MtError {
     worded(`There were too many failed logins. Wait ${wait}`, 'too_many_attempts', { wait }),
     withCommand(
       `Try again in ${seconds} s. If you are logged in on another computer, you need not wait: run `,
-      'mt invite',
+      'mt login_code',
       ' there, then mt join <code> here',
     ),
   );

@@ -66,6 +66,13 @@ export const SESSIONS_PER_USER_MAX = 256;
 /** Daemons that an account knows from earlier logins: as many as may be logged in. */
 export const DEVICES_PER_USER_MAX = 256;
 
+/** Wrong codes in a row that block an app's codes. Three codes of a million are right, so a guesser's chance is 1 in 33,000. */
+export const WRONG_CODES_MAX = 10;
+/** How long a login code works: the user's own, an operator's, and the one with which a browser logs in after changing the password. */
+export const LOGIN_CODE_LIFE_MS = { own: HOUR_MS, operator: DAY_MS, renewal: 5 * MINUTE_MS } as const;
+/** Per user, counting those that are over. At the limit, one of those makes room, or else the oldest. */
+export const LOGIN_CODES_PER_USER_MAX = 20;
+
 /** A user who keeps groups gets this multiple of the per-user file quota. */
 export const KEPT_FACTOR = 10;
 /** Daemons of one user that keep the same group. */

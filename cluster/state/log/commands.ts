@@ -44,6 +44,8 @@ const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
   'add_user',
   'remove_user',
   'reset_password',
+  'reset_second_factor',
+  'issue_login_code',
   'remove_group',
   'store_code',
   'admit_group',

@@ -1,6 +1,6 @@
 // What every command of the log carries beside its envelope, as schemas. Those that say the same as the daemon's request are declared in
 // codec/tracker/logged-commands.ts. A schema that has been released only gains what is marked with `since`: logs live on.
-// No payload holds a password, a key or a ticket; manifests travel beside the entry, here is only what they say.
+// No payload holds a password, a code, a ticket, or a key but an authenticator app's; manifests travel beside the entry, here is only what they say.
 
 import * as v from 'valibot';
 import { invitationIdSchema } from '../../../codec/auth/invitation.ts';
@@ -17,6 +17,12 @@ import {
 } from '../../../codec/ids.ts';
 import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from '../../../codec/limits.ts';
 import { appEditSchema, appUploadEntries, createAppPasswordEntries } from '../../../codec/tracker/app-rpc.ts';
+import {
+  appSecretSchema,
+  FACTOR_SINCE,
+  hashedCodeSchema,
+  recoveryHashesSchema,
+} from '../../../codec/tracker/factor-rpc.ts';
 import {
   browserSchema,
   GATEWAY_KEYS_SINCE,
@@ -55,6 +61,18 @@ const operatorsPasswordSchema = v.strictObject({
   password: passwordHashSchema,
   is_drawn: since(RESETS_SINCE, v.optional(v.literal(true))),
 });
+
+/** What the receiving tracker has found of a typed code, for the app of `version`. */
+const codeVerdictSchema = v.strictObject({
+  kind: v.picklist(['app', 'recovery']),
+  version: countSchema,
+  /** The time step of an app's code, or the position of a recovery code; null if the code is wrong. */
+  match: v.nullable(countSchema),
+});
+export type CodeVerdict = v.InferOutput<typeof codeVerdictSchema>;
+const withCode = { code: since(FACTOR_SINCE, v.optional(codeVerdictSchema)) };
+const withLoginCode = { login_code: since(FACTOR_SINCE, v.optional(hashedCodeSchema)) };
+const ofIssuedCode = { user_id: idSchema, login_code: hashedCodeSchema };
 
 /** What the manifest says, checked against it by the receiving tracker. */
 const ofContent = {
@@ -103,6 +121,8 @@ export const payloads = {
     remote: remoteSchema,
     /** Through a gateway. */
     browser: since(4, v.optional(browserSchema)),
+    ...withCode,
+    ...withLoginCode,
   }),
   /** A wrong password, or an unknown user: both look the same and count the same. */
   login_failed: v.strictObject({
@@ -127,6 +147,7 @@ export const payloads = {
       remote: remoteSchema,
       /** Through a gateway. */
       browser: since(4, v.optional(browserSchema)),
+      ...withCode,
     }),
   ),
   accept_invitation: since(2, v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema })),
@@ -144,7 +165,19 @@ export const payloads = {
     ),
   }),
   /** The receiving tracker has verified the old password against the hash of `password_version`. */
-  change_password: v.strictObject({ password_version: countSchema, password: passwordHashSchema }),
+  change_password: v.strictObject({ password_version: countSchema, password: passwordHashSchema, ...withLoginCode }),
+  /** Likewise. `step`: of the new app's first code. `code`: for the app that it replaces. */
+  second_factor_on: since(
+    FACTOR_SINCE,
+    v.strictObject({
+      password_version: countSchema,
+      secret: appSecretSchema,
+      step: countSchema,
+      recovery_hashes: recoveryHashesSchema,
+      ...withCode,
+    }),
+  ),
+  second_factor_off: since(FACTOR_SINCE, v.strictObject({ password_version: countSchema, ...withCode })),
   ...payloadsOf(loggedCommands),
 
   share_file: v.strictObject(ofManifest),
@@ -204,11 +237,14 @@ export const payloads = {
     by_invitation: since(2, v.optional(v.boolean())),
     entries_total: since(3, v.optional(countSchema)),
     history_per_group: since(4, v.optional(countSchema)),
+    requires_second_factor: since(FACTOR_SINCE, v.optional(v.boolean())),
   }),
   /** From an operator, who holds the cluster key. */
   add_user: since(6, operatorsPasswordSchema),
   remove_user: since(2, v.strictObject({ user_id: idSchema })),
   reset_password: since(2, operatorsPasswordSchema),
+  reset_second_factor: since(FACTOR_SINCE, v.strictObject(ofIssuedCode)),
+  issue_login_code: since(FACTOR_SINCE, v.strictObject(ofIssuedCode)),
   remove_group: since(2, v.strictObject({ group_id: idSchema })),
   /** As `add_member` and `set_display_name`, for any group and account. */
   grant_membership: since(NAMES_SINCE, v.strictObject(addingEntries)),

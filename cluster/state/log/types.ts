@@ -88,8 +88,8 @@ export interface Applied {
   readonly byEvent?: ReadonlyMap<StateEvent, string>;
   readonly reply: Reply;
   /**
-   * In order. An event's key is (index, position). Empty for a repeated request, a no-op or an error, except a failed
-   * login.
+   * In order. An event's key is (index, position). Empty for a repeated request, a no-op or an error, except a wrong
+   * password or code.
    */
   readonly events: readonly StateEvent[];
   /** The request was applied before: this is its first reply again. */
@@ -132,6 +132,11 @@ export type StateEvent =
   /** `user_id` as it was typed; it may not exist. */
   | ({ readonly type: 'login_failed'; readonly remote: string } & OfUser)
   | ({ readonly type: 'logged_in' } & OfDaemon)
+  /** `on` also replaces an app. `reset` is an operator's. */
+  | ({ readonly type: 'second_factor_changed'; readonly change: 'on' | 'off' | 'reset' } & OfUser)
+  | ({ readonly type: 'recovery_code_used' | 'login_code_made' } & OfUser)
+  /** A wrong code came with the right password. */
+  | ({ readonly type: 'code_refused'; readonly in_a_row: number } & OfUser)
   /** Its shares can be had at this address. Also when an online daemon's address changed. */
   | ({ readonly type: 'daemon_online'; readonly address: Address } & OfDaemon)
   | ({ readonly type: 'daemon_offline'; readonly reason: SessionEnd | 'expired' } & OfDaemon)
@@ -242,6 +247,7 @@ export type StateEvent =
       readonly by_invitation?: boolean | undefined;
       readonly entries_total?: number | undefined;
       readonly history_per_group?: number | undefined;
+      readonly requires_second_factor?: boolean | undefined;
     }
   | { readonly type: 'upgraded'; readonly version: number };
 

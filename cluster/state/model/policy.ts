@@ -14,22 +14,27 @@ export class Policy extends StateRecord {
   readonly entriesTotal: number;
   /** Bytes of one group's history. Since rules 4. */
   readonly historyPerGroup: number;
+  /** Every account needs a second proof beside its password. Since rules 7. */
+  readonly requiresSecondFactor: boolean;
 
   constructor(
     metadataPerUser: number,
     byInvitation: boolean,
     entriesTotal = 0,
     historyPerGroup = HISTORY_PER_GROUP_DEFAULT,
+    requiresSecondFactor = false,
   ) {
     super();
     this.metadataPerUser = metadataPerUser;
     this.byInvitation = byInvitation;
     this.entriesTotal = entriesTotal;
     this.historyPerGroup = historyPerGroup;
+    this.requiresSecondFactor = requiresSecondFactor;
   }
 
   row(): Row {
-    return [TABLE.policy, this.metadataPerUser, this.byInvitation, this.entriesTotal, this.historyPerGroup];
+    const row = [TABLE.policy, this.metadataPerUser, this.byInvitation, this.entriesTotal, this.historyPerGroup];
+    return this.requiresSecondFactor ? [...row, true] : row;
   }
 }
 

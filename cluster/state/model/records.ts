@@ -51,6 +51,8 @@ export const TABLE = {
   storeAccount: 80,
   storeChoice: 81,
   displayName: 70,
+  authenticator: 90,
+  loginCode: 91,
 } as const;
 
 /** scrypt's result as it is kept: salt and hash in hex. */

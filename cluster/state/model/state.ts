@@ -51,6 +51,7 @@ import {
   type User,
 } from './records.ts';
 import { Revisions } from './revisions.ts';
+import { SecondFactors } from './second-factors.ts';
 import { SharerSets } from './sharers.ts';
 import { Spans } from './spans.ts';
 import type { StoreAccount, StoreChoice } from './store-records.ts';
@@ -77,6 +78,7 @@ export class State extends Callers {
   readonly gateway: GatewayRecords;
   readonly appPasswords: AppPasswords;
   readonly purges: Purges;
+  readonly factors: SecondFactors;
   readonly displayNames: DisplayNames;
 
   limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_AT_FIRST, filesPerUser: FILES_PER_USER_DEFAULT };
@@ -130,6 +132,7 @@ export class State extends Callers {
     this.gateway = new GatewayRecords(this.records);
     this.appPasswords = new AppPasswords(this.records);
     this.purges = new Purges(this);
+    this.factors = new SecondFactors(this.records);
     this.displayNames = new DisplayNames(this.records);
   }
 

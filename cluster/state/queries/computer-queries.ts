@@ -12,6 +12,7 @@ import {
   requirePeopleRules,
   requireSession,
 } from '../access/guards.ts';
+import { isProtected } from '../access/second-factor.ts';
 import { compareText } from '../base/ordered.ts';
 import type { Actor } from '../log/types.ts';
 import { isPastDate } from '../model/clock.ts';
@@ -39,7 +40,9 @@ export function listComputers(state: State, actor: Actor, { group_id, after, lim
   const group = group_id === null ? null : membersGroup(state, actor, group_id);
   const all = group
     ? computersIn(state, group, manages(group, user))
-    : user.daemons.items().filter((daemon) => daemon.session !== null || takesPartAnywhere(state, daemon));
+    : user.daemons
+        .items()
+        .filter((daemon) => daemon.session !== null || isProof(state, daemon) || takesPartAnywhere(state, daemon));
   const apps = group
     ? state.appPasswords.in(group.id).filter(({ terms }) => terms.user === user || manages(group, user))
     : state.appPasswords.of(user.id);
@@ -54,6 +57,11 @@ export function listComputers(state: State, actor: Actor, { group_id, after, lim
   const size = apps.length > 0 ? Math.min(limit, ROWS_WITH_PATHS_MAX) : limit;
   const page = sorted.slice(0, size);
   return { computers: page.map(({ row }) => row()), next: nextOf(page, size, ({ key }) => key) };
+}
+
+/** A known computer logs in with the password alone, so its user must be able to find and retire it. */
+function isProof(state: State, { device, user }: Daemon): boolean {
+  return device !== null && isProtected(state, user);
 }
 
 function takesPartAnywhere(state: State, daemon: Daemon): boolean {

@@ -13,6 +13,7 @@ export function everyUser(state: State, { after, limit }: PageParams, nowMs: num
       user_id: user.id,
       groups: user.ownedGroups,
       memberships: user.groups.size,
+      app: state.factors.appOf(user) !== undefined,
       files: user.shareCount,
       metadata_bytes: user.metadataBytes,
       last_seen: user.onlineCount > 0 ? Math.max(state.now, nowMs) : user.seenAt || null,

@@ -39,7 +39,10 @@ export interface Login {
   readonly visitor: string;
   /** For `mt computers`. */
   readonly name: string;
+  /** An invitation or a login code. */
   readonly code?: string | undefined;
+  /** The app's code or a recovery code. */
+  readonly otp?: string | undefined;
 }
 
 export class Browsers {
@@ -60,7 +63,7 @@ export class Browsers {
    * A user's WebDAV clients share one key, and so one session.
    * @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS, INVALID_INVITATION, NO_QUORUM …
    */
-  async logIn(kind: 'browser' | 'webdav', { userId, password, visitor, name, code }: Login): Promise<Credential> {
+  async logIn(kind: 'browser' | 'webdav', { userId, password, visitor, name, code, otp }: Login): Promise<Credential> {
     const { client, peers, log } = this.#parts;
     if (code !== undefined) requireId('user', userId);
     if (!v.is(idSchema, userId) || !v.is(passwordSchema, password)) {
@@ -68,7 +71,7 @@ export class Browsers {
     }
     const nonce = kind === 'browser' ? randomBytes(16).toString('hex') : `webdav ${userId}`;
     const browser = { kind, name, visitor, fingerprint: fingerprintOf(this.#keyOf(nonce)) };
-    const login = { user_id: userId, password, address: peers.addresses.main, browser };
+    const login = { user_id: userId, password, otp, address: peers.addresses.main, browser };
     try {
       const { session } = await (code === undefined
         ? client.command('browser_login', login, PASSWORD_WAIT)

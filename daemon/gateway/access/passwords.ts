@@ -42,7 +42,7 @@ export class CheckedPasswords<T extends object> {
     try {
       this.#verified.set(mac, await running);
     } catch (error) {
-      if (isMtError(error, 'BAD_CREDENTIALS')) this.#refused.set(mac, error);
+      if (isMtError(error, 'BAD_CREDENTIALS', 'SECOND_FACTOR_NEEDED')) this.#refused.set(mac, error);
     }
     this.#running.delete(mac);
     return await running;

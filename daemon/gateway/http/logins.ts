@@ -1,5 +1,6 @@
 // The routes of the members' page that take a password or an invitation code, and the session's cookie. Each is throttled.
 
+import { encodeInvitation, generateInvitation, hashSecret } from '../../../codec/auth/invitation.ts';
 import { controlApi } from '../../../codec/control/control-api.ts';
 import { pageInvitationSchema, pageLoginSchema } from '../../../codec/control/page-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -7,6 +8,8 @@ import { requireId } from '../../../codec/ids.ts';
 import { BROWSER_LIFE_MS } from '../../../codec/limits.ts';
 import { readOwnFile } from '../../../codec/system/base/own-files.ts';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new-password.ts';
+import { ownCluster } from '../../control/invitations.ts';
+import { secondFactorHandlers } from '../../control/second-factor.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Credential, Login } from '../access/browsers.ts';
 import { PASSWORD_WAIT } from '../access/passwords.ts';
@@ -33,13 +36,13 @@ export class Logins {
 
   async logIn(exchange: Exchange): Promise<object> {
     const { guard } = this.#context;
-    const { user_id: userId, password, code, is_typed } = await readJson(exchange, pageLoginSchema);
+    const { user_id: userId, password, otp, code, is_typed } = await readJson(exchange, pageLoginSchema);
     const begin = async () => {
       if (is_typed && code !== undefined) {
         const weakness = await checkNewPassword(password, userId, () => this.#commonPasswords);
         if (weakness && (await this.#isNew(userId, code))) throw weakness;
       }
-      await this.#begin(exchange, { userId, password, code });
+      await this.#begin(exchange, { userId, password, otp, code });
     };
     await (code === undefined ? guard.passwords.use(exchange.visitor, begin) : guard.tryCode(exchange, begin));
     return {};
@@ -72,18 +75,29 @@ export class Logins {
 
   /**
    * The trackers end all of the user's browser and WebDAV sessions, and with them whatever the gateway remembers of the old password.
-   * This browser then logs in with the new one.
+   * This browser then logs in with the new one. A protected account also needs the login code that the change has made for it.
    */
   async changePassword(exchange: Exchange, browser: Browser): Promise<object> {
     const { old_password, new_password } = await readJson(exchange, controlApi.change_password.params);
+    const drawn = generateInvitation();
+    const login_code = { id: drawn.id, secret_hash: hashSecret(drawn) };
+    const login = { userId: browser.userId, password: new_password };
     const renew = () =>
-      this.#begin(exchange, { userId: browser.userId, password: new_password }).then(
-        () => true,
-        () => false,
-      );
+      this.#begin(exchange, login)
+        .catch((error: unknown) => {
+          if (!isMtError(error, 'SECOND_FACTOR_NEEDED')) throw error;
+          return this.#begin(exchange, {
+            ...login,
+            code: encodeInvitation({ ...ownCluster(browser.client), ...drawn }),
+          });
+        })
+        .then(
+          () => true,
+          () => false,
+        );
     await this.#context.guard.passwords.use(exchange.visitor, async () => {
       try {
-        await browser.client.command('change_password', { old_password, new_password }, PASSWORD_WAIT);
+        await browser.client.command('change_password', { old_password, new_password, login_code }, PASSWORD_WAIT);
         await renew();
       } catch (error) {
         if (isMtError(error, 'BAD_CREDENTIALS'))
@@ -94,6 +108,19 @@ export class Logins {
     });
     browser.isEnded = true;
     return {};
+  }
+
+  /** Sets up or removes the authenticator app. */
+  async setApp(
+    exchange: Exchange,
+    { client, userId }: Browser,
+    method: 'second_factor_on' | 'second_factor_off',
+  ): Promise<object> {
+    const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: PASSWORD_WAIT.timeoutMs };
+    const handler = secondFactorHandlers({ client, session: { userId } })[method] as (
+      params: object,
+    ) => Promise<object>;
+    return await this.#context.guard.passwords.use(exchange.visitor, () => handler(params));
   }
 
   get #commonPasswords(): string {
@@ -110,7 +137,7 @@ export class Logins {
     return (await client.read('find_user', { user_id: requireId('user', userId) }, WAIT)).user_id === null;
   }
 
-  async #begin(exchange: Exchange, login: Pick<Login, 'userId' | 'password' | 'code'>): Promise<void> {
+  async #begin(exchange: Exchange, login: Pick<Login, 'userId' | 'password' | 'otp' | 'code'>): Promise<void> {
     const { browsers } = this.#context;
     const { visitor, request } = exchange;
     const name = browserNameOf(request.headers['user-agent'] ?? '');

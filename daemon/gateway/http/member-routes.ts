@@ -52,6 +52,14 @@ export class MemberRoutes {
     ['POST /api/logout', (exchange, browser) => this.#logins.logOut(exchange, browser)],
     ['POST /api/ask/join', (exchange, browser) => this.#logins.join(exchange, browser)],
     ['POST /api/ask/change_password', (exchange, browser) => this.#logins.changePassword(exchange, browser)],
+    [
+      'POST /api/ask/second_factor_on',
+      (exchange, browser) => this.#logins.setApp(exchange, browser, 'second_factor_on'),
+    ],
+    [
+      'POST /api/ask/second_factor_off',
+      (exchange, browser) => this.#logins.setApp(exchange, browser, 'second_factor_off'),
+    ],
     ['POST /api/preview', (exchange, browser) => this.#grantPreview(exchange, browser)],
     ['GET /api/content', (exchange, browser) => this.#sendPreview(exchange, browser)],
     ['POST /api/ask/read_thumbnail', (exchange, browser) => this.#context.thumbnails.answer(exchange, browser)],

@@ -145,6 +145,17 @@ const PAYLOADS: Payloads = {
   store_group: { ...G, on: false, force: true },
   store_login: { invitation_id: INVITATION, secret_hash: manifest_hash, session: tokenOf('store'), address: ADDRESS },
   retire_store: { force: true },
+  second_factor_on: {
+    password_version: 2,
+    secret: content.sha1,
+    step: 56_666_666,
+    recovery_hashes: Array.from({ length: 10 }, () => manifest_hash),
+    code: { kind: 'app', version: 3, match: 56_666_666 },
+  },
+  second_factor_off: { password_version: 2, code: { kind: 'recovery', version: 3, match: null } },
+  create_login_code: { id: INVITATION, secret_hash: manifest_hash },
+  issue_login_code: { user_id: 'zoe', login_code: { id: '1123456789ab', secret_hash: manifest_hash } },
+  reset_second_factor: { user_id: 'zoe', login_code: { id: '2123456789ab', secret_hash: manifest_hash } },
 };
 
 const CLUSTER: readonly CommandType[] = [
@@ -160,6 +171,8 @@ const CLUSTER: readonly CommandType[] = [
   'upgrade',
   'reset_password',
   'add_user',
+  'issue_login_code',
+  'reset_second_factor',
   'grant_membership',
   'assign_display_name',
   'remove_group',

@@ -83,6 +83,9 @@ type ClusterCommand =
   | 'store_code'
   | 'admit_group'
   | 'retire_store'
+  | 'issue_login_code'
+  | 'reset_second_factor'
+  | 'suspend_links'
   | 'grant_membership'
   | 'assign_display_name'
   | 'remove_group';

@@ -4,14 +4,23 @@
 import { worded } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { countFailure, forgive, requireNoWait } from '../../access/attempts.ts';
+import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import { CLOSED_SINCE, DEVICES_PER_USER_MAX, SESSIONS_PER_USER_MAX, USERS_MAX } from '../../base/limits.ts';
+import {
+  CLOSED_SINCE,
+  DEVICES_PER_USER_MAX,
+  LOGIN_CODE_LIFE_MS,
+  SESSIONS_PER_USER_MAX,
+  USERS_MAX,
+} from '../../base/limits.ts';
 import type { PasswordHash, Payloads, ResultOf } from '../../log/types.ts';
 import { type Daemon, Device, Session, type StoredPassword, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { browsersOf, logInBrowser } from './browser-sessions.ts';
 import { endSession } from './end-session.ts';
+import { addLoginCode } from './login-codes.ts';
+import { requireProof } from './proofs.ts';
 
 export const accountRules = {
   create_user(tx, { user_id, password }) {
@@ -37,10 +46,14 @@ export const accountRules = {
     }
     requireRoomForUser(tx.state);
     addUser(tx, user_id, password);
+    // Its login follows in another entry, and could have no other proof.
+    if (tx.state.policy.requiresSecondFactor) {
+      rememberDevice(tx.state, tx.state.daemonOf(tx.state.users.get(user_id)!, tx.actor.fingerprint!));
+    }
     return {};
   },
 
-  login: (tx, payload) => logIn(tx, payload),
+  login: (tx, payload) => logIn(tx, payload, payload.login_code?.id),
 
   /** Always an error: it was one. */
   login_failed(tx, { user_id, remote, invitation_id: invitationId, visitor }) {
@@ -72,13 +85,25 @@ export const accountRules = {
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     tx.emit({ type: 'password_changed', user_id: user.id });
+    if (payload.login_code && isProtected(tx.state, user)) {
+      addLoginCode(tx, user, payload.login_code, { session: '', lifeMs: LOGIN_CODE_LIFE_MS.renewal });
+    }
     const { length } = tx.state.appPasswords.of(user.id);
     return length > 0 ? { ended_app_passwords: length } : {};
   },
 } satisfies Partial<Rules>;
 
-/** @param invitationId whose secret was shown. */
-export function logIn(tx: Transaction, payload: Payloads['login'], invitationId?: string): ResultOf<'login'> {
+/**
+ * The one way to a session of a person's account.
+ * @param invitationId of the invitation or login code whose secret was shown.
+ * @param isNew this entry has created the account, which then needs no second proof.
+ */
+export function logIn(
+  tx: Transaction,
+  payload: Payloads['login'],
+  invitationId?: string,
+  isNew = false,
+): ResultOf<'login'> {
   const { state } = tx;
   const { user_id: userId, remote, browser } = payload;
   const attempt = { userId, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor: browser?.visitor };
@@ -86,9 +111,11 @@ export function logIn(tx: Transaction, payload: Payloads['login'], invitationId?
   const user = state.users.get(payload.user_id);
   if (user === undefined || user.password.version !== payload.password_version) throw badCredentials();
   if (state.sessions.has(payload.session)) throw new MtError('PROTOCOL', 'This session id is in use');
+  const spendProof = isNew ? null : requireProof(tx, user, payload);
   if (browser) {
     const { id, epoch } = logInBrowser(tx, user, payload, browser);
     tx.by = user.id;
+    spendProof?.();
     forgive(state, attempt);
     return { session: id, epoch };
   }
@@ -98,6 +125,7 @@ export function logIn(tx: Transaction, payload: Payloads['login'], invitationId?
   const evicted = renewed ? null : sessionToEvict(user);
 
   tx.by = user.id;
+  spendProof?.();
   if (previous) endSession(tx, previous, renewed ? 'renewed' : 'replaced');
   if (evicted) endSession(tx, evicted, 'revoked');
   // Another of the user's sessions has named this key as the holder of an upload.
@@ -131,7 +159,7 @@ export function requireRoomForUser({ users, version }: State): void {
 }
 
 /** The same for an unknown user and a wrong password. */
-function badCredentials(): MtError {
+export function badCredentials(): MtError {
   return new MtError(
     'BAD_CREDENTIALS',
     'The user name or the password is wrong',

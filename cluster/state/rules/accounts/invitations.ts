@@ -25,6 +25,7 @@ import { Exclusion, type Group, Invitation, Member, type User } from '../../mode
 import type { State } from '../../model/state.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireUnusedKey } from './browser-sessions.ts';
+import { appPasswordNeeded } from './proofs.ts';
 
 export const invitationRules = {
   invite(tx, { invitation_id, group_id, secret_hash, uses, life_ms, reader, further_groups = [] }) {
@@ -85,12 +86,13 @@ export const invitationRules = {
       const { user_id: userId, remote, browser } = login;
       requireNoWait(state, { userId, fingerprint: tx.actor.fingerprint!, remote, visitor: browser?.visitor });
       if (browser) requireUnusedKey(state, known, browser.fingerprint);
+      if (browser?.kind === 'webdav' && state.policy.requiresSecondFactor) throw appPasswordNeeded();
       requireRoomForUser(state);
       addUser(tx, login.user_id, password);
       if (invitation.group === null) state.useInvitation(invitation);
     }
     const password_version = password === null ? login.password_version : tx.index;
-    const session = logIn(tx, { ...login, password_version }, invitation_id);
+    const session = logIn(tx, { ...login, password_version }, invitation_id, known === undefined);
     enter(tx, invitation, state.users.get(login.user_id)!);
     return { ...session, ...groupFieldsOf(invitation) };
   },

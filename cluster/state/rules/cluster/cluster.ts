@@ -12,19 +12,24 @@ import { beginRules3 } from '../../old-rules/rules-3.ts';
 import { addDay } from '../../tree/expiry.ts';
 import { adoptEarlierLosses } from '../../tree/link-losses.ts';
 import { dateInvitations } from '../accounts/invitations.ts';
+import { protectEverybody } from '../accounts/second-factor.ts';
 import { expireLocks } from '../files/locks.ts';
 import { expireAppPasswords } from '../gateway/app-passwords.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
 
 export const clusterRules = {
-  /** Holds for what is made from now on; nothing that exists is taken away. */
+  /** A quota holds for what is made from now on; nothing that exists is taken away. */
   set_limits(tx, { groups_per_user, files_per_user, ...more }) {
     const { state } = tx;
     state.limits = { groupsPerUser: groups_per_user, filesPerUser: files_per_user };
     const { metadata_per_user = state.policy.metadataPerUser, by_invitation = state.policy.byInvitation } = more;
     const { entries_total = state.policy.entriesTotal, history_per_group = state.policy.historyPerGroup } = more;
+    const { requires_second_factor = state.policy.requiresSecondFactor } = more;
+    if (more.requires_second_factor) protectEverybody(tx);
     if (Object.keys(more).length > 0)
-      state.setPolicy(new Policy(metadata_per_user, by_invitation, entries_total, history_per_group));
+      state.setPolicy(
+        new Policy(metadata_per_user, by_invitation, entries_total, history_per_group, requires_second_factor),
+      );
     tx.emit({ type: 'limits_changed', groups_per_user, files_per_user, ...more });
     return {};
   },

@@ -1,11 +1,12 @@
-// Commands of the operators of the cluster, who hold its key: they add an account, give a user a new password, and remove accounts and groups.
+// Commands of the operators of the cluster, who hold its key: they add an account, reset a user's password or second factor, and remove accounts and groups.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { FACTOR_SINCE } from '../../../../codec/tracker/factor-rpc.ts';
 import { forgiveUser } from '../../access/attempts.ts';
 import { requireGroup } from '../../access/guards.ts';
 import { isOver } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import { RESETS_SINCE } from '../../base/limits.ts';
+import { LOGIN_CODE_LIFE_MS, RESETS_SINCE } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
 import type { ResultOf } from '../../log/types.ts';
 import type { User } from '../../model/records.ts';
@@ -13,9 +14,13 @@ import type { State } from '../../model/state.ts';
 import { addUser, requireRoomForUser, storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { endInvitation } from '../accounts/invitations.ts';
+import { addLoginCode, withdrawLoginCodes } from '../accounts/login-codes.ts';
+import { forgetLoggedOutComputers } from '../accounts/second-factor.ts';
 import { suspendLinksOfUser } from '../gateway/links.ts';
 import { endMembership } from '../groups/groups.ts';
 import { closeAccount, isClosing } from '../groups/leaving.ts';
+
+const OF_OPERATOR = { session: '', lifeMs: LOGIN_CODE_LIFE_MS.operator } as const;
 
 export const operatorRules = {
   /** Needs no invitation, so a closed cluster gets its first account this way. Again with the same salted hash: nothing changes. */
@@ -52,6 +57,7 @@ export const operatorRules = {
     }
     forgiveUser(state, user);
     for (const { device } of [...user.daemons.values()]) if (device !== null) state.removeDevice(device);
+    state.factors.removeAllOf(user);
     closeAccount(tx, user);
     return {};
   },
@@ -62,9 +68,30 @@ export const operatorRules = {
     // A spool has no rights, and may hold the only copy of an upload.
     endSessions(tx, user, 'spool');
     forgiveUser(tx.state, user);
+    if (tx.state.version >= FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);
     tx.state.setPassword(user, storedPassword(password, tx.index), { isDrawn: is_drawn === true });
     tx.emit({ type: 'password_changed', user_id });
     return tx.state.version >= RESETS_SINCE ? endInvitationsAndLinks(tx, user) : {};
+  },
+
+  /** For a lost phone. Whoever has it may be logged in, so the user starts afresh with the login code. Again with the same code: nothing changes. */
+  reset_second_factor(tx, { user_id, login_code }) {
+    const { state } = tx;
+    const user = requireUser(state, user_id);
+    if (state.factors.code(login_code.id)) return {};
+    endSessions(tx, user, 'spool');
+    forgiveUser(state, user);
+    forgetLoggedOutComputers(state, user);
+    state.factors.removeAppOf(user);
+    withdrawLoginCodes(state, state.factors.codesOf(user));
+    tx.emit({ type: 'second_factor_changed', user_id, change: 'reset' });
+    addLoginCode(tx, user, login_code, OF_OPERATOR);
+    return {};
+  },
+
+  issue_login_code(tx, { user_id, login_code }) {
+    addLoginCode(tx, requireUser(tx.state, user_id), login_code, OF_OPERATOR);
+    return {};
   },
 
   /** As if all had left, its owner last. */

@@ -38,6 +38,7 @@ import { changeTree } from '../../tree/tree.ts';
 import { storedPassword } from '../accounts/accounts.ts';
 import { endAppPasswords } from '../accounts/end-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
+import { withdrawLoginCodes } from '../accounts/login-codes.ts';
 import { memberOf } from '../files/files.ts';
 import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
 
@@ -127,6 +128,7 @@ export const linkRules = {
     for (const { tree } of tx.state.groups.values())
       if (tree) changeTree(tx.state, tree, { lastId: tree.lastId + skipped });
     endAppPasswords(tx, tx.state.appPasswords.all());
+    withdrawLoginCodes(tx.state, tx.state.factors.allCodes());
     for (const link of tx.state.gateway.linksByEnd.values())
       if (link.terms.mode !== 'fixed') suspendLink(tx, link, { doubt: 'recovered' });
     return {};

@@ -9,6 +9,7 @@ import {
   requireManaged,
   requirePeopleRules,
 } from '../../access/guards.ts';
+import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { PEOPLE_SINCE, RETIREMENTS_PER_GROUP_MAX } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
@@ -46,6 +47,8 @@ export const computerRules = {
     if (endsOnlyAppPassword(tx, member, fingerprint, group)) return {};
     const daemon = requireComputer(member, fingerprint, group_id);
     retire(tx, group, daemon);
+    // A new login lifts the bar, so the computer's key must not be the proof for it.
+    if (daemon.device !== null && isProtected(tx.state, member)) tx.state.removeDevice(daemon.device);
     return withdrawGrantsOf(tx, daemon, group);
   },
 

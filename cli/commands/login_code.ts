@@ -1,0 +1,31 @@
+import * as Flags from '@oclif/core/flags';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { qrCodeOf } from '../render/qr-code.ts';
+import { formatTime } from '../render/units.ts';
+
+export default class LoginCode extends BaseCommand {
+  static override description = `Prints a code with which you log in on another computer, or in a browser.
+
+There you type mt join <code> or open its web address, and give your password. It replaces the code of an authenticator app. It works once, for one hour, and only for your account. It ends when you log out here or change your password.`;
+  static override examples = ['mt login_code', { description: 'For a phone:', command: 'mt login_code --qr' }];
+  static override flags = {
+    qr: Flags.boolean({ description: 'Draw the web address, or else the code, for a camera too' }),
+  };
+  static override errors = [...CHANGE_ERRORS, 'PROTOCOL_VERSION'] as const;
+  static override subject = 'ACCOUNT' as const;
+
+  override async run(): Promise<void> {
+    const { flags } = await this.parseLine(LoginCode);
+    const made = await this.ask('login_code', {});
+    const { code, url, expires_at } = made;
+    // Scripts read the code from stdout, so the address goes to stderr.
+    this.answerWhole(made, code);
+    if (flags.qr && !flags.json) process.stdout.write(await qrCodeOf(url ?? code));
+    this.note(`It works once, until ${formatTime(expires_at)}. On the other computer, type: mt join <code>`);
+    if (url === null || flags.json || flags.quiet) return;
+    this.note('Or open this in a browser:');
+    // A note would be wrapped at the terminal's width.
+    process.stderr.write(`${url}\n`);
+  }
+}

@@ -1,0 +1,44 @@
+import * as Flags from '@oclif/core/flags';
+import { CHANGE_ERRORS } from '../../common/error-sets.ts';
+import { OtpCommand } from '../../common/otp-command.ts';
+import { otpFlag, requireCodeLength } from '../../input/otp.ts';
+import { readPassword, tryPassword } from '../../input/passwords.ts';
+
+export default class SecondFactorOff extends OtpCommand {
+  static override description = `Removes your app and your recovery codes.
+
+You are asked for your password, and for the app's code or a recovery code. If the server requires a second factor, a new computer then needs a login code.`;
+  static override examples = [
+    'mt second_factor off',
+    {
+      description: 'From a script:',
+      command: `printf %s "$PASSWORD" | mt second_factor off --otp 123456 --password-stdin`,
+    },
+  ];
+  static override flags = {
+    otp: otpFlag("The app's code, or a recovery code"),
+    'password-stdin': Flags.boolean({ description: 'Read the password from stdin, for scripts' }),
+  };
+  static override errors = [
+    ...CHANGE_ERRORS,
+    'INVALID_ARGUMENT',
+    'BAD_CREDENTIALS',
+    'SECOND_FACTOR_NEEDED',
+    'TOO_MANY_ATTEMPTS',
+    'PROTOCOL_VERSION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { flags } = await this.parseLine(SecondFactorOff);
+    const typed = await readPassword('Your password: ', {
+      fromStdin: flags['password-stdin'],
+      noInput: flags['no-input'],
+      signal: this.signal,
+      beforeAsking: () => this.ask('second_factor_status', {}),
+    });
+    await tryPassword(typed, (password) =>
+      this.withCode(flags.otp, (otp) => this.ask('second_factor_off', { password, otp: requireCodeLength(otp) })),
+    );
+    this.done({}, 'Your account has no authenticator app now. You can delete its entry in the app.');
+  }
+}

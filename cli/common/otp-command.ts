@@ -1,0 +1,65 @@
+// The base of the commands that may need a second proof beside the password. At a terminal they ask for it.
+
+import { decodeInvitation } from '../../codec/auth/invitation.ts';
+import { hasCause } from '../../codec/causes/causes.ts';
+import { isMtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { joinOtpWords, requireCodeLength } from '../input/otp.ts';
+import { askLine } from '../input/passwords.ts';
+import { print } from '../render/screen.ts';
+import { BaseCommand } from './base-command.ts';
+
+/** Well below the ten wrong codes that block the app. */
+export const QUESTIONS_MAX = 3;
+
+export interface Credentials {
+  readonly user_id: string;
+  readonly password: string;
+  readonly otp?: string;
+}
+
+export abstract class OtpCommand extends BaseCommand {
+  override execute(): Promise<void> {
+    this.argv = joinOtpWords(this.argv);
+    return super.execute();
+  }
+
+  /** Runs `request` with the code that was given, and at a terminal again with those that the user types. */
+  protected async withCode<T>(
+    given: string | undefined,
+    request: (code: string | undefined) => Promise<T>,
+  ): Promise<T> {
+    let code = given;
+    for (let askedCount = 0; ; askedCount++) {
+      try {
+        return await request(code);
+      } catch (error) {
+        if (!isMtError(error, 'SECOND_FACTOR_NEEDED') || !this.canAsk || askedCount === QUESTIONS_MAX) throw error;
+        print(process.stderr, `${error.message}.`);
+        code = await askLine(
+          hasCause(error.reason, 'login_code_needed') ? 'Login code' : 'Code',
+          undefined,
+          this.signal,
+        );
+        if (code === '') throw error;
+      }
+    }
+  }
+
+  /**
+   * As `withCode`, for a login. The user may also answer with a login code.
+   * @param request gets null once that has logged the user in.
+   */
+  protected withProof<T>(
+    user: Credentials,
+    given: string | undefined,
+    request: (user: Credentials | null) => Promise<T>,
+  ): Promise<T> {
+    return this.withCode(given, async (code) => {
+      if (code === undefined) return request(user);
+      if (orNull(() => decodeInvitation(code)) === null) return request({ ...user, otp: requireCodeLength(code) });
+      await this.ask('join', { code, user });
+      return request(null);
+    });
+  }
+}

@@ -1,0 +1,20 @@
+// The user's other computers, which stay logged in when the password or the second factor changes.
+import type { ComputerRow } from '../../codec/control/computer-api.ts';
+import { escapeForTerminal } from '../render/escape.ts';
+import { formatTime, plural } from '../render/units.ts';
+
+/** @param listing null if the daemon or the trackers could not list them. */
+export function othersIn(listing: { readonly computers: readonly ComputerRow[] } | null): ComputerRow[] | null {
+  return listing?.computers.filter(({ logged_in, this_computer }) => logged_in && !this_computer) ?? null;
+}
+
+export function describeOthers(others: readonly ComputerRow[] | null): string[] {
+  if (others === null) return ['Any other computer of yours stays logged in. See them with: mt sessions'];
+  if (others.length === 0) return [];
+  const lines = others.map((one) => {
+    const seen = one.online ? 'online' : `last seen ${formatTime(one.last_seen)}`;
+    return `  ${one.computer_id}  ${escapeForTerminal(one.name) || '-'} (${seen})`;
+  });
+  const count = plural(others.length, 'other computer stays', 'other computers stay');
+  return [`${count} logged in:`, ...lines, 'To log one out: mt computers --forget <computer_id>'];
+}

@@ -1,0 +1,100 @@
+// Login codes at the tracker. They arrive through the methods of invitations (invitations.ts), and operators get them from here.
+
+import { fingerprintOf } from '../../../codec/auth/identity.ts';
+import {
+  encodeInvitation,
+  generateInvitation,
+  hashSecret,
+  invitationUrlOf,
+  loginCodeOfAnother,
+} from '../../../codec/auth/invitation.ts';
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
+import type { IssuedCode } from '../../../codec/cluster/admin-api.ts';
+import type { Address } from '../../../codec/ids.ts';
+import type { HashedCode } from '../../../codec/tracker/factor-rpc.ts';
+import type { BrowserLogin } from '../../../codec/tracker/gateway-rpc.ts';
+import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
+import { requireSession } from '../../state/access/guards.ts';
+import { findLoginCode, isUsable, requireLoginCode } from '../../state/access/second-factor.ts';
+import { fromHex, toHex } from '../../state/base/bytes.ts';
+import type { Actor } from '../../state/log/types.ts';
+import type { LoginCode } from '../../state/model/second-factors.ts';
+import { randomToken } from '../base/tokens.ts';
+import { throughGateway, verify } from './accounts.ts';
+import { isAnswered, proposeAs } from './commands.ts';
+import type { Caller, ServerContext } from './context.ts';
+import { adviseOldCaller } from './one-time-codes.ts';
+
+interface Login {
+  readonly request: RequestId;
+  readonly user_id: string;
+  readonly password: string;
+  readonly address: Address;
+  readonly browser?: BrowserLogin;
+}
+
+/** The login code that a request shows in the place of an invitation. Call it behind a read barrier. */
+export function loginCodeIn(
+  { state }: ServerContext,
+  { invitation_id: id, secret }: { readonly invitation_id: string; readonly secret: Uint8Array<ArrayBuffer> },
+): LoginCode | undefined {
+  return findLoginCode(state(), id, toHex(hashSecret({ id, secret })));
+}
+
+/** Answers `join`. */
+export async function logInByCode(
+  context: ServerContext,
+  caller: Caller,
+  code: LoginCode,
+  params: Login,
+  timeoutMs: number,
+) {
+  const { request, user_id, password, address } = params;
+  const { id, secretHash } = code.terms;
+  const { browser, visitor } = await throughGateway(context, params, timeoutMs);
+  const speaker = { request, session: null, fingerprint: caller.fingerprint };
+  // A retry finds the code spent. The state machine repeats its first answer, so nothing needs to be checked.
+  let password_version = 0;
+  if (!isAnswered(context, request)) {
+    requireLoginCode(context.state(), code, user_id, context.clock.elapsedMs, context.medianClock.nowMs());
+    const shown = { invitation_id: id, ...visitor };
+    password_version = await verify(context, caller, speaker, user_id, password, timeoutMs, shown);
+  }
+  const payload = {
+    user_id,
+    password_version,
+    session: randomToken(),
+    address,
+    remote: caller.remote,
+    ...browser,
+    login_code: { id, secret_hash: fromHex(secretHash) },
+  };
+  const made = await proposeAs(context.engine, speaker, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
+  return { ...made, group_id: null };
+}
+
+/** Answers `open_invitation`. */
+export function describeLoginCode({ state, clock, medianClock }: ServerContext, code: LoginCode) {
+  const is_over = !isUsable(state(), code, clock.elapsedMs, medianClock.nowMs());
+  return { group_id: null, user_id: code.terms.user.id, is_over, is_login_code: true };
+}
+
+/** Answers `accept_invitation`. The caller is logged in already, as when `mt join` is run twice. */
+export function acceptLoginCode({ state }: ServerContext, actor: Actor, code: LoginCode) {
+  if (requireSession(state(), actor).daemon.user !== code.terms.user) throw loginCodeOfAnother(code.terms.user.id);
+  return { group_id: null };
+}
+
+/** A new code for an operator: the form for the log, and the form for its user. */
+export function drawLoginCode({ state, members, key }: ServerContext): { hashed: HashedCode; issued: IssuedCode } {
+  const drawn = generateInvitation();
+  const rank = ({ host }: Address): number => (isLoopback(host) ? 1 : 0);
+  const addresses = members().map(({ address }) => address);
+  const trackers = addresses.sort((a, b) => rank(a) - rank(b));
+  const code = encodeInvitation({ ...drawn, trackers, fingerprint: fingerprintOf(key.signing) });
+  const { url } = state().gateway;
+  return {
+    hashed: { id: drawn.id, secret_hash: hashSecret(drawn) },
+    issued: { code, url: url && invitationUrlOf(url, code) },
+  };
+}

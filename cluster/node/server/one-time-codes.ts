@@ -1,0 +1,41 @@
+// Compares a typed code with an account's app and recovery codes. The log gets only the verdict, and the caller learns
+// nothing before the state machine has counted it.
+
+import { hashRecoveryCode, isBlankCode, isRecoveryCode, stepOfCode } from '../../../codec/auth/one-time-code.ts';
+import { isMtError, MtError, SECOND_FACTOR_PROTOCOL, withCommand } from '../../../codec/errors.ts';
+import { fromHex, toHex } from '../../state/base/bytes.ts';
+import type { CodeVerdict } from '../../state/log/payloads.ts';
+import type { Caller, ServerContext } from './context.ts';
+
+/** The field of the log entry. It is absent without a code or an app. Call it behind a read barrier. */
+export function verdictOn(
+  { state, medianClock }: ServerContext,
+  userId: string,
+  typed: string | undefined,
+): { code?: CodeVerdict } {
+  const user = state().users.get(userId);
+  const app = user && state().factors.appOf(user);
+  if (app === undefined || typed === undefined || isBlankCode(typed)) return {};
+  const { version } = app;
+  if (!isRecoveryCode(typed)) {
+    return { code: { kind: 'app', version, match: stepOfCode(fromHex(app.secret), typed, medianClock.nowMs()) } };
+  }
+  const position = app.recoveryHashes.indexOf(toHex(hashRecoveryCode(typed)));
+  return { code: { kind: 'recovery', version, match: position === -1 ? null : position } };
+}
+
+/** A `catch` handler for a login. A release up to 0.6.0 cannot send a code, but its `mt join` and its page take a login code. */
+export function adviseOldCaller(caller: Caller): (error: unknown) => never {
+  return (error) => {
+    if (caller.version() >= SECOND_FACTOR_PROTOCOL || !isMtError(error, 'SECOND_FACTOR_NEEDED')) throw error;
+    throw new MtError(
+      'BAD_CREDENTIALS',
+      'This account needs a second factor, which this version of mini-torrent cannot send. Log in with a login code, or use an app password for WebDAV',
+      withCommand(
+        'Your password was right, though. Run ',
+        'mt login_code',
+        ' where you are logged in, then mt join <code> here.',
+      ),
+    );
+  };
+}

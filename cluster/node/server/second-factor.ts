@@ -1,0 +1,45 @@
+// Methods that show, set up and remove the caller's authenticator app.
+
+import { stepOfCode } from '../../../codec/auth/one-time-code.ts';
+import { FACTOR_SINCE } from '../../../codec/tracker/factor-rpc.ts';
+import { requireSession } from '../../state/access/guards.ts';
+import { factorStatusOf } from '../../state/access/second-factor.ts';
+import { wrongAppCode } from '../../state/rules/accounts/proofs.ts';
+import { verifyOwn } from './accounts.ts';
+import { isAnswered, proposeAs, requireRules } from './commands.ts';
+import type { Handler } from './context.ts';
+import { verdictOn } from './one-time-codes.ts';
+
+const status: Handler<'second_factor_status'> = async (context, { fingerprint }, { session }, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  const state = context.state();
+  return factorStatusOf(state, requireSession(state, { fingerprint, session }).daemon.user);
+};
+
+const turnOn: Handler<'second_factor_on'> = async (context, caller, params, { timeoutMs }) => {
+  const { request, session, password, secret, recovery_hashes } = params;
+  await requireRules(context, FACTOR_SINCE, 'A second factor', timeoutMs);
+  const speaker = { request, session, fingerprint: caller.fingerprint };
+  const { userId, password_version } = await verifyOwn(context, caller, speaker, password, timeoutMs);
+  // It shows that the app has the secret, and a usable clock. The code of a repeated request may have aged.
+  const step = stepOfCode(secret, params.code, context.medianClock.nowMs());
+  if (step === null && !isAnswered(context, request)) throw wrongAppCode("The new app's code");
+  const ofOldApp = verdictOn(context, userId, params.otp);
+  const payload = { password_version, secret, step: step ?? 0, recovery_hashes, ...ofOldApp };
+  return proposeAs(context.engine, speaker, 'second_factor_on', payload, { timeoutMs });
+};
+
+const turnOff: Handler<'second_factor_off'> = async (context, caller, params, { timeoutMs }) => {
+  const { request, session, password, otp } = params;
+  await requireRules(context, FACTOR_SINCE, 'A second factor', timeoutMs);
+  const speaker = { request, session, fingerprint: caller.fingerprint };
+  const { userId, password_version } = await verifyOwn(context, caller, speaker, password, timeoutMs);
+  const payload = { password_version, ...verdictOn(context, userId, otp) };
+  return proposeAs(context.engine, speaker, 'second_factor_off', payload, { timeoutMs });
+};
+
+export const secondFactorHandlers = {
+  second_factor_status: status,
+  second_factor_on: turnOn,
+  second_factor_off: turnOff,
+};

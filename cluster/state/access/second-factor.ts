@@ -1,0 +1,58 @@
+// Which accounts need more than a password, and the state of their apps and login codes. Nothing here changes the state.
+
+import { loginCodeOfAnother, loginCodeOver } from '../../../codec/auth/invitation.ts';
+import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
+import { WRONG_CODES_MAX } from '../base/limits.ts';
+import { isPastDate } from '../model/clock.ts';
+import type { User } from '../model/records.ts';
+import type { Authenticator, LoginCode } from '../model/second-factors.ts';
+import type { State } from '../model/state.ts';
+
+/** Whether the account gets a session only with a second proof. The store has no password, and a login of its own. */
+export function isProtected(state: State, user: User): boolean {
+  return (state.policy.requiresSecondFactor && !user.isStore) || state.factors.appOf(user) !== undefined;
+}
+
+/** The wrong codes in a row since the password last changed. */
+export function wrongCountOf({ user, wrongCount, wrongUnder }: Authenticator): number {
+  return wrongUnder === user.password.version ? wrongCount : 0;
+}
+
+export function isBlocked(app: Authenticator): boolean {
+  return wrongCountOf(app) >= WRONG_CODES_MAX;
+}
+
+export function factorStatusOf(state: State, user: User): FactorStatus {
+  const app = state.factors.appOf(user);
+  return {
+    app: app !== undefined,
+    required: state.policy.requiresSecondFactor,
+    blocked: app !== undefined && isBlocked(app),
+    recovery_codes_left: app?.recoveryHashes.filter((hash) => hash !== '').length ?? 0,
+  };
+}
+
+/** The login code, if that is its secret. */
+export function findLoginCode(state: State, id: string, secretHash: string): LoginCode | undefined {
+  const code = state.factors.code(id);
+  return code?.terms.secretHash === secretHash ? code : undefined;
+}
+
+/** @param nowMs by the wall clock; 0 in a rule (clock.ts). */
+export function isUsable(state: State, { terms, isSpent }: LoginCode, elapsedMs: number, nowMs = 0): boolean {
+  if (isSpent || terms.endsAt <= elapsedMs || isPastDate(terms, nowMs)) return false;
+  return terms.user.password.version <= terms.index && (terms.session === '' || state.sessions.has(terms.session));
+}
+
+/** @throws MtError INVALID_INVITATION unless the code can log this account in now. */
+export function requireLoginCode(
+  state: State,
+  code: LoginCode | undefined,
+  userId: string,
+  elapsedMs: number,
+  nowMs = 0,
+): LoginCode {
+  if (code === undefined || !isUsable(state, code, elapsedMs, nowMs)) throw loginCodeOver();
+  if (code.terms.user.id !== userId) throw loginCodeOfAnother(code.terms.user.id);
+  return code;
+}

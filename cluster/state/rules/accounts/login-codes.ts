@@ -1,0 +1,51 @@
+// Making login codes. One is a second proof (proofs.ts) for one login of one account. It has the text form of an
+// invitation, so that every release's `mt join` takes it, but it creates no account and joins no group.
+
+import { MtError } from '../../../../codec/errors.ts';
+import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
+import { isUsable } from '../../access/second-factor.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { LOGIN_CODE_LIFE_MS, LOGIN_CODES_PER_USER_MAX } from '../../base/limits.ts';
+import type { User } from '../../model/records.ts';
+import { LoginCode } from '../../model/second-factors.ts';
+import type { State } from '../../model/state.ts';
+
+export const loginCodeRules = {
+  create_login_code(tx, code) {
+    const { id: session, daemon } = tx.session();
+    if (tx.state.factors.code(code.id)) throw new MtError('PROTOCOL', 'This login code id is in use');
+    addLoginCode(tx, daemon.user, code, { session, lifeMs: LOGIN_CODE_LIFE_MS.own });
+    return { expires_at: tx.now + LOGIN_CODE_LIFE_MS.own };
+  },
+} satisfies Partial<Rules>;
+
+/** An id that is in use changes nothing. @param session with which it ends; '' for none. */
+export function addLoginCode(
+  tx: Transaction,
+  user: User,
+  { id, secret_hash }: HashedCode,
+  { session, lifeMs }: { readonly session: string; readonly lifeMs: number },
+): void {
+  const { state } = tx;
+  if (state.factors.code(id)) return;
+  const own = state.factors.codesOf(user);
+  if (own.length >= LOGIN_CODES_PER_USER_MAX) {
+    state.factors.removeCode(own.find((one) => !isUsable(state, one, tx.elapsed)) ?? own[0]!);
+  }
+  const terms = {
+    id,
+    user,
+    secretHash: toHex(secret_hash),
+    index: tx.index,
+    session,
+    endsAt: tx.elapsed + lifeMs,
+    expiresAt: tx.now + lifeMs,
+  };
+  state.factors.addCode(new LoginCode(terms));
+  tx.emit({ type: 'login_code_made', user_id: user.id });
+}
+
+export function withdrawLoginCodes(state: State, codes: readonly LoginCode[]): void {
+  for (const code of codes) state.factors.spendCode(code);
+}

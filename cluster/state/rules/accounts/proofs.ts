@@ -1,0 +1,136 @@
+// The second proof of a protected account: the app's code, a recovery code, a login code, or the key of a known computer.
+// The receiving tracker has compared a typed code, and logs only its verdict. These rules decide whether that still
+// counts, so a code works once, also when several trackers receive it at the same time.
+
+import { worded } from '../../../../codec/causes/causes.ts';
+import { type Advice, MtError, type Reason, withCommand } from '../../../../codec/errors.ts';
+import { isKnownDevice } from '../../access/attempts.ts';
+import { findLoginCode, isBlocked, isProtected, requireLoginCode, wrongCountOf } from '../../access/second-factor.ts';
+import type { Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { WRONG_CODES_MAX } from '../../base/limits.ts';
+import type { CodeVerdict } from '../../log/payloads.ts';
+import type { Payloads } from '../../log/types.ts';
+import type { User } from '../../model/records.ts';
+import type { Authenticator } from '../../model/second-factors.ts';
+
+/** Uses a proof up. A rule calls it once nothing can fail any more. */
+export type Spend = () => void;
+
+const NOTHING_TO_SPEND: Spend = () => {};
+const BLOCKED = `After ${WRONG_CODES_MAX} wrong codes, your app's codes are blocked. Somebody else probably has your password. Use a recovery code, then change the password`;
+
+/**
+ * Call it only after the password was accepted.
+ * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS, INVALID_INVITATION. A wrong code is then counted.
+ */
+export function requireProof(tx: Transaction, user: User, login: Payloads['login']): Spend {
+  const { state } = tx;
+  const { browser, code, login_code: shown } = login;
+  // A drive sends its password with every request, so its session would turn one code into lasting access.
+  if (browser?.kind === 'webdav' && isProtected(state, user)) throw appPasswordNeeded();
+  if (shown) {
+    const found = findLoginCode(state, shown.id, toHex(shown.secret_hash));
+    const loginCode = requireLoginCode(state, found, user.id, tx.elapsed);
+    return () => state.factors.spendCode(loginCode);
+  }
+  if (!isProtected(state, user)) return NOTHING_TO_SPEND;
+  const app = state.factors.appOf(user);
+  // The caller has proved its own key by TLS. A gateway only names a browser's.
+  const isKnown = !browser && isKnownDevice(state, { userId: user.id, fingerprint: tx.actor.fingerprint! });
+  if (isKnown) return (app && spendingOf(tx, app, code)) ?? NOTHING_TO_SPEND;
+  if (app === undefined) throw loginCodeNeeded();
+  return requireCode(tx, app, code);
+}
+
+/**
+ * Call it only after the password was accepted.
+ * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS. A wrong code is then counted.
+ */
+export function requireCode(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): Spend {
+  const spend = spendingOf(tx, app, code);
+  if (spend !== null) return spend;
+  if (code?.version !== app.version) throw codeMissing(app);
+  // The answer is the same for a right code, so that guessing cannot go on.
+  if (code.kind === 'app' && isBlocked(app)) throw new MtError('TOO_MANY_ATTEMPTS', BLOCKED);
+  if (code.match !== null) throw codeSpent(code);
+  countWrongCode(tx, app);
+  throw codeWrong(code);
+}
+
+/** @returns null unless the code is right, unused and not blocked. */
+function spendingOf(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): Spend | null {
+  if (code?.version !== app.version || code.match === null) return null;
+  const { kind, match } = code;
+  const isFresh = kind === 'app' ? match > app.lastStep && !isBlocked(app) : Boolean(app.recoveryHashes[match]);
+  if (!isFresh) return null;
+  return () => {
+    tx.state.records.update(app);
+    if (!isBlocked(app)) app.wrongCount = 0;
+    if (kind === 'app') app.lastStep = match;
+    else {
+      app.recoveryHashes = app.recoveryHashes.map((hash, position) => (position === match ? '' : hash));
+      tx.emit({ type: 'recovery_code_used', user_id: app.user.id });
+    }
+  };
+}
+
+function countWrongCode(tx: Transaction, app: Authenticator): void {
+  tx.state.records.update(app);
+  app.wrongCount = wrongCountOf(app) + 1;
+  app.wrongUnder = app.user.password.version;
+  tx.emit({ type: 'code_refused', user_id: app.user.id, in_a_row: app.wrongCount });
+}
+
+function needed(reason: string | Reason, advice: string | Advice): MtError {
+  return new MtError('SECOND_FACTOR_NEEDED', reason, advice);
+}
+
+function codeMissing(app: Authenticator): MtError {
+  const message = isBlocked(app) ? BLOCKED : 'This needs the code of your authenticator app, or a recovery code';
+  return needed(
+    message,
+    withCommand('Give it with ', '--otp CODE', '. Without either, see: mt help SECOND_FACTOR_NEEDED'),
+  );
+}
+
+function codeSpent({ kind }: CodeVerdict): MtError {
+  return kind === 'app'
+    ? needed('This code was used already, or a later one was', 'Wait until the app shows the next one.')
+    : needed('This recovery code was used already', 'Use another one.');
+}
+
+function codeWrong({ kind }: CodeVerdict): MtError {
+  return kind === 'app'
+    ? wrongAppCode('This code')
+    : needed('This recovery code is wrong, or was used already', 'Check it, or use another one.');
+}
+
+/** @param what begins the message. */
+export function wrongAppCode(what: string): MtError {
+  return needed(
+    `${what} is wrong. If the app shows it, the phone's clock or the server's may be wrong`,
+    'Let the phone set its clock automatically, and try the next code.',
+  );
+}
+
+function loginCodeNeeded(): MtError {
+  return needed(
+    worded(
+      'This server requires a second factor, and your account has no authenticator app. So a new computer or browser needs a login code',
+      'login_code_needed',
+    ),
+    withCommand(
+      'Ask whoever runs the server for one, or run ',
+      'mt login_code',
+      ' where you are logged in. Then run here: mt join <code>',
+    ),
+  );
+}
+
+export function appPasswordNeeded(): MtError {
+  return needed(
+    'This account needs a second factor, so WebDAV does not take its own password',
+    "Use an app password. The server's page makes one.",
+  );
+}

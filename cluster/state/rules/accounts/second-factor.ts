@@ -1,0 +1,65 @@
+// Turning an account's authenticator app on and off, and what ends when an account becomes protected.
+
+import { isProtected } from '../../access/second-factor.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { compareText } from '../../base/ordered.ts';
+import type { User } from '../../model/records.ts';
+import { Authenticator } from '../../model/second-factors.ts';
+import type { State } from '../../model/state.ts';
+import { badCredentials } from './accounts.ts';
+import { browsersOf } from './browser-sessions.ts';
+import { endSession } from './end-session.ts';
+import { withdrawLoginCodes } from './login-codes.ts';
+import { requireCode } from './proofs.ts';
+
+export const secondFactorRules = {
+  /** Computers stay logged in, so that nobody's folder stops. Their user is told which they are. */
+  second_factor_on(tx, { password_version, secret, step, recovery_hashes, code }) {
+    const { state } = tx;
+    const own = tx.session();
+    const { user } = own.daemon;
+    if (user.password.version !== password_version) throw badCredentials();
+    const replaced = state.factors.appOf(user);
+    if (replaced) requireCode(tx, replaced, code)();
+    const app = new Authenticator(user, toHex(secret), tx.index);
+    app.lastStep = replaced?.secret === app.secret ? Math.max(step, replaced.lastStep) : step;
+    app.recoveryHashes = recovery_hashes.map(toHex);
+    state.factors.setApp(app);
+    for (const browser of browsersOf(user)) {
+      if (browser !== own || browser.gateway!.kind === 'webdav') endSession(tx, browser, 'revoked');
+    }
+    forgetLoggedOutComputers(state, user);
+    const withoutSession = state.factors.codesOf(user).filter(({ terms }) => terms.session === '');
+    withdrawLoginCodes(state, withoutSession);
+    tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'on' });
+    return {};
+  },
+
+  second_factor_off(tx, { password_version, code }) {
+    const { user } = tx.session().daemon;
+    if (user.password.version !== password_version) throw badCredentials();
+    const app = tx.state.factors.appOf(user);
+    if (app === undefined) return {};
+    requireCode(tx, app, code)();
+    tx.state.factors.removeAppOf(user);
+    tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'off' });
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** Call it before the cluster begins to require a second factor. It scans all users, which is rare. */
+export function protectEverybody(tx: Transaction): void {
+  const unprotected = [...tx.state.users.values()].filter((user) => !isProtected(tx.state, user));
+  for (const user of unprotected.sort((a, b) => compareText(a.id, b.id))) {
+    for (const session of browsersOf(user)) if (session.gateway!.kind === 'webdav') endSession(tx, session, 'revoked');
+    forgetLoggedOutComputers(tx.state, user);
+  }
+}
+
+/** They became known by the password alone, or by a proof that has ended. */
+export function forgetLoggedOutComputers(state: State, user: User): void {
+  for (const { device, session } of [...user.daemons.values()]) {
+    if (device !== null && (session === null || session.gateway !== null)) state.removeDevice(device);
+  }
+}

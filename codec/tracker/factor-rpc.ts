@@ -1,0 +1,61 @@
+// The tracker methods of the second factor and of login codes. Part of tracker-rpc.ts.
+import * as v from 'valibot';
+import { invitationIdSchema } from '../auth/invitation.ts';
+import { countSchema, passwordSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+
+/** The log rules that brought authenticator apps, recovery codes and login codes. */
+export const FACTOR_SINCE = 7;
+export const RECOVERY_CODE_COUNT = 10;
+/** RFC 4226 §4 demands 128 bits. HMAC-SHA-1 gains nothing from a key that is longer than its block. */
+export const APP_SECRET_SIZE = { min: 16, max: 64 } as const;
+/** Far more than a code or a secret with its spaces. */
+export const TYPED_CODE_LENGTH_MAX = 256;
+
+/** The app's code or a recovery code, as it was typed. */
+export const otpSchema = v.pipe(v.string(), v.maxLength(TYPED_CODE_LENGTH_MAX));
+export const withOtp = { otp: v.optional(otpSchema) };
+
+export const appSecretSchema = v.pipe(
+  v.instance(Uint8Array),
+  v.check(({ length }) => length >= APP_SECRET_SIZE.min && length <= APP_SECRET_SIZE.max, "an app's secret"),
+);
+export const recoveryHashesSchema = v.pipe(v.array(sha256Schema), v.length(RECOVERY_CODE_COUNT));
+
+/** A login code as the log knows it. Its maker keeps the secret. */
+export const hashedCodeSchema = v.strictObject({ id: invitationIdSchema, secret_hash: sha256Schema });
+export type HashedCode = v.InferOutput<typeof hashedCodeSchema>;
+
+export const factorStatusSchema = v.strictObject({
+  /** The account has an authenticator app. */
+  app: v.boolean(),
+  /** The cluster requires a second factor. */
+  required: v.boolean(),
+  /** The app's codes are refused until the password changes. */
+  blocked: v.boolean(),
+  recovery_codes_left: countSchema,
+});
+export type FactorStatus = v.InferOutput<typeof factorStatusSchema>;
+
+/** @param request the schema of a request id. */
+export function factorMethods<R extends v.GenericSchema>(request: R) {
+  const nothing = v.strictObject({});
+  const withPassword = { request, session: tokenSchema, password: passwordSchema, ...withOtp };
+  return {
+    second_factor_status: { params: v.strictObject({ session: tokenSchema }), result: factorStatusSchema },
+    /**
+     * `code`: the new app's. `otp`: for the app that it replaces. The caller draws the recovery codes, because replies are
+     * stored.
+     */
+    second_factor_on: {
+      params: v.strictObject({
+        ...withPassword,
+        secret: appSecretSchema,
+        code: otpSchema,
+        recovery_hashes: recoveryHashesSchema,
+      }),
+      result: nothing,
+    },
+    second_factor_off: { params: v.strictObject(withPassword), result: nothing },
+  } as const satisfies Api;
+}
