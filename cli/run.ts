@@ -3,6 +3,7 @@
 
 import { CLIError } from '@oclif/core/errors';
 import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
+import { asSentence } from '../codec/text/sentence.ts';
 import { VERSION } from './client/version.ts';
 import { commandNamed, type Line, resolveLine } from './help/command-table.ts';
 import { oclifConfig } from './help/oclif-config.ts';
@@ -15,21 +16,12 @@ import { print } from './render/screen.ts';
 
 const HELP_FLAGS = ['--help', '-h'];
 
-export interface RunOptions {
-  /** In `mt shell` suggestions name a command as one types it there: without `mt`. */
-  inShell?: boolean;
-}
-
 /** @returns the exit number, after everything was printed. */
-export async function runWords(
-  words: readonly string[],
-  signal: AbortSignal,
-  options: RunOptions = {},
-): Promise<number> {
+export async function runWords(words: readonly string[], signal: AbortSignal): Promise<number> {
   try {
     return await dispatch(words, signal);
   } catch (error) {
-    return reportError(error, { ...options, json: hasFlag(words, '--json') });
+    return reportError(error, { json: hasFlag(words, '--json') });
   }
 }
 
@@ -80,10 +72,10 @@ async function withNearName(error: MtError, line: Line, socket: string): Promise
   );
 }
 
-function reportError(thrown: unknown, { json, inShell = false }: RunOptions & { json: boolean }): number {
+function reportError(thrown: unknown, { json }: { json: boolean }): number {
   const error = isMtError(thrown) ? thrown : toMtError(thrown);
   if (json) process.stdout.write(`${JSON.stringify({ error: error.toWire() })}\n`);
-  else print(process.stderr, inShell ? sentence(error).replaceAll(/\bmt (\w+)/g, asInShell) : sentence(error));
+  else print(process.stderr, sentence(error));
   // Our own bug: a report needs the stack.
   if (error.code === 'INTERNAL' && !isMtError(thrown))
     process.stderr.write(`${thrown instanceof Error ? thrown.stack : String(thrown)}\n`);
@@ -92,12 +84,7 @@ function reportError(thrown: unknown, { json, inShell = false }: RunOptions & { 
 
 /** Message and suggestion, escaped line by line, since they may contain names that peers chose. */
 function sentence(error: MtError): string {
-  const shown = /[.!?]$/.test(error.message) ? error.message : `${error.message}.`;
-  return [shown, ...(error.suggestion ? [error.suggestion] : [])]
+  return [asSentence(error.message), ...(error.suggestion ? [error.suggestion] : [])]
     .map((line) => escapeForTerminal(withSlashes(line)))
     .join('\n');
-}
-
-function asInShell(typed: string, command: string): string {
-  return command === 'help' || commandNamed(command) ? command : typed;
 }

@@ -2,6 +2,7 @@
 
 import { createInterface } from 'node:readline';
 import type { Logger } from 'pino';
+import { newerData } from '../codec/causes/newer-data.ts';
 import type { TrackerAt } from '../codec/cluster/tracker-channel.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
@@ -169,6 +170,8 @@ function onQuitLine(stop: () => void): void {
 
 main(process.argv.slice(2), process.env).catch((problem: unknown) => {
   const error =
-    problem instanceof UnknownCommandError ? new MtError('PROTOCOL_VERSION', `The log: ${problem.message}`) : problem;
+    problem instanceof UnknownCommandError
+      ? newerData('PROTOCOL_VERSION', `the tracker's data (${problem.message})`)
+      : problem;
   exitWith(error, 'mt-trackerd', process.argv.includes('--json') ? process.stdout : null);
 });

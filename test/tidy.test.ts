@@ -163,6 +163,45 @@ test('what differs between Linux, macOS and Windows is in codec/system alone', (
   assert.equal(found, []);
 });
 
+/** Looks into, cuts or rewrites the sentence of an error, a trouble or a warning, or compares it with a fixed text. */
+const SENTENCE = String.raw`\b(message|suggestion|advice|warning|reason|note|why|sentence\w*(\([^()]*\))?)`;
+const READS_SENTENCE = new RegExp(
+  [
+    String.raw`${SENTENCE}[!?]?\.(includes|startsWith|endsWith|match\w*|replace\w*|split|indexOf|search)\(`,
+    String.raw`\.(test|exec)\(([\w.?!]*\.)?${SENTENCE}\)`,
+    String.raw`\b(message|suggestion)!? [!=]== (['"\x60]|[A-Z])`,
+  ].join('|'),
+);
+/** These files read what others have written, or look only at characters. */
+const READS_OTHERS: Readonly<Record<string, string>> = {
+  'cli/desktop/icon/windows-icon-worker.ts': 'a message of Windows is a number',
+  'cli/help/usage-error.ts': "oclif's errors",
+  'cli/page/transfers/tus.ts': "the browser's error for a module that did not load",
+  'cli/render/paths.ts': 'shows U+2215 in a flat file name as a slash',
+  'cli/server/offsite/restic-errors.ts': "restic's errors",
+  'cli/server/offsite/restic.ts': "restic's errors",
+  'cluster/store/database.ts': "SQLite's errors",
+  'codec/service/config-file.ts': "the TOML parser's errors",
+  'daemon/folder/core/entries.ts': 'whether a stored note is JSON',
+  'daemon/gateway/acme/advice.ts': "the certificate authority's errors",
+  'daemon/gateway/acme/transport.ts': "the certificate authority's errors",
+  'daemon/trackers/suggestions.ts': 'whether an older tracker has used a quote',
+};
+
+test('no program reads our own sentences: it looks at their causes (codec/causes)', () => {
+  const samples = [
+    "error.message.includes('is not running')",
+    'LOCKED.test(error.message)',
+    'problem!.message !== MESSAGES.lost',
+  ];
+  assert.ok(samples.every((line) => READS_SENTENCE.test(line)));
+  const readers = layered.filter((file) => codeOf(file).some((line) => READS_SENTENCE.test(line)));
+  assert.equal(
+    readers.filter((file) => !(file in READS_OTHERS)),
+    [],
+  );
+});
+
 test('no program is started by its bare name', () => {
   const product = sources.filter(
     (file) => /^(cli|daemon|cluster|codec)\/(?!packaging)/.test(file) && read(file).includes('child_process'),

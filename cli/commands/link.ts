@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
 import { hashLinkSecret, secretInAddress } from '../../codec/auth/link-secret.ts';
 import type { MadeLink } from '../../codec/control/link-control.ts';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, withCommand } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
 import {
   LINK_DAYS_DEFAULT,
@@ -123,7 +123,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     );
     if (misplaced) {
       const message = `--${misplaced} ${args.path === undefined ? 'needs a' : 'takes no'} path`;
-      throw new MtError('USAGE', message, 'See: mt link --help');
+      throw new MtError('USAGE', message, withCommand('See: ', 'mt link --help'));
     }
     if (flags.revoke !== undefined) return await this.#revoke(group_id, linkIdOf(group_id, flags.revoke));
     if (flags.resume !== undefined) return await this.#resume(group_id, linkIdOf(group_id, flags.resume), flags.yes);
@@ -230,7 +230,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     const json = { group_id, link_id, path, files: shown.files, size: shown.size, hidden: shown.hidden };
     if (link.state !== 'suspended') return this.done(json, `The link ${link_id} is not suspended.`);
     if (entry === null) {
-      const advice = `Bring it back first: mt restore_file ${group_id} ${quoted(path)}`;
+      const advice = withCommand('Bring it back first: ', `mt restore_file ${group_id} ${quoted(path)}`);
       throw new MtError('NO_SUCH_FILE', `${group_id} has nothing at "${printable(path)}", where the link led`, advice);
     }
     const effect = link.upload ? `add files to ${what}` : `download ${what}, which is ${describeSize(shown)} now`;
@@ -260,5 +260,9 @@ function linkIdOf(groupId: string, typed: string): string {
 }
 
 function noSuchLink(groupId: string, named: string): MtError {
-  return new MtError('NO_SUCH_LINK', `${groupId} has no link ${named}`, `List its links: mt link ${groupId}`);
+  return new MtError(
+    'NO_SUCH_LINK',
+    `${groupId} has no link ${named}`,
+    withCommand('List its links: ', `mt link ${groupId}`),
+  );
 }

@@ -1,4 +1,4 @@
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import { unlessTooOld } from '../client/folders.ts';
@@ -42,7 +42,10 @@ It leaves the folders of those who keep or sync the group. Ignored files and oth
     } catch (error) {
       if (!isMtError(error, 'NO_SUCH_FILE') || !(await this.#isDirectory(group_id, path))) throw error;
       if (!isDirectory) {
-        const advice = `To remove it with all its files, add a slash: mt remove_file ${group_id} ${fileArgument(`${path}/`)}`;
+        const advice = withCommand(
+          'To remove it with all its files, add a slash: ',
+          `mt remove_file ${group_id} ${fileArgument(`${path}/`)}`,
+        );
         throw new MtError('NO_SUCH_FILE', `"${path}" is a directory in ${group_id}`, advice);
       }
       const request = { group_id, path, timeout_ms: this.timeoutMs };

@@ -52,10 +52,8 @@ function checkPrograms({ programs, url }: ServerStatus): Finding[] {
   return findings.length > 0 ? findings : [good('server', `tracker, daemon and gateway run at ${url}`)];
 }
 
-/** Its first sentence is the finding, and the others are the advice. */
 function ofWarning({ code, message }: ServerWarning): Finding {
-  const [, detail = message, advice = 'See: mt server status'] = /^(.*?\.) (?=[A-Z])(.*)$/s.exec(message) ?? [];
-  return warn(code === 'BACKUP' ? 'backup' : 'server', 'NEEDS_ATTENTION', detail, advice);
+  return warn(code === 'BACKUP' ? 'backup' : 'server', 'NEEDS_ATTENTION', message, 'See: mt server status');
 }
 
 function checkBackup({ last_backup_at, backup_dir }: ServerStatus, nowMs: number): Finding {

@@ -2,7 +2,7 @@
 // uses.
 
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
-import { type ErrorCode, MtError } from '../../codec/errors.ts';
+import { type ErrorCode, MtError, withCommand } from '../../codec/errors.ts';
 import type { MtCommandClass } from '../common/base-command.ts';
 import { groupArg } from '../input/arguments.ts';
 import { didYouMean } from '../input/did-you-mean.ts';
@@ -42,17 +42,17 @@ export async function withNearName(
   const group = mayLackGroup ? groupOfFolder(await folders()) : undefined;
   if (group !== undefined && didYouMean(given[0]!, [group, ...(await lists().groups())]) === undefined) {
     const meant = [group, ...argv.filter((one) => !FOR_READERS.has(one))].map(quoted);
-    return new MtError(error.code, error.message, `Did you mean: mt ${name} ${meant.join(' ')}`);
+    return new MtError(error.code, error.reason, withCommand('Did you mean: ', `mt ${name} ${meant.join(' ')}`));
   }
   const typed = given[at];
   // The command may have corrected the line itself.
-  if (typed === undefined || error.suggestion?.includes(`: mt ${name} `)) return error;
+  if (typed === undefined || error.command?.startsWith(`mt ${name} `)) return error;
   const { words } = await candidatesFor([name, ...given.slice(0, at)], '', lists());
   const near = didYouMean(typed, words);
   // A closing slash means all files of a directory.
   const isPath = ARGUMENT_OF[error.code] === 'file_name' && typed.includes('/') && !typed.endsWith('/');
   const code = isPath ? 'INVALID_NAME' : error.code;
-  if (near === undefined || near === typed) return new MtError(code, error.message, error.suggestion);
+  if (near === undefined || near === typed) return new MtError(code, error.reason, error.advice);
   const word = argv.findIndex((_, i) => positionals(argv.slice(0, i + 1), command).length === at + 1);
   // A name that begins with a dash needs `--`, and the flags must come before that.
   const needsEnd = near.startsWith('-') && !argv.slice(0, word).includes('--');
@@ -61,7 +61,7 @@ export async function withNearName(
   const flags = argv.filter(isFlagWord).filter((one) => one !== '--');
   const line = needsEnd ? [...given.slice(0, at), ...flags, '--', near, ...given.slice(at + 1)] : argv.with(word, near);
   const meant = line.filter((one) => one === near || !FOR_READERS.has(one)).map(quoted);
-  return new MtError(code, error.message, `Did you mean: mt ${name} ${meant.join(' ')}`);
+  return new MtError(code, error.reason, withCommand('Did you mean: ', `mt ${name} ${meant.join(' ')}`));
 }
 
 /** Whether the command's group may be left out, and it takes this many arguments after that. */

@@ -91,16 +91,14 @@ export function explainedFailure(error: unknown, name: keyof typeof PROGRAMS, st
       `Stop it, with Ctrl-C in its terminal or, if it starts at login: systemctl --user stop mini-torrent-${name}. Then mt server start goes on with the same data.`,
     );
   }
-  const message = error.message.startsWith(`The ${name}`)
-    ? error.message
-    : `The ${name} cannot start. ${error.message}`;
+  const message = `The ${name} cannot start. ${error.message}`;
   if (error.code === 'ADDRESS_IN_USE') {
     const advice = `Nothing was started. Stop the program that has the port, or choose another: mt server start ${listen}`;
     return new MtError(error.code, message, advice);
   }
   if (!isMtError(error, 'USAGE', 'INVALID_ARGUMENT', 'PATH_NOT_FOUND', 'PERMISSION')) return error;
   const own =
-    name === 'tracker' && error.suggestion?.includes('--listen') ? `Choose another: ${listen}.` : error.suggestion;
+    name === 'tracker' && error.command === '--listen IP:PORT' ? `Choose another: ${listen}.` : error.suggestion;
   const flags = flagsOf(stored).filter(({ option }) => programOf(option) === name);
   const ofStored = `Its stored options are ${flags.map(({ text }) => text).join(' ')}. Give one again to change it, or drop it with --unset OPTION.`;
   return new MtError(error.code, message, [own, flags.length > 0 && ofStored].filter(Boolean).join(' ') || undefined);

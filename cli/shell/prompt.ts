@@ -102,9 +102,7 @@ async function runOne(words: readonly string[], inherited: Inherited): Promise<n
     const [command, ...rest] = words;
     if (command === 'shell') return 0;
     const flags = inherited.filter(([name]) => !hasFlag(rest, name!)).flat();
-    return await runWords(commandNamed(command ?? '') ? [command!, ...flags, ...rest] : words, interrupt.signal, {
-      inShell: true,
-    });
+    return await runWords(commandNamed(command ?? '') ? [command!, ...flags, ...rest] : words, interrupt.signal);
   } finally {
     for (const signal of ['SIGINT', ...ENDS]) process.off(signal, onInterrupt);
   }

@@ -31,7 +31,7 @@ export async function foundOwnCluster({
   requireNoDataWithoutKey(clusterKey, dataDir);
   // An address that cannot be bound must not become the cluster's.
   if (listen && !(await isFree(listen))) {
-    const message = `The tracker cannot listen on ${formatAddress(listen)}: the port is in use, or the address is not this computer's`;
+    const message = `${formatAddress(listen)} cannot be listened on: the port is in use, or the address is not this computer's`;
     throw new MtError('ADDRESS_IN_USE', message, 'Stop the program that has the port, or choose another address.');
   }
   makeClusterKey(clusterKey);

@@ -1,7 +1,8 @@
 // Control methods about synced folders.
 
+import { troubleOf } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
-import { WAITING_LISTED_MAX } from '../../codec/control/folder-api.ts';
+import { type FolderRow, WAITING_LISTED_MAX } from '../../codec/control/folder-api.ts';
 import { isMtError, MtError, toMtError, withCommand } from '../../codec/errors.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { shownSelection } from '../folder/core/selection.ts';
@@ -22,6 +23,16 @@ const ROUND_MS_MAX = 300;
 /** A round that has found no change yet gets this much longer, since only its end tells `up_to_date` from `syncing`. */
 const CHECK_MS_MAX = 1_500;
 
+const NO_DETAILS = {
+  only: [],
+  skip: [],
+  conflict_files: [],
+  ignored_paths: [],
+  archived: [],
+  history_since: null,
+  devices: [],
+};
+
 export function folderHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     sync: async ({ group_id, path, selection, paused, ...rest }, { signal }) => {
@@ -30,6 +41,8 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       return { group_id, path: folder.record.path, new_sync: isNew };
     },
     list_folders: async ({ or_none }, { signal }) => {
+      const unstarted = await unstartedRows(folders);
+      if (unstarted) return { folders: unstarted };
       const active = await folders.active().catch((error: unknown) => {
         if (or_none && isMtError(error, 'NOT_LOGGED_IN')) return [];
         throw error;
@@ -38,6 +51,8 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       return { folders: all.map(({ status }) => rowOf(status)) };
     },
     show_folder: async ({ group_id }, { signal }) => {
+      const unstarted = (await unstartedRows(folders))?.find((row) => row.group_id === group_id && row.mode !== 'send');
+      if (unstarted) return { ...unstarted, ...NO_DETAILS };
       await folders.active();
       const folder = modes.requireReceiver(group_id);
       const { status, group } = await currentStatus(client, folder, signal);
@@ -94,6 +109,27 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
 /** Once the command that started a folder has returned, `mt wait --everyone` on another computer must wait for that folder. */
 export async function untilAnnounced({ engine }: Folder, signal: AbortSignal): Promise<void> {
   while (engine.isAnnouncing && !signal.aborted && !engine.signal.aborted) await engine.nextChange(20, signal);
+}
+
+/** The status of folders that could not be started; null if there are none. Their counts are unknown. */
+async function unstartedRows(folders: ControlContext['folders']): Promise<FolderRow[] | null> {
+  const unstarted = await folders.unstarted();
+  if (!unstarted?.records.length) return null;
+  return unstarted.records.map(({ groupId, path, mode }) => ({
+    group_id: groupId,
+    path,
+    mode,
+    status: 'attention',
+    state: 'waiting',
+    missing: 0,
+    pending: 0,
+    guard: mode === 'two-way',
+    held: null,
+    conflicts: 0,
+    ignored: 0,
+    troubles: [{ file: null, ...troubleOf(unstarted.failure) }],
+    notes: [],
+  }));
 }
 
 /** @returns `group` null: the trackers did not answer. */

@@ -2,7 +2,7 @@
 
 import type { browseApi } from '../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
-import { isMtError } from '../../codec/errors.ts';
+import { isMtError, nullOn } from '../../codec/errors.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { downloadSubdirectory, type SubdirectoryPorts } from '../subtree/download-subdirectory.ts';
 import { listTree } from '../subtree/list-tree.ts';
@@ -18,13 +18,10 @@ export function treeHandlers(
   return {
     ...browseHandlers(context),
     list_folder_roots: async () => {
-      const active = await folders.active().catch((error: unknown) => {
-        if (isMtError(error, 'NOT_LOGGED_IN')) return [];
-        throw error;
-      });
-      return {
-        folders: active.map(({ record }) => ({ group_id: record.groupId, path: record.path, mode: record.mode })),
-      };
+      const unstarted = await folders.unstarted();
+      const active = unstarted ? null : await folders.active().catch(nullOn('NOT_LOGGED_IN'));
+      const records = unstarted?.records ?? active?.map(({ record }) => record) ?? [];
+      return { folders: records.map(({ groupId, path, mode }) => ({ group_id: groupId, path, mode })) };
     },
     list_tree: async (params, { signal }) => ({
       entries: await listTree(context.client, params, waitOf(params, signal)),

@@ -3,7 +3,7 @@
 import assert from 'node:assert';
 import { open } from 'node:fs/promises';
 import Database from 'better-sqlite3';
-import { MtError, withCommand } from '../../codec/errors.ts';
+import { newerData } from '../../codec/causes/newer-data.ts';
 import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { mayBeRemote } from '../../codec/system/files/disks.ts';
 import { FULL_SYNC } from '../../codec/system/files/durable.ts';
@@ -225,13 +225,7 @@ function setDurable(db: Sqlite): void {
 
 function migrate(db: Sqlite): void {
   const found = db.pragma('user_version', { simple: true }) as number;
-  if (found > SCHEMA_VERSION) {
-    throw new MtError(
-      'INTERNAL',
-      `The data directory belongs to a newer version of mt-peerd (format ${found}; this version knows ${SCHEMA_VERSION})`,
-      withCommand('Start the newer version, or use another ', '--data-dir', '.'),
-    );
-  }
+  if (found > SCHEMA_VERSION) throw newerData('INTERNAL', db.name);
   db.transaction(() => {
     if (found === 0) db.exec(readOwnFile('daemon/schema.sql', new URL('./schema.sql', import.meta.url)).toString());
     for (let version = Math.max(found, 1); version < SCHEMA_VERSION; version++) db.exec(MIGRATIONS[version - 1]!);

@@ -7,7 +7,7 @@ import { type AddressInfo, createServer as createTcpServer, type Server, type So
 import { connect, createServer, type TLSSocket, type TlsOptions } from 'node:tls';
 import { makeTrackerIdentity, type PeerRole, roleOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
 import { RELAY_SELECTOR } from '../../../codec/auth/relay.ts';
-import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { HANDSHAKE_MS_MAX } from '../../../codec/limits.ts';
 import { Admission, type AdmissionLimits } from '../../../codec/service/admission.ts';
@@ -155,7 +155,7 @@ function explainListen(error: NodeJS.ErrnoException, address: Address): unknown 
     return new MtError(
       'INVALID_ARGUMENT',
       `This computer does not have the address ${shown}`,
-      'Check the tracker number, or choose another address with --listen IP:PORT.',
+      withCommand('Check the tracker number, or choose another address with ', '--listen IP:PORT', '.'),
     );
   }
   return error;

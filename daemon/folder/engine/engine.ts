@@ -39,7 +39,7 @@ import { Workspace } from './workspace/workspace.ts';
 
 export { createDatabase } from './private/inherit.ts';
 export { type FolderStatus, rowOf } from './status.ts';
-export type { OfficeDocument, ScrubCursor } from './store/folder-db.ts';
+export { checkDatabase, type OfficeDocument, type ScrubCursor } from './store/folder-db.ts';
 export { type FolderView, readRows } from './view.ts';
 export type { EnginePorts, MovePorts } from './workspace/engine-ports.ts';
 

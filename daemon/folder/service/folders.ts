@@ -5,8 +5,9 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
+import { worded } from '../../../codec/causes/causes.ts';
 import type { ShareRow } from '../../../codec/control/control-api.ts';
-import { notLoggedIn } from '../../../codec/errors.ts';
+import { isMtError, MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
@@ -21,7 +22,8 @@ import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { diskPathWithin, pathWithin } from '../disk/root.ts';
-import { createDatabase, readRows } from '../engine/engine.ts';
+import { checkDatabase, createDatabase, readRows } from '../engine/engine.ts';
+import { errnoOf } from '../ports/disk.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
@@ -48,6 +50,12 @@ export interface FoldersParts {
 export type NewFolder = Pick<FolderRecord, 'groupId' | 'path' | 'inode' | 'mode' | 'groupMadeAt'> &
   Partial<FolderRecord>;
 
+/** The user's folders while none of them can run. */
+export interface Unstarted {
+  readonly failure: MtError;
+  readonly records: readonly FolderRecord[];
+}
+
 export class Folders implements FolderPort {
   readonly files: FolderFiles;
   readonly contents: ServedContents;
@@ -59,6 +67,7 @@ export class Folders implements FolderPort {
   #userId: string | null = null;
   #userChange: Promise<unknown> = Promise.resolve();
   #folders: Folder[] = [];
+  #unstarted: Unstarted | null = null;
   #isSuperseded = false;
 
   constructor(parts: FoldersParts) {
@@ -93,11 +102,17 @@ export class Folders implements FolderPort {
     return this.of(groupId).find(({ record }) => record.isActive && record.mode !== 'send');
   }
 
-  /** The folders that have not been ended, once a login has taken effect. @throws MtError NOT_LOGGED_IN */
+  /** The folders that have not been ended, once a login has taken effect. @throws MtError NOT_LOGGED_IN, or why they cannot run. */
   async active(): Promise<Folder[]> {
     await this.#userChange;
-    if (this.#userId === null) throw notLoggedIn();
+    this.#requireRunning();
     return this.#folders.filter(({ record }) => record.isActive);
+  }
+
+  /** null unless the folders could not be started. */
+  async unstarted(): Promise<Unstarted | null> {
+    await this.#userChange;
+    return this.#unstarted;
   }
 
   owns(groupId: string, absolute: string): boolean {
@@ -135,11 +150,12 @@ export class Folders implements FolderPort {
   /** Stops the folders of the user before, and starts those of this one. */
   setUser(userId: string | null): void {
     const change = async (): Promise<void> => {
-      if (userId === this.#userId && !this.#folders.some(({ signal }) => signal.aborted)) return;
+      const isRunning = this.#unstarted === null && !this.#folders.some(({ signal }) => signal.aborted);
+      if (userId === this.#userId && isRunning) return;
       await this.#stop();
       this.#userId = userId;
       const records = userId === null ? [] : this.#records.of(userId);
-      this.#folders = records.map((record) => this.#start(record, records));
+      await this.#startAll(records);
     };
     // Nothing of the user before may be committed or served under the next session, however long a command still runs.
     if (userId !== this.#userId) for (const folder of this.#folders) void folder.close();
@@ -164,7 +180,7 @@ export class Folders implements FolderPort {
   /** Runs a command that adds, changes or removes folders. @throws MtError NOT_LOGGED_IN */
   async inTurn<T>(work: () => Promise<T>): Promise<T> {
     return (await this.#turns.push(async () => {
-      if (this.#userId === null) throw notLoggedIn();
+      this.#requireRunning();
       return await work();
     })) as T;
   }
@@ -228,6 +244,32 @@ export class Folders implements FolderPort {
     return this.#parts.dataDirectories.flatMap((path) => (path === root ? '' : (pathWithin(root, path) ?? [])));
   }
 
+  #requireRunning(): void {
+    if (this.#userId === null) throw notLoggedIn();
+    if (this.#unstarted) throw this.#unstarted.failure;
+  }
+
+  /** All or none, because a folder answers for the copies and the nested directories of the others. */
+  async #startAll(records: readonly FolderRecord[]): Promise<void> {
+    this.#unstarted = null;
+    let database = '';
+    try {
+      for (const record of records) {
+        database = this.#databasePath(record);
+        checkDatabase(database);
+      }
+      for (const record of records) {
+        database = this.#databasePath(record);
+        this.#folders = [...this.#folders, this.#start(record, records)];
+      }
+    } catch (error) {
+      const failure = isMtError(error) ? error : notStarted(database, error);
+      this.#unstarted = { failure, records: records.filter(({ isActive }) => isActive) };
+      await this.#stop();
+      throw error;
+    }
+  }
+
   #settingsOf(record: FolderRecord, records: readonly FolderRecord[]): FolderSettings {
     return { record, nested: nestedIn(record, records), data: this.dataIn(record.path) };
   }
@@ -285,6 +327,12 @@ export class Folders implements FolderPort {
     this.#folders = [];
     await Promise.all(folders.map((folder) => folder.close()));
   }
+}
+
+function notStarted(database: string, cause: unknown): MtError {
+  const message = `No folder syncs, because ${database} cannot be opened (${errnoOf(cause) || 'unknown error'})`;
+  const advice = withCommand('Check its disk, then restart the daemon: ', 'mt daemon stop', ', then mt daemon start');
+  return new MtError('NEEDS_ATTENTION', worded(message, 'not_started'), advice, { cause });
 }
 
 function attributesAt(copy: LocalCopy | undefined): FileAttributes | null {

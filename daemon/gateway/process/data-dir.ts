@@ -1,5 +1,6 @@
 // The gateway's data directory and its database. Sessions are not stored: a browser's cookie and the gateway's key make one together.
 import { join } from 'node:path';
+import { newerData } from '../../../codec/causes/newer-data.ts';
 import { CERTIFICATE_FILES } from '../../../codec/control/acme.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { holdPrivateDir } from '../../../codec/service/private-dir.ts';
@@ -104,5 +105,5 @@ function migrate(db: Sqlite): void {
   const steps = [...MIGRATIONS.slice(version), `PRAGMA user_version = ${MIGRATIONS.length}`];
   if (version < MIGRATIONS.length) db.transaction(() => db.exec(steps.join('\n')))();
   if (version <= MIGRATIONS.length) return;
-  throw new MtError('INTERNAL', `A newer release of mini-torrent wrote ${db.name}`, 'Use that release.');
+  throw newerData('INTERNAL', db.name);
 }

@@ -14,7 +14,7 @@ import { LOG_BYTES_MAX, openLog, rotateLog } from '../../../cli/server/log.ts';
 import { explainedFailure } from '../../../cli/server/messages.ts';
 import { hasMoved, lacksNetwork } from '../../../cli/server/network.ts';
 import { mergeOptions, typedOptions } from '../../../cli/server/options.ts';
-import { MtError } from '../../../codec/errors.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
 
 const test = suite('cli/server');
 const NOW_MS = Date.UTC(2027, 0, 20);
@@ -91,7 +91,11 @@ test("a failed start names the server's options, also those that were not typed 
     adviceFor('gateway', new MtError('PATH_NOT_FOUND', '/old/c.pem cannot be read')),
     /^Its stored options are --cert \/old\/c\.pem\. .*--unset/,
   );
-  const lacking = new MtError('INVALID_ARGUMENT', 'No such address', 'Choose another address with --listen IP:PORT.');
+  const lacking = new MtError(
+    'INVALID_ARGUMENT',
+    'No such address',
+    withCommand('Choose another address with ', '--listen IP:PORT'),
+  );
   assert.match(adviceFor('tracker', lacking), /^Choose another: --tracker-listen IP:PORT\. .*192\.0\.2\.1:5353\./);
 });
 

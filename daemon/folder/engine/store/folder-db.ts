@@ -1,6 +1,7 @@
 // The SQLite file of one folder. It has a connection of its own, so that one transaction can stay open while the engine waits for the disk:
 // no base is durable before the files that it describes.
 
+import { existsSync } from 'node:fs';
 import Database, { type Statement } from 'better-sqlite3';
 import { FULL_SYNC } from '../../../../codec/system/files/durable.ts';
 import type { Cursor, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
@@ -8,7 +9,7 @@ import type { Sqlite } from '../../../store/store.ts';
 import type { Base, Local } from '../../core/entries.ts';
 import type { OwnSelection } from '../../core/selection.ts';
 import type { KeptRules } from '../../rules/kept-rules.ts';
-import { migrate } from './schema.ts';
+import { knownVersionOf, migrate } from './schema.ts';
 
 const CACHE_KIB = 8_192;
 
@@ -215,10 +216,27 @@ export class FolderDb {
   }
 }
 
-function open(path: string): Sqlite {
+/** Changes nothing. @throws MtError if a newer release has written the database, or SQLite's error. */
+export function checkDatabase(path: string): void {
+  if (existsSync(path)) openKnown(path).close();
+}
+
+function openKnown(path: string): Sqlite {
   const sql = new Database(path);
-  // Exclusive locking needs no shared memory, which a network file system may lack.
-  for (const pragma of ['locking_mode = EXCLUSIVE', 'journal_mode = WAL', FULL_SYNC, `cache_size = -${CACHE_KIB}`]) {
+  try {
+    // Exclusive locking needs no shared memory, which a network file system may lack.
+    sql.pragma('locking_mode = EXCLUSIVE');
+    knownVersionOf(sql);
+    return sql;
+  } catch (error) {
+    sql.close();
+    throw error;
+  }
+}
+
+function open(path: string): Sqlite {
+  const sql = openKnown(path);
+  for (const pragma of ['journal_mode = WAL', FULL_SYNC, `cache_size = -${CACHE_KIB}`]) {
     sql.pragma(pragma);
   }
   // The first write of a new WAL file lowers `synchronous`, so it is set after one.

@@ -1,6 +1,6 @@
 // The tables of a folder's database, and the migrations between its versions. A new database runs all of them too.
 
-import { MtError } from '../../../../codec/errors.ts';
+import { newerData } from '../../../../codec/causes/newer-data.ts';
 import { lastName, parentOf } from '../../../../codec/group-path.ts';
 import type { Sqlite } from '../../../store/store.ts';
 
@@ -158,12 +158,16 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_4),
 ];
 
+/** Only reads. @throws MtError NEEDS_ATTENTION if the database is of a newer release. */
+export function knownVersionOf(sql: Sqlite): number {
+  const version = sql.pragma('user_version', { simple: true }) as number;
+  if (version > MIGRATIONS.length) throw newerData('NEEDS_ATTENTION', sql.name);
+  return version;
+}
+
 /** Brings the database to the newest version, in one transaction. @throws MtError if it is of a newer release. */
 export function migrate(sql: Sqlite): void {
-  const version = sql.pragma('user_version', { simple: true }) as number;
-  if (version > MIGRATIONS.length) {
-    throw new MtError('INTERNAL', `${sql.name} belongs to a newer version of mt-peerd`, 'Start the newer version.');
-  }
+  const version = knownVersionOf(sql);
   if (version === MIGRATIONS.length) return;
   sql.transaction(() => {
     for (const step of MIGRATIONS.slice(version)) step(sql);
