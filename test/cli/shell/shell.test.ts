@@ -135,10 +135,10 @@ test("a command has the shell's flags, unless its own line says something else",
   );
 });
 
-test('mt before a command is taken, and no suggestion has it', async () => {
+test('mt before a command is taken, so a suggestion can be pasted', async () => {
   const { stdout, stderr } = await mt(['shell'], { socket: server.socketPath, input: 'mt whoami\nlogni\n' });
   assert.is(stdout, 'alice\n');
-  assert.match(stderr, 'Did you mean: login\n');
+  assert.match(stderr, 'Did you mean: mt login\n');
 });
 
 testOrSkip(
