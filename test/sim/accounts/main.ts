@@ -1,0 +1,30 @@
+// npm run sim:accounts -- [--seeds N] [--start N] [--seed N] [--mutants]
+import { parseArgs } from 'node:util';
+
+const { values } = parseArgs({
+  options: {
+    seeds: { type: 'string', default: '200' },
+    start: { type: 'string', default: '1' },
+    seed: { type: 'string' },
+    mutants: { type: 'boolean' },
+  },
+});
+
+async function runSeeds(first: number, count: number): Promise<boolean> {
+  const { runHistory } = await import('./history.ts');
+  for (let seed = first; seed < first + count; seed++) {
+    try {
+      await runHistory(seed);
+    } catch (error) {
+      console.log(`seed ${seed} FAILED: ${(error as Error).message}\nAgain: npm run sim:accounts -- --seed ${seed}`);
+      return false;
+    }
+  }
+  console.log(`${count} passed, 0 failed (histories of logins)`);
+  return true;
+}
+
+const isClean = values.mutants
+  ? await (await import('./mutants.ts')).huntMutants()
+  : await runSeeds(Number(values.seed ?? values.start), values.seed === undefined ? Number(values.seeds) : 1);
+process.exitCode = isClean ? 0 : 1;

@@ -1,0 +1,60 @@
+// Known ways around a second factor, by the promise that each breaks. The histories must catch every one.
+import { huntAll, type Mutant } from '../../harness/mutants.ts';
+
+const PROOFS = 'cluster/state/rules/accounts/proofs.ts';
+const ACCOUNTS = 'cluster/state/rules/accounts/accounts.ts';
+const APP = 'cluster/state/rules/accounts/second-factor.ts';
+const ACCESS = 'cluster/state/access/second-factor.ts';
+const OPERATORS = 'cluster/state/rules/cluster/operators.ts';
+
+// biome-ignore format: one row for each bug
+const BUGS: readonly (readonly [name: string, file: string, find: string, replace: string])[] = [
+  // A session needs a proof.
+  ['an invitation is a proof', 'cluster/state/rules/accounts/invitations.ts', 'invitation_id, known === undefined)', 'invitation_id, true)'],
+  ["a known computer's key proves a browser", PROOFS, '!browser && isKnownDevice', 'isKnownDevice'],
+  ["another account's login code is a proof", ACCESS, 'if (code.terms.user.id !== userId)', 'if (false)'],
+  ["a login code outlives its maker's session", ACCESS, "terms.session === '' ||", 'true ||'],
+  ['a login code outlives the password', ACCESS, 'terms.user.password.version <= terms.index', 'true'],
+  ['a login code outlives a restore', 'cluster/state/rules/gateway/links.ts', 'tx.state.factors.allCodes()', '[]'],
+  ["an earlier app's verdict counts", PROOFS, 'code?.version !== app.version || code.match', 'code === undefined || code.match'],
+  ['a code of two steps ago counts', 'codec/auth/one-time-code.ts', '[-1, 0, 1]', '[-2, -1, 0, 1]'],
+  // A login is one entry.
+  ['a browser has its session before its proof', ACCOUNTS, '  const spendProof =', '  if (browser) logInBrowser(tx, user, payload, browser);\n  const spendProof ='],
+  // Each code works once.
+  ["an app's code works twice", PROOFS, 'match > app.lastStep', 'match >= app.lastStep'],
+  ['a recovery code works at two trackers', PROOFS, 'Boolean(app.recoveryHashes[match])', 'true'],
+  ['a login code works twice', PROOFS, '() => state.factors.spendCode(loginCode)', 'NOTHING_TO_SPEND'],
+  // Ten wrong codes block the app.
+  ['the right code passes a block', PROOFS, ' && !isBlocked(app) :', ' :'],
+  ['a recovery code lifts a block', PROOFS, 'if (!isBlocked(app)) app.wrongCount = 0', 'app.wrongCount = 0'],
+  // WebDAV refuses the account's own password.
+  ['WebDAV takes a code', PROOFS, "browser?.kind === 'webdav' &&", 'false &&'],
+  // Changing the app needs the app.
+  ['a second `on` needs no code', APP, 'if (replaced) requireCode', 'if (false) requireCode'],
+  ['`off` needs no code', APP, '    requireCode(tx, app, code)();\n', ''],
+  ['a reset of the password removes the app', OPERATORS, 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);', 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);\n    tx.state.factors.removeAppOf(user);'],
+  ['a reset of the password keeps known computers', OPERATORS, 'tx.state.version >= FACTOR_SINCE', 'false'],
+  // What ends when protection starts.
+  ['the policy ends nothing', 'cluster/state/rules/cluster/cluster.ts', 'if (more.requires_second_factor)', 'if (false)'],
+  ['the app keeps other browsers', APP, 'browser !== own ||', ''],
+  ['the app keeps logged-out computers', APP, '    forgetLoggedOutComputers(state, user);\n', ''],
+  // Secrets reach no event.
+  ['an event has the secret', APP, "change: 'on' }", "change: 'on', secret }"],
+];
+
+/** @returns whether every one was caught. */
+export function huntMutants(): Promise<boolean> {
+  const mutants = BUGS.map(([name, file, find, replace]): Mutant => ({ name, file, find, replace }));
+  return huntAll(mutants, {
+    copied: [
+      'package.json',
+      'codec',
+      'cluster',
+      'test/sim/accounts',
+      'test/sim/cluster/prng.ts',
+      'test/cluster/state/world.ts',
+    ],
+    script: 'test/sim/accounts/main.ts',
+    args: ['--seeds', '300'],
+  });
+}

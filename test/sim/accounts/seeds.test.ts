@@ -1,0 +1,41 @@
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { forSafety } from '../../harness/safety.ts';
+import { SEED } from '../../harness/seed.ts';
+import { runHistory } from './history.ts';
+
+const test = suite('histories of logins');
+const SEED_COUNT = 60;
+
+/** A generator that stopped reaching one of these would prove nothing about it. */
+const REACHED = [
+  'protected computer with no code: admitted',
+  'protected computer with no code: SECOND_FACTOR_NEEDED',
+  'protected computer with invitation and no code: SECOND_FACTOR_NEEDED',
+  'protected browser with invitation and app code: admitted',
+  'protected browser with app code: admitted',
+  'protected browser with app code: TOO_MANY_ATTEMPTS',
+  'protected browser with recovery code: admitted',
+  'protected browser with login code: admitted',
+  'protected browser with login code: INVALID_INVITATION',
+  'protected webdav with app code: SECOND_FACTOR_NEEDED',
+  'plain webdav with no code: admitted',
+  'replacing: admitted',
+  'replacing: SECOND_FACTOR_NEEDED',
+  'off: SECOND_FACTOR_NEEDED',
+];
+
+test('no history gives a protected account a session without a proof, or refuses one that has a proof', async () => {
+  const reached = new Set<string>();
+  for (let seed = SEED; seed < SEED + SEED_COUNT; seed++) {
+    const explain = (error: Error) =>
+      Promise.reject(new Error(`npm run sim:accounts -- --seed ${seed}: ${error.message}`));
+    for (const name of (await forSafety(runHistory(seed).catch(explain))).keys()) reached.add(name);
+  }
+  assert.equal(
+    REACHED.filter((name) => !reached.has(name)),
+    [],
+  );
+});
+
+test.run();
