@@ -79,6 +79,7 @@ const LONG = files(
   'daemon/trackers/tunnel',
   'fuzz/fuzz',
   'gate',
+  'sim/accounts/seeds',
   'sim/folder/bundles',
   'sim/folder/confirmation',
   'sim/folder/directory-moves',

@@ -107,6 +107,7 @@ async function accounts(surface: Surface, ann: Daemon, bob: Daemon): Promise<voi
     for (const command of ['create_user', 'login']) await surface.run(who, `${command} ${who.name} pw`);
   }
   for (const line of ['whoami', 'sessions', 'create_group lab', 'list_groups', 'ls']) await surface.run(ann, line);
+  for (const line of ['second_factor', 'second_factor new', 'login_code']) await surface.run(ann, line);
   await surface.run(ann, 'change_password --password-stdin', 'pw\nnew\n');
   for (const decision of ['reject_request', 'accept_request']) {
     await surface.run(bob, 'join_group lab');

@@ -80,7 +80,8 @@ export class Browsers {
       return { nonce, token: session, userId };
     } catch (error) {
       // Without the name, in which people type their password by mistake.
-      if (isMtError(error, 'BAD_CREDENTIALS')) log.warn({ kind, visitor }, 'a login failed');
+      const isWrongCode = otp !== undefined && isMtError(error, 'SECOND_FACTOR_NEEDED');
+      if (isWrongCode || isMtError(error, 'BAD_CREDENTIALS')) log.warn({ kind, visitor }, 'a login failed');
       if (isMtError(error, 'OUTCOME_UNKNOWN')) throw new MtError('TIMEOUT', 'The login was not answered');
       throw error;
     }

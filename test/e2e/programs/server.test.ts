@@ -322,6 +322,8 @@ run('with --domain it asks first, runs without a certificate, and invites to tha
       typing.type('y\r');
       await typing.shows('need an invitation? [Y/n]');
       typing.type('n\r');
+      await typing.shows('second factor beside the password? [Y/n]');
+      typing.type('y\r');
       await typing.shows('whenever you log in? [Y/n]');
       typing.type('n\r');
       const { exit, stdout } = await typing.done;
@@ -338,6 +340,13 @@ run('with --domain it asks first, runs without a certificate, and invites to tha
       await server.ok('create_group', 'lab');
       const { trackers } = decodeInvitation((await server.ok<{ code: string }>('invite', 'lab')).code);
       assert.equal(trackers[0], { host: 'files.example.test', port: 5353 });
+
+      const warnsOfPasswords = async () =>
+        (await server.status()).warnings.some(({ code }) => code === 'PASSWORD_ONLY');
+      safety.match(await server.text('trackerd', 'limits'), 'Every account needs a second factor');
+      assert.not.ok(await warnsOfPasswords());
+      await server.text('trackerd', 'limits', '--second-factor', 'optional');
+      await until('the server warns that a password is enough', warnsOfPasswords);
 
       await server.ok('create_user', 'eve', 'pw-eve');
       assert.match(await findings(server, 'accounts'), /^warning: in no group.*: eve$/);

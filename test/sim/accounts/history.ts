@@ -207,7 +207,8 @@ class History {
       const isAdmitted = this.#model.isLoggedIn(session) && old_password === account.password;
       const apply = () => {
         this.#model.setPassword(account, new_password);
-        if (this.#model.isProtected(account)) this.#addLoginCode(text, account, null, 300_000);
+        const isRenewed = session.kind === 'browser' && this.#model.isProtected(account);
+        this.#addLoginCode(text, account, null, isRenewed ? 300_000 : 0);
       };
       return { isAdmitted, apply: isAdmitted ? apply : () => {} };
     });

@@ -81,11 +81,12 @@ export const accountRules = {
   /** Computers' sessions go on: they are bound to their daemons' keys, and revoke_session ends those that should not. Browsers' end, and app passwords. */
   change_password(tx, payload) {
     const { user } = tx.session().daemon;
+    const isBrowser = tx.session().gateway !== null;
     if (user.password.version !== payload.password_version) throw badCredentials();
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     tx.emit({ type: 'password_changed', user_id: user.id });
-    if (payload.login_code && isProtected(tx.state, user)) {
+    if (payload.login_code && isBrowser && isProtected(tx.state, user)) {
       addLoginCode(tx, user, payload.login_code, { session: '', lifeMs: LOGIN_CODE_LIFE_MS.renewal });
     }
     const { length } = tx.state.appPasswords.of(user.id);
