@@ -80,6 +80,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
   'Links and the gateway': [
     ['life of a link', time(codec.LINK_LIFE_MS_MAX), `${codec.LINK_DAYS_DEFAULT} days by default`],
     ['copies for one plain link', size(codec.LINK_KEPT_BYTES_MAX), 'the answer names the other files'],
+    ['login codes of one user', count(state.LOGIN_CODES_PER_USER_MAX), 'a further one ends the oldest'],
     ['app passwords of one user', count(codec.APP_PASSWORDS_PER_USER_MAX), ''],
     ['links of one user', count(codec.LINKS_PER_USER_MAX), `${count(codec.LINKS_PER_GROUP_MAX)} in one group`],
     [
