@@ -9,8 +9,11 @@ import { GetProgram } from './gateway/get-program.tsx';
 import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
 import { Invited, Login, LogOut } from './gateway/login.tsx';
 import { renewSession, startSession } from './gateway/session.ts';
+import { AppSetUp } from './people/app-set-up.tsx';
 import { DrawnPasswordView } from './people/drawn-password.tsx';
+import { FactorBanner } from './people/second-factor.tsx';
 import { drawnPassword, followDrawnPassword } from './state/drawn-password.ts';
+import { followFactor } from './state/second-factor.ts';
 import {
   downloads,
   groups,
@@ -87,6 +90,7 @@ function Page() {
       </nav>
       <main tabIndex={-1}>
         <TroubleBar />
+        <FactorBanner />
         {!isGateway && <UpdateOffer />}
         <UploadQueue verb={isGateway ? 'sent' : 'added'} />
         {isGateway && <RunningDownloads />}
@@ -96,6 +100,7 @@ function Page() {
         {view === 'account' && isGateway && <AccountView />}
         {view === 'home' && <Home />}
         {isGateway && <Invited />}
+        <AppSetUp />
       </main>
       <QuestionDialog />
       <Notices dialog={null} />
@@ -179,6 +184,7 @@ userId.subscribe((user) => {
   uploader = user ?? uploader;
 });
 followDrawnPassword();
+followFactor();
 if (isGateway) startSession();
 else if (hasKey) {
   followFirstRun();

@@ -48,8 +48,8 @@ export const ERROR_CAUSES = {
   // Accounts and groups.
   too_many_attempts: titled<'wait'>('There were too many wrong passwords', ({ wait }) => `Try again in ${wait}`),
   too_many_logins: titled('You are logged in on as many computers as are allowed', 'Log out of one of them'),
-  login_code_needed: advised('Make one under Account where you are logged in, or ask whoever runs the server'),
-  ask_for_login_code: advised('Make a new one under Account where you are logged in, or ask whoever runs the server'),
+  login_code_needed: advised('Make one where you are logged in, under Second factor, or ask whoever runs the server'),
+  ask_for_login_code: advised('Make a new one where you are logged in, under Second factor, or ask whoever runs the server'),
   name_in_use: advised('If it is not yours, choose another name'),
   ask_for_invitation: advised('Ask a member for a new invitation'),
   ask_to_unlock: advised<'user'>(({ user }) => `Ask ${user} to unlock it`),

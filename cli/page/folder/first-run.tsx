@@ -39,6 +39,7 @@ export async function logInAndSetUp(
   logIn: () => Promise<string | null>,
 ): Promise<void> {
   let next: FirstRun | null = null;
+  forgetErrors(null);
   firstRun.value = { step: 'entering' };
   try {
     const groupId = await logIn();
@@ -47,7 +48,6 @@ export async function logInAndSetUp(
     if (!roots?.folders.length) next = { step: 'folder', groupId };
     await refreshDaemon();
     await refreshGroups();
-    forgetErrors(null);
     if (groupId !== null) go('group', groupId);
   } finally {
     firstRun.value = next;

@@ -1,6 +1,7 @@
 // The user's account at a gateway: the password, and everything that gives access without it.
 import { Computers } from '../people/computers.tsx';
 import { Invitations } from '../people/people.tsx';
+import { SecondFactor } from '../people/second-factor.tsx';
 import { useAnswer } from '../state/live.tsx';
 import { groups, userId } from '../state/store.ts';
 import { ChangePassword } from '../widgets/passwords.tsx';
@@ -28,6 +29,7 @@ export function AccountView() {
           <p class="quiet">Have your team’s files in a folder on this computer, also when you are offline.</p>
         </div>
       )}
+      <SecondFactor />
       <Computers groupId={null}>
         <p class="quiet">Have you lost a computer or a phone? Forget it here, then change your password.</p>
       </Computers>

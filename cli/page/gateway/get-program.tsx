@@ -2,7 +2,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PackageOffer, PackageOffers } from '../../../codec/control/page-api.ts';
 import { formatSize } from '../../render/numbers.ts';
-import { request } from '../api/server.ts';
+import { ask, request } from '../api/server.ts';
+import { factorStatus, refreshFactor } from '../state/second-factor.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
@@ -25,12 +26,25 @@ export function GetProgram({ code, class: className = 'quiet-button' }: { code: 
   );
 }
 
+interface ProgramCode {
+  readonly code: string;
+  readonly isLoginCode?: true;
+}
+
+/** A protected account gets a login code, so that the program asks for no other. Any other needs only the server's addresses. */
+async function ownCode(): Promise<ProgramCode> {
+  await refreshFactor();
+  const status = factorStatus.value;
+  if (status?.app || status?.required) return { code: (await ask('login_code', {})).code, isLoginCode: true };
+  return await request<{ code: string }>('GET', '/server-code');
+}
+
 function Steps({ invitation }: { invitation: string | null }) {
-  const [loaded, setLoaded] = useState<{ offers: PackageOffers; code: string } | null>(null);
+  const [loaded, setLoaded] = useState<({ offers: PackageOffers } & ProgramCode) | null>(null);
   useEffect(() => {
     void attempt(async () => {
-      const code = invitation ?? (await request<{ code: string }>('GET', '/server-code')).code;
-      setLoaded({ code, offers: await request<PackageOffers>('GET', '/packages') });
+      const code = invitation === null ? await ownCode() : { code: invitation };
+      setLoaded({ ...code, offers: await request<PackageOffers>('GET', '/packages') });
     });
   }, []);
   if (loaded === null) return null;
@@ -56,6 +70,7 @@ function Steps({ invitation }: { invitation: string | null }) {
         <p class="quiet">
           mini-torrent opens in a new tab of your browser. There you{' '}
           {invitation === null ? 'log in, and choose a folder' : 'enter a name and a password, and choose a folder'}.
+          {loaded.isLoginCode && ' The code works once, for an hour, while you stay logged in here.'}
         </p>
       </li>
     </ol>

@@ -1,5 +1,5 @@
 // The gateway's first view: log in, or create an account with an invitation.
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { ask, request } from '../api/server.ts';
 import { checkDrawnPassword } from '../state/drawn-password.ts';
 import { go, groups, refreshGroups, userId } from '../state/store.ts';
@@ -7,12 +7,14 @@ import { Dialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
 import { ForgottenPassword, PasswordField } from '../widgets/passwords.tsx';
+import { type Proof, useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { canRunProgram, GetProgram } from './get-program.tsx';
 import { type Invitation, invitation } from './invitation.ts';
 import { refreshSession } from './session.ts';
 
 const OVER = 'This invitation has expired or was used up. Ask its sender for a new one.';
+const LOGIN_CODE_OVER = 'This login code has expired or was used. Log in without it, or get a new one.';
 
 export function Login() {
   const [typed, setTyped] = useState<string | null>(null);
@@ -23,11 +25,27 @@ export function Login() {
   const code = opened?.code ?? typed;
   // A code that is used up still leads the program to the server, where its user logs in.
   const programCode = canRunProgram ? (invitation.value?.code ?? null) : null;
-  const isJoining = code !== null;
+  const isByLoginCode = opened?.host?.is_login_code === true;
+  const isJoining = code !== null && !isByLoginCode;
+  useEffect(() => {
+    if (host?.is_login_code) setName(host.user_id);
+  }, [host]);
+  const { field, withProof } = useSecondProof(name);
+  const logIn = async ({ otp, loginCode }: Proof) => {
+    const shown = loginCode ?? code;
+    const body = JSON.stringify({
+      user_id: name,
+      password,
+      otp,
+      ...(shown !== null && { code: shown, is_typed: true }),
+    });
+    await request('POST', '/login', { body });
+    // The login code has taken the invitation's place. The login stands, even if the invitation then fails.
+    if (loginCode && isJoining) await attempt(() => ask('join', { code, user: null }));
+  };
   const { isBusy, submit } = useSubmit(async () => {
     forgetErrors(null);
-    const body = JSON.stringify({ user_id: name, password, ...(isJoining && { code, is_typed: true }) });
-    if (!(await attempt(() => request('POST', '/login', { body })))) return;
+    if (!(await attempt(() => withProof(logIn)))) return;
     invitation.value = null;
     if (opened && host?.group_id) go('group', host.group_id);
     await checkDrawnPassword({ userId: name, given: password });
@@ -35,13 +53,15 @@ export function Login() {
   });
   const toggle = () => {
     invitation.value = null;
-    setTyped(isJoining ? null : '');
+    setTyped(code === null ? '' : null);
   };
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>{opened ? titleOf(opened) : isJoining ? 'Join a group' : 'Your team’s files'}</h1>
-      {host?.is_over && <p class="problem">{OVER} If you have used it, log in.</p>}
+      {host?.is_over && (
+        <p class="problem">{host.is_login_code ? LOGIN_CODE_OVER : `${OVER} If you have used it, log in.`}</p>
+      )}
       {programCode !== null && (
         <div class="choice">
           <GetProgram code={programCode} class="wide" />
@@ -66,13 +86,20 @@ export function Login() {
         {isJoining && <p>Choose a name and a password, or give those that you have.</p>}
         <NameField text="User name" autocomplete="username" value={name} onInput={setName} />
         <PasswordField text="Password" value={password} onInput={setPassword} isNew={isJoining} />
+        {field}
         <button type="submit" disabled={isBusy}>
           {isJoining ? 'Join' : 'Log in'}
         </button>
       </form>
-      {!isJoining && <ForgottenPassword />}
+      {!isJoining && !field && <ForgottenPassword />}
       <button type="button" class="link" onClick={toggle}>
-        {opened ? 'Log in without joining' : isJoining ? 'I have an account' : 'I have an invitation code'}
+        {code === null
+          ? 'I have an invitation code'
+          : isByLoginCode
+            ? 'Use another account'
+            : opened
+              ? 'Log in without joining'
+              : 'I have an account'}
       </button>
     </section>
   );
@@ -122,6 +149,7 @@ export function Invited() {
 
 function titleOf({ host }: Invitation): string {
   if (host === null) return 'You are invited';
+  if (host.is_login_code) return `Log in as ${host.user_id}`;
   return `${host.user_id} invites you${host.group_id === null ? '' : ` to ${host.group_id}`}`;
 }
 

@@ -1,6 +1,7 @@
 // Joining with an invitation code: on a new installation, or into one more group.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { OpenedInvitation } from '../../../codec/tracker/people-api.ts';
 import { isGateway } from '../api/mode.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
 import { logInAndSetUp } from '../folder/first-run.tsx';
@@ -8,26 +9,32 @@ import { go, refreshDaemon, refreshGroups, userId } from '../state/store.ts';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
 import { PasswordField, weaknessOf } from '../widgets/passwords.tsx';
+import { type Proof, useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
 const OVER =
   'This invitation has expired or was used up. If you have an account, log in. If not, ask for a new invitation.';
+const LOGIN_CODE_OVER = 'This login code has expired or was used. Log in without it, or get a new one.';
 const SERVER_CODE = 'Use the same name and password as in the browser.';
 
 interface JoinFormProps {
   readonly onJoined?: () => void;
   /** The code admits nobody, but the daemon now knows its server. */
   readonly onLoginNeeded?: (why: string) => void;
+  /** The trackers have described the code. */
+  readonly onOpened?: (opened: OpenedInvitation) => void;
 }
 
-export function JoinForm({ onJoined, onLoginNeeded }: JoinFormProps) {
+export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
   const [code, setCode] = useState('');
   const [name, setName] = useState('');
   const [password, setPassword] = useState('');
-  const [host, setHost] = useState<{ user_id: string; group_id: string | null } | null>(null);
+  const [host, setHost] = useState<OpenedInvitation | null>(null);
   const isNew = userId.value === null;
+  const { field, withProof } = useSecondProof(name);
   const form = useRef<HTMLFormElement>(null);
-  useLayoutEffect(() => form.current?.querySelector<HTMLElement>(host ? 'input' : 'textarea')?.focus(), [host]);
+  const first = host === null ? 'textarea' : host.is_login_code ? '[type=password]' : 'input';
+  useLayoutEffect(() => form.current?.querySelector<HTMLElement>(first)?.focus(), [host]);
 
   const open = async () => {
     try {
@@ -50,14 +57,15 @@ export function JoinForm({ onJoined, onLoginNeeded }: JoinFormProps) {
       ? null
       : await request<{ is_server_code: boolean }>('POST', '/read-code', { body: JSON.stringify({ code }) });
     forgetErrors(null);
+    if (opened) onOpened?.(opened);
+    if (opened?.is_login_code) setName(opened.user_id);
     if (opened && !opened.is_over) setHost(opened);
-    else onLoginNeeded?.(read?.is_server_code ? SERVER_CODE : OVER);
+    else onLoginNeeded?.(read?.is_server_code ? SERVER_CODE : opened?.is_login_code ? LOGIN_CODE_OVER : OVER);
   };
   const enter = async () => {
     const weakness = await weaknessOf(password, name);
     if (weakness && (await ask('find_user', { user_id: name })).user_id === null) throw weakness;
-    const user = { user_id: name, password };
-    await logInAndSetUp(user, async () => (await ask('join', { code, user })).group_id);
+    await withProof((proof) => logInHere({ user_id: name, password }, proof, code));
   };
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
@@ -93,18 +101,39 @@ export function JoinForm({ onJoined, onLoginNeeded }: JoinFormProps) {
       </label>
       {host && (
         <>
-          <p>
-            {host.user_id} invites you{host.group_id !== null && ` to the group ${host.group_id}`}. Choose a name and a
-            password, or give those that you have.
-          </p>
+          {host.is_login_code ? (
+            <p>This code logs in {host.user_id}.</p>
+          ) : (
+            <p>
+              {host.user_id} invites you{host.group_id !== null && ` to the group ${host.group_id}`}. Choose a name and
+              a password, or give those that you have.
+            </p>
+          )}
           <UserFields {...{ name, setName, password, setPassword }} />
+          {field}
         </>
       )}
       <button type="submit" disabled={isBusy}>
-        {isNew && host === null ? 'Continue' : 'Join'}
+        {isNew && host === null ? 'Continue' : host?.is_login_code ? 'Log in' : 'Join'}
       </button>
     </form>
   );
+}
+
+/** Logs this computer in, and begins its set-up. @param code an invitation or a login code; null for a plain login. */
+export function logInHere(
+  user: { user_id: string; password: string },
+  { otp, loginCode }: Proof,
+  code: string | null,
+): Promise<void> {
+  return logInAndSetUp(user, async () => {
+    const shown = loginCode ?? code;
+    if (shown === null) return ask('login', { ...user, otp }).then(() => null);
+    let { group_id } = await ask('join', { code: shown, user: { ...user, otp } });
+    // The login code has taken the invitation's place. The login stands, even if the invitation then fails.
+    if (loginCode && code !== null) await attempt(async () => ({ group_id } = await ask('join', { code, user: null })));
+    return group_id;
+  });
 }
 
 interface UserFieldsProps {

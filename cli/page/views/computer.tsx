@@ -6,6 +6,7 @@ import { pathOf } from '../../render/paths.ts';
 import { ask } from '../api/server.ts';
 import { LocalFolders } from '../folder/local-folders.tsx';
 import { Computers } from '../people/computers.tsx';
+import { SecondFactor } from '../people/second-factor.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { sharePath } from '../transfers/share.tsx';
@@ -72,6 +73,7 @@ export function ComputerView() {
       </p>
       <LocalFolders />
       <Shares />
+      <SecondFactor />
       <Computers groupId={null} />
     </section>
   );

@@ -2,11 +2,12 @@
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { AnswerError, ask, request } from '../api/server.ts';
-import { FirstRunStep, firstRun, logInAndSetUp } from '../folder/first-run.tsx';
-import { JoinForm, UserFields } from '../people/join.tsx';
+import { FirstRunStep, firstRun } from '../folder/first-run.tsx';
+import { JoinForm, logInHere, UserFields } from '../people/join.tsx';
 import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { ForgottenPassword, requireNewPassword } from '../widgets/passwords.tsx';
+import { useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
 type Way = 'join' | 'login' | 'create';
@@ -15,7 +16,7 @@ const TITLES: Record<Way, string> = { join: 'Join a group', login: 'Log in', cre
 export function Welcome() {
   // Without a daemon only a code helps: it tells where the trackers are.
   const [firstWay] = useState<Way>(status.value === null ? 'join' : 'login');
-  const [choice, setChoice] = useState<{ way: Way; note?: string } | null>(null);
+  const [choice, setChoice] = useState<{ way: Way; note?: string; title?: string } | null>(null);
   const way = choice?.way ?? (computer.value?.is_set_up ? 'login' : firstWay);
   const setWay = (chosen: Way) => setChoice({ way: chosen });
   const start = async () => {
@@ -44,10 +45,13 @@ export function Welcome() {
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
-      <h1>{TITLES[way]}</h1>
+      <h1>{choice?.title ?? TITLES[way]}</h1>
       {choice?.note && <p>{choice.note}</p>}
       {way === 'join' ? (
-        <JoinForm onLoginNeeded={(why) => setChoice({ way: 'login', note: why })} />
+        <JoinForm
+          onOpened={({ is_login_code }) => setChoice({ way: 'join', title: TITLES[is_login_code ? 'login' : 'join'] })}
+          onLoginNeeded={(why) => setChoice({ way: 'login', note: why })}
+        />
       ) : (
         <EnterForm isNew={way === 'create'} />
       )}
@@ -77,6 +81,7 @@ function EnterForm({ isNew }: { isNew: boolean }) {
   const made = useRef('');
   const form = useRef<HTMLFormElement>(null);
   useLayoutEffect(() => form.current?.querySelector('input')?.focus(), []);
+  const { field, withProof } = useSecondProof(name);
   const { isBusy, submit } = useSubmit(async () => {
     const user = { user_id: name, password };
     await attempt(async () => {
@@ -86,12 +91,13 @@ function EnterForm({ isNew }: { isNew: boolean }) {
         await ask('create_user', user);
       }
       made.current = name;
-      await logInAndSetUp(user, () => ask('login', user).then(() => null));
+      await withProof((proof) => logInHere(user, proof, null));
     });
   });
   return (
     <form ref={form} onSubmit={submit}>
       <UserFields {...{ name, setName, password, setPassword, isNew }} />
+      {field}
       <button type="submit" disabled={isBusy}>
         {isNew ? 'Create account' : 'Log in'}
       </button>

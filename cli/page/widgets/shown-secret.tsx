@@ -1,7 +1,7 @@
 // An invitation, a link or an app password, as text to copy and as a QR code.
 import { useRef } from 'preact/hooks';
-import { encode } from 'uqr';
 import { tell } from './notices.tsx';
+import { QrCode } from './qr-code.tsx';
 
 const ROWS = { code: 4, address: 4, link: 3, password: 2 } as const;
 
@@ -13,8 +13,6 @@ export function ShownSecret({ what, label, text }: { what: keyof typeof ROWS; la
     await navigator.clipboard?.writeText(text);
     tell(navigator.clipboard ? `The ${what} is copied.` : `The ${what} is marked. Press Ctrl-C to copy it.`);
   };
-  const { data, size } = encode(text, { border: 2 });
-  const path = data.flatMap((row, y) => row.flatMap((isDark, x) => (isDark ? [`M${x} ${y}h1v1h-1z`] : []))).join('');
   return (
     <>
       <textarea
@@ -25,9 +23,7 @@ export function ShownSecret({ what, label, text }: { what: keyof typeof ROWS; la
         value={text}
         onFocus={(e) => e.currentTarget.select()}
       />
-      <svg class="qr" viewBox={`0 0 ${size} ${size}`} role="img" aria-label={`The ${what}, for a camera`}>
-        <path d={path} />
-      </svg>
+      <QrCode text={text} label={`The ${what}, for a camera`} />
       <footer>
         <button type="button" onClick={copy}>
           Copy

@@ -1,0 +1,127 @@
+// Setting up or replacing an authenticator app: its QR code, the proof that it works, and then the recovery codes.
+import { signal } from '@preact/signals';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ask } from '../api/server.ts';
+import { factorStatus, refreshFactor } from '../state/second-factor.ts';
+import { userId } from '../state/store.ts';
+import { Dialog } from '../widgets/dialog.tsx';
+import { attempt, tell } from '../widgets/notices.tsx';
+import { PasswordField } from '../widgets/passwords.tsx';
+import { QrCode } from '../widgets/qr-code.tsx';
+import { CodeField } from '../widgets/second-proof.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+
+/** The dialog belongs to no button, since those go once the app is on, and the codes must stay. */
+const isOpen = signal(false);
+userId.subscribe(() => {
+  isOpen.value = false;
+});
+
+export function openAppSetUp(): void {
+  isOpen.value = true;
+}
+
+export function AppSetUp() {
+  return isOpen.value ? <SetUpDialog /> : null;
+}
+
+function SetUpDialog() {
+  const [title] = useState(factorStatus.value?.app ? 'Replace the authenticator app' : 'Set up an authenticator app');
+  const [recoveryCodes, setRecoveryCodes] = useState<readonly string[] | null>(null);
+  const close = () => {
+    isOpen.value = false;
+  };
+  return (
+    <Dialog title={recoveryCodes ? 'Save your recovery codes' : title} onClose={close}>
+      {recoveryCodes ? (
+        <RecoveryCodes codes={recoveryCodes} onSaved={close} />
+      ) : (
+        <SetUpForm onDone={setRecoveryCodes} />
+      )}
+    </Dialog>
+  );
+}
+
+function SetUpForm({ onDone }: { onDone: (recoveryCodes: readonly string[]) => void }) {
+  const [drawn, setDrawn] = useState<{ secret: string; uri: string } | null>(null);
+  const [code, setCode] = useState('');
+  const [otp, setOtp] = useState('');
+  const [password, setPassword] = useState('');
+  useEffect(() => void attempt(async () => setDrawn(await ask('new_second_factor', {}))), []);
+  const hasApp = factorStatus.value?.app === true;
+  const { isBusy, submit } = useSubmit(async () => {
+    const params = { password, secret: drawn!.secret, code, ...(hasApp && { otp }) };
+    await attempt(async () => onDone((await ask('second_factor_on', params)).recovery_codes));
+    // Also after a failure: another computer may have set an app up, whose code is then needed.
+    await refreshFactor();
+  });
+  if (drawn === null) return null;
+  return (
+    <form onSubmit={submit}>
+      <div class="pairing">
+        <QrCode text={drawn.uri} label="The key, for the app’s camera" />
+        <div>
+          <p>Scan this with an authenticator app on your phone, such as Aegis or Google Authenticator.</p>
+          <p class="quiet">
+            Is this the phone? <a href={drawn.uri}>Open the app</a>, or enter this key in it:
+          </p>
+          <code>{drawn.secret.replaceAll(/(.{4})(?!$)/g, '$1 ')}</code>
+        </div>
+      </div>
+      <CodeField text={`Code that the ${hasApp ? 'new ' : ''}app shows`} value={code} onInput={setCode} isNumeric />
+      {hasApp && <CodeField text="Code of the old app, or a recovery code" value={otp} onInput={setOtp} />}
+      <PasswordField text="Password" value={password} onInput={setPassword} />
+      <p class="quiet">
+        {hasApp && 'The old app and its recovery codes stop working. '}
+        Your computers stay logged in, and other browsers are logged out. WebDAV apps need an app password.
+      </p>
+      <footer>
+        <button type="submit" disabled={isBusy}>
+          {hasApp ? 'Replace' : 'Turn on'}
+        </button>
+      </footer>
+    </form>
+  );
+}
+
+function RecoveryCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: () => void }) {
+  const list = useRef<HTMLUListElement>(null);
+  const download = useRef<HTMLAnchorElement>(null);
+  useLayoutEffect(() => download.current!.focus(), []);
+  const text = `Recovery codes of ${userId.value} for mini-torrent. Each works once.\n\n${codes.join('\n')}\n`;
+  // Behind a proxy without TLS there is no clipboard API, so the codes are selected for the user to copy.
+  const copy = async () => {
+    getSelection()?.selectAllChildren(list.current!);
+    await navigator.clipboard?.writeText(text);
+    tell(navigator.clipboard ? 'The codes are copied.' : 'The codes are marked. Press Ctrl-C to copy them.');
+  };
+  return (
+    <>
+      <p>
+        The app is on. If you lose your phone, each of these codes logs you in once. Keep them away from that phone, and
+        out of a shared folder. They are not shown again.
+      </p>
+      <ul ref={list} class="recovery-codes" aria-label="Recovery codes">
+        {codes.map((code) => (
+          <li key={code}>{code}</li>
+        ))}
+      </ul>
+      <footer>
+        <a
+          ref={download}
+          class="quiet-button"
+          href={`data:text/plain,${encodeURIComponent(text)}`}
+          download="mini-torrent recovery codes.txt"
+        >
+          Download
+        </a>
+        <button type="button" class="quiet-button" onClick={copy}>
+          Copy
+        </button>
+        <button type="button" onClick={onSaved}>
+          I have saved them
+        </button>
+      </footer>
+    </>
+  );
+}

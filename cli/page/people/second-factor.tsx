@@ -1,0 +1,123 @@
+// The account's second factor: its state, turning it on and off, login codes, and the banner that asks for attention.
+import { useEffect, useState } from 'preact/hooks';
+import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
+import { plural } from '../../render/numbers.ts';
+import { isGateway } from '../api/mode.ts';
+import { ask } from '../api/server.ts';
+import { factorStatus, refreshFactor } from '../state/second-factor.ts';
+import { userId } from '../state/store.ts';
+import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { PasswordField } from '../widgets/passwords.tsx';
+import { CodeField } from '../widgets/second-proof.tsx';
+import { ShownSecret } from '../widgets/shown-secret.tsx';
+import { openAppSetUp } from './app-set-up.tsx';
+
+/** With this many, the page says how to get new ones. */
+const FEW_RECOVERY_CODES = 3;
+const ACCOUNT_VIEW = isGateway ? 'Account' : 'This computer';
+
+export function SecondFactor() {
+  useEffect(() => void refreshFactor(), []);
+  const status = factorStatus.value;
+  if (status === null) return null;
+  return (
+    <section class="second-factor" aria-labelledby="second-factor">
+      <h2 id="second-factor">Second factor</h2>
+      <div class="offer">
+        <p class="quiet">{describe(status)}</p>
+        <button type="button" class="quiet-button" onClick={openAppSetUp}>
+          {status.app ? 'Replace the app' : 'Set up an app'}
+        </button>
+        {status.app && (
+          <DialogButton text="Turn off">
+            {(close) => <TurnOff isRequired={status.required} onClose={close} />}
+          </DialogButton>
+        )}
+      </div>
+      {(status.app || status.required) && (
+        <div class="offer">
+          <p class="quiet">A login code lets one more computer or browser log in with your password alone.</p>
+          <DialogButton text="New login code">{(close) => <LoginCode onClose={close} />}</DialogButton>
+        </div>
+      )}
+    </section>
+  );
+}
+
+function describe({ app, required, recovery_codes_left: left }: FactorStatus): string {
+  if (!app) {
+    return required
+      ? 'This server requires one. Until you set up an authenticator app, each new login needs a login code.'
+      : 'Off. With an authenticator app, somebody who learns your password still cannot log in.';
+  }
+  const more = left <= FEW_RECOVERY_CODES ? ' Replace the app to get new ones.' : '';
+  return `On: a new computer or browser needs your app’s code. You have ${plural(left, 'recovery code')} left.${more}`;
+}
+
+function TurnOff({ isRequired, onClose }: { isRequired: boolean; onClose: () => void }) {
+  const [password, setPassword] = useState('');
+  const [otp, setOtp] = useState('');
+  const turnOff = async () => {
+    if (await attempt(() => ask('second_factor_off', { password, otp }), 'The app is turned off.')) onClose();
+    await refreshFactor();
+  };
+  return (
+    <FormDialog title="Turn off the authenticator app" action="Turn off" onSubmit={turnOff} onClose={onClose}>
+      <p>
+        {isRequired
+          ? 'This server requires a second factor, so each new login then needs a login code.'
+          : 'Your password alone then opens your files.'}
+      </p>
+      <CodeField text="Code of the app, or a recovery code" value={otp} onInput={setOtp} />
+      <PasswordField text="Password" value={password} onInput={setPassword} />
+    </FormDialog>
+  );
+}
+
+function LoginCode({ onClose }: { onClose: () => void }) {
+  const [made, setMade] = useState<{ code: string; url: string | null } | null>(null);
+  useEffect(() => void attempt(async () => setMade(await ask('login_code', {}))), []);
+  return (
+    <Dialog title="Login code" onClose={onClose}>
+      {made && (
+        <>
+          <p>
+            {made.url ? 'Open this address in the other browser, or paste it' : 'Paste this code'} into mini-torrent on
+            the other computer. It logs in {userId.value} once, with the password. It ends in an hour, or when you log
+            out here.
+          </p>
+          <ShownSecret what={made.url ? 'address' : 'code'} label="Login code" text={made.url ?? made.code} />
+        </>
+      )}
+    </Dialog>
+  );
+}
+
+/** It stays until its cause is gone: a browser's login expires, and without an app only somebody else could then help. */
+export function FactorBanner() {
+  const status = factorStatus.value;
+  if (status?.blocked) {
+    return (
+      <div class="trouble" role="alert">
+        <Icon name="warning" />
+        <p>
+          <b>Somebody probably has your password.</b> After too many wrong codes, your app’s codes are blocked until you
+          change the password under {ACCOUNT_VIEW}.
+        </p>
+      </div>
+    );
+  }
+  if (!status?.required || status.app) return null;
+  return (
+    <div class="reminder">
+      <p>
+        <b>This server requires a second factor.</b> Set up an authenticator app, so that you can log in again.
+      </p>
+      <button type="button" onClick={openAppSetUp}>
+        Set up now
+      </button>
+    </div>
+  );
+}

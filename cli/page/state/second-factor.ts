@@ -1,0 +1,25 @@
+// The state of the user's second factor.
+import { signal } from '@preact/signals';
+import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
+import { ask } from '../api/server.ts';
+import { keepFresh, setIfNew, userId } from './store.ts';
+
+const STATUS_MS = 60_000;
+
+/** Null until it is known, and with trackers that have no second factor. */
+export const factorStatus = signal<FactorStatus | null>(null);
+
+export async function refreshFactor(): Promise<void> {
+  const user = userId.value;
+  const status = user === null ? null : await ask('second_factor_status', {}).catch(() => null);
+  if (status !== null && user === userId.value) setIfNew(factorStatus, status);
+}
+
+export function followFactor(): void {
+  let stop = (): void => {};
+  userId.subscribe((user) => {
+    stop();
+    factorStatus.value = null;
+    if (user !== null) stop = keepFresh(refreshFactor, STATUS_MS);
+  });
+}
