@@ -260,7 +260,7 @@ testOrSkip(
       }),
     },
     async ({ tab, asked }) => {
-      await tab.getByText('50% · Its disk is away.', { exact: true }).waitFor();
+      await tab.getByText('50% · The unfinished download cannot be found', { exact: true }).waitFor();
       await tab.getByRole('link', { name: 'History' }).click();
       await tab.getByText('bob put_to_rest a.txt').waitFor();
       await tab.getByRole('button', { name: 'New group' }).click();
