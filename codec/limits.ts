@@ -29,6 +29,8 @@ export const PATH_LENGTH_MAX = 4_096;
 
 /** The most uses of one invitation: enough for a lecture hall. */
 export const INVITATION_USES_MAX = 10_000;
+/** The groups of one invitation. */
+export const INVITATION_GROUPS_MAX = 16;
 /** A year. The author of an older invitation has probably forgotten it. */
 export const INVITATION_LIFE_MS_MAX = 366 * 24 * 60 * 60_000;
 

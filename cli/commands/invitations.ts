@@ -2,6 +2,7 @@ import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
+import { groupIdsOf } from '../render/people.ts';
 import { table } from '../render/table.ts';
 import { formatTime } from '../render/units.ts';
 
@@ -25,12 +26,12 @@ export default class Invitations extends BaseCommand {
     if (invitations.length === 0) this.note('There are none. Invite somebody with: mt invite <group_id>');
     const rows = invitations.map((row) => [
       row.invitation_id,
-      row.group_id ?? '-',
+      groupIdsOf(row).join(',') || '-',
       String(row.uses_left),
       formatTime(row.expires_at),
       row.user_id,
     ]);
-    this.answer({ invitations }, () =>
+    this.answer({ invitations: invitations.map((row) => ({ ...row, group_ids: groupIdsOf(row) })) }, () =>
       table(['invitation', 'group', { right: 'uses left' }, 'until', { left: 'by', spare: 1 }], rows),
     );
   }

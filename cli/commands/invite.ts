@@ -3,25 +3,32 @@ import * as Flags from '@oclif/core/flags';
 import { reachOf } from '../../codec/auth/link-secret.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
+import { INVITATION_GROUPS_MAX, INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
 import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
+import { NAMES_PROTOCOL } from '../../codec/tracker/people-api.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { groupIdsOf } from '../render/people.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
 import { formatTime, plural } from '../render/units.ts';
 
 export default class Invite extends BaseCommand {
   static override description = `Prints an invitation code for another person.
 
-They type mt join <code> on their computer and need nothing else. If you name a group, they become a member of it at once; its owner and admins can do this. Send the code as carefully as a password, because anybody who has it can join. mt invitations lists the codes that still work.
+They type mt join <code> on their computer and need nothing else. If you name groups, they become a member of each at once; you must be the owner or an admin of each. Send the code as carefully as a password, because anybody who has it can join. mt invitations lists the codes that still work.
 
 With a gateway there is also a web address, with which a person joins in a browser and installs nothing. It contains the code, and mt join takes it too.`;
   static override examples = [
     'mt invite lab',
+    { description: 'One code for three groups:', command: 'mt invite everybody sales hr' },
     { description: 'For a course of 30, for half a day:', command: 'mt invite lab --uses 30 --days 0.5' },
   ];
   static override args = {
-    group_id: Args.string({ ignoreStdin: true, description: 'The group; without it, the person gets an account only' }),
+    group_id: Args.string({
+      ignoreStdin: true,
+      multiple: true,
+      description: 'The groups; without one, the person gets an account only',
+    }),
   };
   static override flags = {
     uses: Flags.string({ description: 'How many people it brings in', default: '1', helpValue: 'N' }),
@@ -39,12 +46,19 @@ With a gateway there is also a web address, with which a person joins in a brows
     'NO_SUCH_GROUP',
     'NOT_OWNER',
     'FORBIDDEN',
+    'PROTOCOL_VERSION',
   ] as const;
   static override subject = 'GROUPS' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Invite);
-    const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
+    const [group_id = null, ...further_groups] = new Set(args.group_id?.map((typed) => requireId('group', typed)));
+    if (further_groups.length >= INVITATION_GROUPS_MAX)
+      throw new MtError('INVALID_ARGUMENT', `An invitation is for at most ${INVITATION_GROUPS_MAX} groups`);
+    if (further_groups.length > 0 && (await this.client()).protocolVersion < NAMES_PROTOCOL) {
+      const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
+      throw new MtError('DAEMON_VERSION', 'The running daemon is too old to invite to several groups', suggestion);
+    }
     const isForReader = flags.role === 'reader';
     if (isForReader && group_id === null)
       throw new MtError('USAGE', '--role needs a group', 'Name it: mt invite <group_id> --role reader');
@@ -55,13 +69,14 @@ With a gateway there is also a web address, with which a person joins in a brows
       ...invitation
     } = await this.ask('invite', {
       group_id,
+      ...(further_groups.length > 0 && { further_groups }),
       ...(isForReader && { role: 'reader' as const }),
       uses: parseCount('--uses', flags.uses, { max: INVITATION_USES_MAX }),
       life_ms: parseDays('--days', flags.days, INVITATION_LIFE_MS_MAX),
     });
     const { code, uses, expires_at } = invitation;
     // Scripts read the code from stdout, so the address goes to stderr.
-    this.answerWhole({ ...invitation, url }, code);
+    this.answerWhole({ ...invitation, group_ids: groupIdsOf(invitation), url }, code);
     if (flags.qr && !flags.json) process.stdout.write(await qrCodeOf(url ?? code));
     this.note(
       `It brings in ${plural(uses, 'person', 'people')}, until ${formatTime(expires_at)}. They type: mt join <code>`,

@@ -1,4 +1,5 @@
 import * as Args from '@oclif/core/args';
+import { groupIdsOf, invitationSentence, listOfNames } from '../render/people.ts';
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
 import {
@@ -43,7 +44,7 @@ export default class Join extends OtpCommand {
   static override description =
     `Joins with an invitation code. You need nothing else on this computer than mini-torrent.
 
-It starts the daemon, creates your account and makes you a member of the group. If you already have an account, give its name and password. It takes a code from mt login_code too. You can safely run it again.`;
+It starts the daemon, creates your account and makes you a member of the invitation's groups. If you already have an account, give its name and password. It takes a code from mt login_code too. You can safely run it again.`;
   static override examples = [
     'mt join mt1…',
     {
@@ -124,12 +125,13 @@ It starts the daemon, creates your account and makes you a member of the group. 
         password: user.password,
         signal: this.signal,
       });
+    const group_ids = groupIdsOf(joined);
     const there = flags.socket === undefined ? '' : ` --socket ${shellWord(flags.socket)}`;
     this.done(
-      joined,
+      { ...joined, group_ids },
       group_id === null
         ? `You are in, as ${user_id}. ${await this.#nextStep()}${there}`
-        : `You are a member of ${group_id}, as ${user_id}. See its files: mt list_files ${group_id}${there}\nSync them with a folder: mt sync ${group_id} <directory>${there}`,
+        : `You are a member of ${listOfNames(group_ids)}, as ${user_id}. See ${group_ids.length > 1 ? `the files of ${group_id}` : 'its files'}: mt list_files ${group_id}${there}\nSync them with a folder: mt sync ${group_id} <directory>${there}`,
     );
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
     if (!flags.json) await monitorIfAtDesktop(this.ask.bind(this), this.socket!, (text) => this.note(text));
@@ -171,9 +173,9 @@ It starts the daemon, creates your account and makes you a member of the group. 
   }
 
   /** Prints the invitation's author and group. @throws MtError INVALID_INVITATION before the user is prompted. */
-  #announce({ user_id, group_id, is_over }: Opened, isNamed: boolean): void {
-    if (is_over && !isNamed) throw overError();
-    this.note(`${user_id} invites you${group_id === null ? '' : ` to the group ${group_id}`}.`);
+  #announce(opened: Opened, isNamed: boolean): void {
+    if (opened.is_over && !isNamed) throw overError();
+    this.note(`${invitationSentence(opened)}.`);
   }
 
   /** On stdin the password may follow, as the last line. */

@@ -1,7 +1,8 @@
 import * as Args from '@oclif/core/args';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
-import { table } from '../render/table.ts';
+import { namedTable, withDisplayNames } from '../render/named-table.ts';
+import { announcementsOf, isRecent } from '../render/people.ts';
 
 export default class ListGroups extends BaseCommand {
   static override description = 'Lists all groups, yours first, with their owners and whether you are a member.';
@@ -22,14 +23,19 @@ export default class ListGroups extends BaseCommand {
           : `No group has "${args.part}" in its name.`,
       );
     }
+    for (const one of announcementsOf(groups)) if (isRecent(one, Date.now())) this.note(one.text);
     const rows = groups.map(({ group_id, owner, members, standing, admin }) => [
       group_id,
       owner,
       String(members),
       admin ? 'admin' : standing === 'none' ? '-' : standing,
     ]);
-    this.answer({ groups }, () =>
-      table(['group', { left: 'owner', spare: 1 }, { right: 'members' }, { left: 'you are', whole: true }], rows),
+    this.answer({ groups: withDisplayNames(groups) }, () =>
+      namedTable(
+        ['group', { left: 'owner', spare: 1 }, { right: 'members' }, { left: 'you are', whole: true }],
+        rows,
+        groups,
+      ),
     );
   }
 }

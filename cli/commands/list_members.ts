@@ -2,7 +2,7 @@ import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
-import { table } from '../render/table.ts';
+import { namedTable, withDisplayNames } from '../render/named-table.ts';
 
 export default class ListMembers extends BaseCommand {
   static override description = 'Lists the members of a group and shows who is online. Only members can see this.';
@@ -19,8 +19,8 @@ export default class ListMembers extends BaseCommand {
       member.role ?? (member.owner ? 'owner' : 'member'),
       member.online ? 'online' : 'offline',
     ]);
-    this.answer({ members }, () =>
-      table(['user', { left: 'role', whole: true }, { left: 'state', whole: true }], rows),
+    this.answer({ members: withDisplayNames(members) }, () =>
+      namedTable(['user', { left: 'role', whole: true }, { left: 'state', whole: true }], rows, members),
     );
   }
 }

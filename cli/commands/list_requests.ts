@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
-import { table } from '../render/table.ts';
+import { namedTable, withDisplayNames } from '../render/named-table.ts';
 import { formatTime } from '../render/units.ts';
 
 export default class ListRequests extends BaseCommand {
@@ -21,6 +21,8 @@ export default class ListRequests extends BaseCommand {
     const { requests } = await this.ask('list_requests', one);
     if (requests.length === 0) this.note('There are no requests.');
     const rows = requests.map(({ group_id, user_id, at }) => [group_id ?? args.group_id!, user_id, formatTime(at)]);
-    this.answer({ requests }, () => table(['group', 'user', { left: 'asked at', whole: true }], rows));
+    this.answer({ requests: withDisplayNames(requests) }, () =>
+      namedTable(['group', 'user', { left: 'asked at', whole: true }], rows, requests),
+    );
   }
 }

@@ -1,11 +1,13 @@
-// Finds the notifications that an observation calls for: standstills, new conflict copies and join requests.
+// Finds the notifications that an observation calls for: standstills, new conflict copies, join requests and additions to groups.
 import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { startRecordsDir } from '../../codec/system/base/places.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
+import { nameWithId } from '../../codec/text/display-name.ts';
 import type { Ask } from '../client/folders.ts';
+import { Additions } from './additions.ts';
 import { pageFile } from './address/always.ts';
 import { Standstills } from './standstills.ts';
 import type { Observation } from './status.ts';
@@ -27,6 +29,7 @@ export class Notices {
   readonly #ask: Ask;
   readonly #file: string;
   readonly #standstills: Standstills;
+  readonly #additions: Additions;
   #stored: string;
   #hasSeenLogin = false;
   #isFirstRun = false;
@@ -35,6 +38,7 @@ export class Notices {
 
   constructor(ask: Ask, socket: string) {
     this.#ask = ask;
+    this.#additions = new Additions(pageFile(socket, 'additions'));
     this.#file = pageFile(socket, 'standstills');
     this.#stored = orNull(() => readFileSync(this.#file, 'utf8')) ?? '[]';
     this.#standstills = new Standstills(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
@@ -51,7 +55,8 @@ export class Notices {
   /** The other notifications. */
   async after(observation: Observation): Promise<string[]> {
     if (typeof observation === 'string') return [];
-    return [...this.#newConflicts(observation), ...(await this.#newRequests())];
+    const ofPeople = await Promise.all([this.#newRequests(), this.#newAdditions()]);
+    return [...this.#newConflicts(observation), ...ofPeople.flat()];
   }
 
   /** A newcomer on the welcome page has no daemon or no login, and nothing has stopped. */
@@ -82,10 +87,18 @@ export class Notices {
       .map(({ group_id }) => `${group_id}: Two people changed the same file. Both versions are kept.`);
   }
 
+  async #newAdditions(): Promise<string[]> {
+    const listed = await this.#ask('list_own_groups', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
+    return this.#additions.after(listed?.groups ?? [], Date.now());
+  }
+
   async #newRequests(): Promise<string[]> {
     const before = this.#requests;
     const listed = await this.#ask('list_requests', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
-    this.#requests = listed?.requests.map(({ user_id, group_id }) => `${user_id} asks to join ${group_id}.`) ?? before;
+    this.#requests =
+      listed?.requests.map(
+        ({ user_id, display_name, group_id }) => `${nameWithId(user_id, display_name)} asks to join ${group_id}.`,
+      ) ?? before;
     return this.#requests.filter((text) => !before.includes(text));
   }
 }

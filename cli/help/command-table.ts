@@ -53,7 +53,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
     title: 'Join and log in',
     families: [
       'join',
-      ['create_user change_password', 'Your account'],
+      ['create_user change_password display_name', 'Your account'],
       ['login logout whoami', 'Your login on this computer'],
       ['second_factor login_code', 'A second proof beside your password'],
       'computers',
@@ -96,7 +96,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
         'join_group list_requests accept_request reject_request',
         'Joining without a code: one asks, and the owner or an admin decides',
       ],
-      ['list_members remove_member', "A group's members"],
+      ['list_members add_member remove_member', "A group's members"],
       ['change_role allow_edits transfer_ownership', 'Who may do what'],
       ['store', 'Whether the server stores a group'],
     ],

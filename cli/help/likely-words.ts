@@ -8,6 +8,8 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   second_factor: ['2fa', 'mfa', 'totp', 'otp', 'two_factor', 'authenticator'],
   computers: ['devices', 'laptops', 'machines', 'list_computers', 'list_devices', 'forget', 'retire'],
   app_password: ['app_passwords', 'token', 'api_key'],
+  display_name: ['name', 'real_name', 'set_name', 'rename_group'],
+  add_member: ['add_to_group', 'add_person'],
   whoami: ['who', 'me', 'id'],
   create_group: ['new_group', 'add_group', 'make_group', 'mkgroup', 'group'],
   list_versions: ['versions', 'revisions'],

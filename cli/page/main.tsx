@@ -10,10 +10,12 @@ import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
 import { Invited, Login, LogOut } from './gateway/login.tsx';
 import { renewSession, startSession } from './gateway/session.ts';
 import { AppSetUp } from './people/app-set-up.tsx';
+import { Additions } from './people/additions.tsx';
 import { DrawnPasswordView } from './people/drawn-password.tsx';
 import { FactorBanner } from './people/second-factor.tsx';
 import { drawnPassword, followDrawnPassword } from './state/drawn-password.ts';
 import { followFactor } from './state/second-factor.ts';
+import { followNames, personName, serverName } from './state/names.ts';
 import {
   downloads,
   groups,
@@ -63,7 +65,7 @@ function Page() {
       <nav class="side" aria-label="Groups">
         <a class="brand" href={hrefTo()}>
           <img src="/icon.svg" alt="" width="28" height="28" />
-          mini-torrent
+          <span>{serverName.value ?? 'mini-torrent'}</span>
         </a>
         <GroupList />
         {isGateway && <GetProgram code={null} class="quiet-button get-program" />}
@@ -73,7 +75,7 @@ function Page() {
         {isGateway ? (
           <>
             <BarLink to="account" icon="people" text="Account" isHere={view === 'account'} />
-            <span class="who quiet name">{userId.value}</span>
+            <span class="who quiet name">{personName(userId.value)}</span>
           </>
         ) : (
           <>
@@ -92,6 +94,7 @@ function Page() {
         <TroubleBar />
         <FactorBanner />
         {!isGateway && <UpdateOffer />}
+        <Additions />
         <UploadQueue verb={isGateway ? 'sent' : 'added'} />
         {isGateway && <RunningDownloads />}
         {view === 'group' && group !== undefined && <Group key={group} groupId={group} />}
@@ -153,10 +156,10 @@ function Home() {
   return (
     <section class="home-hint">
       <Icon name="folder" />
-      <h1>Welcome, {userId.value}</h1>
+      <h1>Welcome, {personName(userId.value ?? '')}</h1>
       <p class="quiet">
         You are in no group yet.{' '}
-        {isGateway ? 'Ask for an invitation code.' : 'Create one, or ask to join one that is there.'}
+        {isGateway ? 'Create one, or ask for an invitation.' : 'Create one, or ask to join one that is there.'}
       </p>
     </section>
   );
@@ -190,4 +193,5 @@ else if (hasKey) {
   followFirstRun();
   void start();
 }
+if (hasKey) followNames();
 render(<Page />, document.getElementById('page')!);

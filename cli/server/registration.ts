@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { knownTrackers, ownTrackerDir } from '../../codec/system/base/places.ts';
+import type { Named } from '../../codec/tracker/people-api.ts';
 import { hasDocument, readDocument, removeDocument, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
 
@@ -47,6 +48,12 @@ export async function addAccount(
   signal: AbortSignal,
 ): Promise<void> {
   await runMt(ofOwnTracker('users', 'add', user_id, '--password-stdin'), { input: password, signal });
+}
+
+/** @param name null removes it. @throws MtError */
+export async function assignDisplayName(of: Named, name: string | null, signal: AbortSignal): Promise<void> {
+  const subject = of.kind === 'server' ? '--server' : `--${of.kind}=${of.id}`;
+  await runMt(ofOwnTracker('display_name', subject, name === null ? '--remove' : `--set=${name}`), { signal });
 }
 
 /** @throws MtError */

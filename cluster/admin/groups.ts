@@ -1,16 +1,18 @@
-// mt-trackerd groups: lists all groups, removes one, or admits one to the store. It needs the cluster key.
+// mt-trackerd groups: lists all groups, adds a member to one, removes one, or admits one to the store. It needs the cluster key.
 
 import { requireId } from '../../codec/ids.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
+import { ADD_MEMBER_OPTIONS, addMember } from './add-member.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
 import { inColumns } from './in-columns.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const groups: Subcommand = {
-  usage: `list | remove GROUP | store GROUP   ${CLUSTER_USAGE}`,
-  summary: 'show all groups, end one for all of its members, or let the server store one',
+  usage: `list | add_member GROUP USER [--role R] | remove GROUP | store GROUP   ${CLUSTER_USAGE}`,
+  summary: 'show all groups, add a member to one, end one, or let the server store one',
   async run(argv, env) {
+    if (parseOptions(argv, ADD_MEMBER_OPTIONS).positionals[0] === 'add_member') return await addMember(argv, env);
     const { values, positionals } = parseOptions(argv, CLUSTER_OPTIONS);
     const [verb, name, ...more] = positionals;
     const json = values.json === true;
@@ -32,7 +34,9 @@ export const groups: Subcommand = {
       return void process.stdout.write(`${text}\n`);
     }
     if (more.length > 0 || (verb !== 'remove' && verb !== 'store') || name === undefined) {
-      throw usage('Say what to do: groups list, groups remove GROUP, or groups store GROUP');
+      throw usage(
+        'Say what to do: groups list, groups add_member GROUP USER, groups remove GROUP, or groups store GROUP',
+      );
     }
     const group_id = requireId('group', name);
     if (verb === 'store') {

@@ -1,6 +1,7 @@
 // The subcommands of mt-trackerd: one file each, listed here.
 
 import { backup } from './backup.ts';
+import { displayName } from './display-name.ts';
 import { events } from './events.ts';
 import { groups } from './groups.ts';
 import { init } from './init.ts';
@@ -24,6 +25,7 @@ export const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   groups,
   store_code: storeCode,
   retire_store: retireStore,
+  display_name: displayName,
   limits,
   'transfer-leader': transferLeader,
   events,

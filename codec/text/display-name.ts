@@ -1,5 +1,5 @@
 // Display names: "Anna Müller" for the account `anna`. They are only shown. Commands, paths and rights use ids.
-// The page imports this file, so it needs no schema library.
+// The page imports this file, so it uses no schema library.
 import { maskBidi } from './bidi.ts';
 
 /** In code points. */
@@ -27,9 +27,4 @@ export function tidyDisplayName(typed: string): string {
 /** "Anna Müller (anna)". Anybody can take any name, so the id is shown wherever access is given or audited. */
 export function nameWithId(id: string, name: string | null | undefined): string {
   return name && name !== id ? `${name} (${id})` : id;
-}
-
-/** "a", "a and b", "a, b and c". */
-export function listOfNames(names: readonly string[]): string {
-  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }

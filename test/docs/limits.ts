@@ -192,7 +192,11 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ['new accounts from one address', rate(tracker.ACCOUNTS_PER_ADDRESS), ''],
     ['daemons of one user', count(state.SESSIONS_PER_USER_MAX), 'the one that has been offline longest is logged out'],
     ['open invitations of one user', count(state.INVITATIONS_PER_USER_MAX), ''],
-    ['one invitation', `${count(codec.INVITATION_USES_MAX)} uses, ${time(codec.INVITATION_LIFE_MS_MAX)}`, ''],
+    [
+      'one invitation',
+      `${count(codec.INVITATION_GROUPS_MAX)} groups, ${count(codec.INVITATION_USES_MAX)} uses, ${time(codec.INVITATION_LIFE_MS_MAX)}`,
+      '',
+    ],
     [
       'failed logins without a wait',
       `${state.FREE_FAILURES_PER_USER} for a user, ${state.FREE_FAILURES_PER_ADDRESS} for an address`,

@@ -2,6 +2,7 @@
 // The thread ends when the bus fails, and status-icon.ts starts another.
 import { parentPort, workerData } from 'node:worker_threads';
 import { defineInterface, type Message, type PropertyDefinition, sessionBus } from 'dbus-native';
+import { escapeForNotification } from '../../../codec/text/notification-markup.ts';
 import { DbusMenu } from './dbus-menu.ts';
 import type { FromIcon, IconView, ToIcon } from './messages.ts';
 import { drawArgb } from './shapes.ts';
@@ -86,7 +87,7 @@ async function register(): Promise<void> {
 async function notify(id: number, text: string): Promise<void> {
   const call = { destination: NOTIFICATIONS, interface: NOTIFICATIONS, path: '/org/freedesktop/Notifications' };
   // Program, id to replace, icon, summary, text, actions, hints, timeout (the default).
-  const body = [TITLE, 0, '', TITLE, text, ['default', 'Open mini-torrent'], [], -1];
+  const body = [TITLE, 0, '', TITLE, escapeForNotification(text), ['default', 'Open mini-torrent'], [], -1];
   const given = await bus
     .invoke<number>({ ...call, member: 'Notify', signature: 'susssasa{sv}i', body })
     .catch(() => null);

@@ -6,6 +6,7 @@ import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
+import { personLabel, personName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
@@ -73,7 +74,7 @@ function Seeders({ file, pieceCount }: { file: FileRef; pieceCount: number }) {
     <>
       {answer.seeders.map(({ user_id, complete, pieces }) => (
         <span class="chip" key={user_id}>
-          {user_id}
+          {personName(user_id)}
           {!complete && ` ${percentOf(pieces, pieceCount)}%`}
         </span>
       ))}
@@ -103,7 +104,7 @@ function Versions({ file: ref, mayRestore, onDownload, onRestored }: VersionsPro
             Version {version}
             <span class="quiet">
               {' '}
-              {user_id}, {formatWhen(at)}, {formatSize(size)}
+              {personLabel(user_id)}, {formatWhen(at)}, {formatSize(size)}
               {copies === 0 && '. Nobody has it any more'}
             </span>
           </span>

@@ -9,6 +9,7 @@ import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { childrenOf, type Query, useListing } from '../state/listing.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
+import { groupName } from '../state/names.ts';
 import { downloads, hrefTo, isInBanner } from '../state/store.ts';
 import { download, update } from '../transfers/fetching.ts';
 import { save } from '../transfers/gateway-transfers.ts';
@@ -92,7 +93,7 @@ export function FileManager(props: FileManagerProps) {
               <Icon name="search" />
               <input
                 type="search"
-                placeholder={`Search ${groupId}`}
+                placeholder={`Search ${groupName(groupId)}`}
                 aria-label="Find a file"
                 maxLength={200}
                 value={words}

@@ -5,6 +5,7 @@ import { type Burst, burstsOf, describeBurst, type HistoryRow } from '../../rend
 import { isGateway } from '../api/mode.ts';
 import { AnswerError, ask } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
+import { personLabel } from '../state/names.ts';
 import { keepFresh } from '../state/store.ts';
 import { formatWhen } from '../widgets/when.ts';
 import { RewindButton, Snapshots } from './rewind.tsx';
@@ -46,7 +47,7 @@ export function HistoryView({ groupId }: { groupId: string }) {
         {bursts.value.map((burst) => (
           <li key={`${burst.at} ${burst.type} ${burst.user_id} ${burst.path}`}>
             <span>
-              {burst.user_id} {describeBurst(burst)}
+              {personLabel(burst.user_id)} {describeBurst(burst)}
             </span>
             <time class="quiet" dateTime={new Date(burst.at).toISOString()}>
               {formatWhen(burst.at)}

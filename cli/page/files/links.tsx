@@ -19,6 +19,7 @@ import {
 import { lastNameOf } from '../../render/paths.ts';
 import { ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
+import { personLabel } from '../state/names.ts';
 import { manages, userId } from '../state/store.ts';
 import { ConfirmButton, Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -170,7 +171,7 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
             <span class="name">
               {link.path || 'All files'}
               <span class="quiet">
-                {link.user_id}, until {dayOf(link.expires_at)} · {describeLink(link)}
+                {personLabel(link.user_id)}, until {dayOf(link.expires_at)} · {describeLink(link)}
                 {link.received && ` · ${describeReceived(link)}`}
               </span>
               {describeLinkProblem(link) && <strong>{describeLinkProblem(link)}</strong>}

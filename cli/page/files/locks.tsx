@@ -1,6 +1,7 @@
 // File locks: who holds one, and taking or ending it.
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { ask } from '../api/server.ts';
+import { personName } from '../state/names.ts';
 import { manages, userId } from '../state/store.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -9,7 +10,7 @@ import { attempt } from '../widgets/notices.tsx';
 const LIFE_MS = 8 * 3_600_000;
 
 export function lockedBy({ user_id }: LockRow): string {
-  return `Locked by ${user_id === userId.value ? 'you' : user_id}`;
+  return `Locked by ${user_id === userId.value ? 'you' : personName(user_id)}`;
 }
 
 interface LockProps {
@@ -43,7 +44,7 @@ export function LockButton({ groupId: group_id, path, lock, onChanged }: LockPro
     <ConfirmButton
       action="Unlock"
       of={path}
-      question={`${lock.user_id} may still be editing ${path}. End the lock?`}
+      question={`${personName(lock.user_id)} may still be editing ${path}. End the lock?`}
       onYes={() => end(true)}
     />
   );

@@ -4,6 +4,7 @@ import type { TrashRow } from '../../../codec/control/browse-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
+import { personLabel } from '../state/names.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
@@ -40,7 +41,7 @@ export function TrashView({ groupId }: { groupId: string }) {
               {row.path}
               <span class="quiet">
                 {row.is_directory && `${plural(row.files, 'file')}, `}
-                {formatSize(row.size)} · deleted{row.user_id && ` by ${row.user_id}`}, {formatWhen(row.at)}
+                {formatSize(row.size)} · deleted{row.user_id && ` by ${personLabel(row.user_id)}`}, {formatWhen(row.at)}
               </span>
             </span>
             <button

@@ -1,8 +1,10 @@
 // The user's account at a gateway: the password, and everything that gives access without it.
 import { Computers } from '../people/computers.tsx';
+import { OwnNameButton } from '../people/display-name.tsx';
 import { Invitations } from '../people/people.tsx';
 import { SecondFactor } from '../people/second-factor.tsx';
 import { useAnswer } from '../state/live.tsx';
+import { personLabel } from '../state/names.ts';
 import { groups, userId } from '../state/store.ts';
 import { ChangePassword } from '../widgets/passwords.tsx';
 import { canRunProgram, GetProgram } from './get-program.tsx';
@@ -17,9 +19,10 @@ export function AccountView() {
       <header class="head">
         <div>
           <h1>Account</h1>
-          <p class="quiet">Logged in as {userId.value}</p>
+          <p class="quiet">Logged in as {personLabel(userId.value ?? '')}</p>
           <PublicAddress />
         </div>
+        <OwnNameButton />
         <ChangePassword userId={userId.value} around={renewSession} />
         <LogOut />
       </header>

@@ -7,6 +7,7 @@ import { HistoryView } from '../files/history.tsx';
 import { LinksView } from '../files/links.tsx';
 import { TrashView } from '../files/trash.tsx';
 import { PeopleView } from '../people/people.tsx';
+import { groupName } from '../state/names.ts';
 import { downloads, isOutside, manages, place, requestCounts } from '../state/store.ts';
 import { sendPicked, useDrop } from '../transfers/share.tsx';
 import { GroupHead, NotMember, Tab } from '../views/group.tsx';
@@ -38,7 +39,7 @@ export function GatewayGroup({ groupId }: { groupId: string }) {
           onChange={({ currentTarget }) => sendPicked(target, currentTarget)}
         />
       </GroupHead>
-      <nav class="tabs" aria-label={`Views of ${groupId}`}>
+      <nav class="tabs" aria-label={`Views of ${groupName(groupId)}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
         <Tab groupId={groupId} name="history" text="History" here={tab} />
@@ -50,7 +51,9 @@ export function GatewayGroup({ groupId }: { groupId: string }) {
       {tab === 'history' && <HistoryView groupId={groupId} />}
       {tab === 'trash' && <TrashView groupId={groupId} />}
       {tab === 'links' && <LinksView groupId={groupId} />}
-      {drop.isOver && <div class="drop-here">Drop files or a folder to add them to {target.directory || groupId}</div>}
+      {drop.isOver && (
+        <div class="drop-here">Drop files or a folder to add them to {target.directory || groupName(groupId)}</div>
+      )}
     </section>
   );
 }

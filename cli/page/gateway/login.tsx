@@ -1,8 +1,10 @@
 // The gateway's first view: log in, or create an account with an invitation.
 import { useEffect, useState } from 'preact/hooks';
+import { groupIdsOf, invitationSentence, listOfNames } from '../../render/people.ts';
 import { ask, request } from '../api/server.ts';
 import { checkDrawnPassword } from '../state/drawn-password.ts';
-import { go, groups, refreshGroups, userId } from '../state/store.ts';
+import { groupLabel, serverName } from '../state/names.ts';
+import { go, groups, isOutside, refreshGroups, userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
@@ -58,6 +60,7 @@ export function Login() {
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
+      {serverName.value && <p class="server-name">{serverName.value}</p>}
       <h1>{opened ? titleOf(opened) : isJoining ? 'Join a group' : 'Your team’s files'}</h1>
       {host?.is_over && (
         <p class="problem">{host.is_login_code ? LOGIN_CODE_OVER : `${OVER} If you have used it, log in.`}</p>
@@ -120,15 +123,16 @@ export function Invited() {
     }),
   );
   if (!opened?.host) return null;
-  const { group_id, is_over } = opened.host;
-  const { standing } = groups.value?.find((group) => group.group_id === group_id) ?? {};
-  const isIn = group_id === null || standing === 'owner' || standing === 'member';
+  const { is_over } = opened.host;
+  const groupIds = groupIdsOf(opened.host);
+  const isIn = groupIds.every((id) => groups.value !== null && !isOutside(id));
   return (
     <Dialog title={titleOf(opened)} onClose={close}>
       <form onSubmit={submit}>
         <p>
           You are logged in as {userId.value}
-          {isIn && group_id !== null && `, a member of ${group_id}`}. {is_over && !isIn && OVER}
+          {isIn && groupIds.length > 0 && `, a member of ${listOfNames(groupIds.map(groupLabel))}`}.{' '}
+          {is_over && !isIn && OVER}
         </p>
         <footer>
           {!is_over && (
@@ -150,7 +154,7 @@ export function Invited() {
 function titleOf({ host }: Invitation): string {
   if (host === null) return 'You are invited';
   if (host.is_login_code) return `Log in as ${host.user_id}`;
-  return `${host.user_id} invites you${host.group_id === null ? '' : ` to ${host.group_id}`}`;
+  return invitationSentence(host, false);
 }
 
 async function logOut(): Promise<void> {

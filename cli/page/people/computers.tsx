@@ -7,6 +7,7 @@ import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
 import { CopyList } from '../state/last-copies.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
+import { personLabel } from '../state/names.ts';
 import { userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -65,7 +66,9 @@ export function Computers({ groupId, mayRetire = () => false, children }: Comput
 }
 
 function titleOf(computer: ComputerRow): string {
-  return computer.user_id === userId.value ? nameOf(computer) : `${nameOf(computer)} of ${computer.user_id}`;
+  return computer.user_id === userId.value
+    ? nameOf(computer)
+    : `${nameOf(computer)} of ${personLabel(computer.user_id)}`;
 }
 
 function describe(computer: ComputerRow): string {

@@ -1,10 +1,14 @@
-// An invitation to a group, as text and as a QR code: its web address where there is a gateway, and its code.
+// An invitation to one or more groups, as text and as a QR code: its web address where there is a gateway, and its code.
 import { useEffect, useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { INVITATION_GROUPS_MAX } from '../../../codec/limits.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
+import { listOfNames } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
-import { Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { groupLabel } from '../state/names.ts';
+import { groups, manages } from '../state/store.ts';
+import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 
@@ -13,21 +17,64 @@ const WEEK_MS = 7 * 24 * 60 * 60_000;
 export function InviteButton({ groupId }: { groupId: string }) {
   return (
     <DialogButton text="Invite" class="">
-      {(close) => <InviteDialog groupId={groupId} onClose={close} />}
+      {(close) => <Invite groupId={groupId} onClose={close} />}
     </DialogButton>
   );
 }
 
-function InviteDialog({ groupId, onClose }: { groupId: string; onClose: () => void }) {
+/** Somebody who manages several groups chooses among them first. */
+function Invite({ groupId, onClose }: { groupId: string; onClose: () => void }) {
+  const [others] = useState(() =>
+    (groups.value ?? []).map(({ group_id }) => group_id).filter((id) => id !== groupId && manages(id)),
+  );
+  const [further, setFurther] = useState<readonly string[]>([]);
+  const [isChosen, setIsChosen] = useState(others.length === 0);
+  if (isChosen) return <InviteDialog groupId={groupId} further={further} onClose={onClose} />;
+  const toggle = (id: string) =>
+    setFurther(further.includes(id) ? further.filter((other) => other !== id) : [...further, id]);
+  const isFull = further.length + 1 >= INVITATION_GROUPS_MAX;
+  return (
+    <FormDialog
+      title={`Invite into ${groupLabel(groupId)}`}
+      action="Make invitation"
+      onSubmit={async () => setIsChosen(true)}
+      onClose={onClose}
+    >
+      <fieldset>
+        <legend>The same invitation can also be for:</legend>
+        {others.map((id) => (
+          <label key={id} class="check">
+            <input
+              type="checkbox"
+              checked={further.includes(id)}
+              disabled={isFull && !further.includes(id)}
+              onChange={() => toggle(id)}
+            />
+            {groupLabel(id)}
+          </label>
+        ))}
+      </fieldset>
+    </FormDialog>
+  );
+}
+
+interface InviteProps {
+  readonly groupId: string;
+  readonly further: readonly string[];
+  readonly onClose: () => void;
+}
+
+function InviteDialog({ groupId, further, onClose }: InviteProps) {
   const [made, setMade] = useState<Result<ControlApi, 'invite'> | null>(null);
   const [isRefused, setIsRefused] = useState(false);
   useEffect(() => {
     void attempt(async () => {
-      setMade(await ask('invite', { group_id: groupId, uses: 1, life_ms: WEEK_MS }));
+      const more = further.length > 0 && { further_groups: [...further] };
+      setMade(await ask('invite', { group_id: groupId, ...more, uses: 1, life_ms: WEEK_MS }));
     }).then((isMade) => setIsRefused(!isMade)); // the dialog shows the reason
   }, []);
   return (
-    <Dialog title={`Invite into ${groupId}`} onClose={onClose}>
+    <Dialog title={`Invite into ${listOfNames([groupId, ...further].map(groupLabel))}`} onClose={onClose}>
       {made === null ? (
         !isRefused && <p>Making a code …</p>
       ) : (

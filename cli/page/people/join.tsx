@@ -1,6 +1,7 @@
 // Joining with an invitation code: on a new installation, or into one more group.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { invitationSentence } from '../../render/people.ts';
 import type { OpenedInvitation } from '../../../codec/tracker/people-api.ts';
 import { isGateway } from '../api/mode.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
@@ -105,7 +106,7 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
             <p>This code logs in {host.user_id}.</p>
           ) : (
             <p>
-              {host.user_id} invites you{host.group_id !== null && ` to the group ${host.group_id}`}. Choose a name and
+              {invitationSentence(host)}. Choose a name and
               a password, or give those that you have.
             </p>
           )}

@@ -1,4 +1,6 @@
 // What the owner or an admin can do to a member: change the role, hand the group over, remove.
+
+import { nameWithId } from '../../../codec/text/display-name.ts';
 import { lastGroupSentence } from '../../render/accounts.ts';
 import { plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
@@ -45,7 +47,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
     await Promise.all([onDone(), refreshGroups()]);
   };
   return (
-    <Dialog title={user_id} onClose={onClose}>
+    <Dialog title={nameWithId(user_id, member.display_name)} onClose={onClose}>
       <label class="check">
         <input
           type="checkbox"

@@ -1,16 +1,21 @@
 // The members of a group, people who ask to join it, and invitations that still work.
+
 import { plural } from '../../render/numbers.ts';
+import { groupIdsOf, listOfNames } from '../../render/people.ts';
 import { ask } from '../api/server.ts';
 import { Edits } from '../files/edits.tsx';
 import { LastCopies } from '../state/last-copies.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
+import { groupLabel, groupName, personLabel } from '../state/names.ts';
 import { go, refreshGroups, userId } from '../state/store.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { Some } from '../widgets/some.tsx';
 import { formatWhen } from '../widgets/when.ts';
+import { AddMemberButton } from './add-member.tsx';
 import { Computers } from './computers.tsx';
+import { GroupNameButton } from './display-name.tsx';
 import { InviteButton } from './invite.tsx';
 import { ManageButton } from './manage-member.tsx';
 
@@ -20,7 +25,7 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
   const ref = { group_id: groupId };
   const { answer, problem, refresh } = useAnswer('list_members', ref, PEOPLE_MS);
   const leave = async () => {
-    if (!(await attempt(() => ask('leave_group', ref), `You left ${groupId}.`))) return;
+    if (!(await attempt(() => ask('leave_group', ref), `You left ${groupName(groupId)}.`))) return;
     await refreshGroups();
     go();
   };
@@ -34,20 +39,31 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
       {isManager && <Requests groupId={groupId} onDecided={refresh} />}
       <div class="head">
         <h2>Members</h2>
+        {isManager && (
+          <AddMemberButton
+            groupId={groupId}
+            memberIds={answer.members.map(({ user_id }) => user_id)}
+            onAdded={refresh}
+          />
+        )}
         {isManager && <InviteButton groupId={groupId} />}
       </div>
       <Some rows={answer.members}>
         {(member) => (
           <li key={member.user_id}>
-            <Face name={member.user_id} isOnline={member.online} />
+            <Face name={member.display_name ?? member.user_id} isOnline={member.online} />
             <span class="name">
-              {member.user_id}
-              {member.user_id === userId.value && <span class="quiet"> (you)</span>}
-            </span>
-            <span class="quiet">
-              {[member.owner ? 'owner' : member.role !== 'member' && member.role, member.online ? 'online' : 'offline']
-                .filter(Boolean)
-                .join(', ')}
+              {member.display_name ?? member.user_id}
+              {member.user_id === userId.value && ' (you)'}
+              <span class="quiet">
+                {member.display_name && `${member.user_id} · `}
+                {[
+                  member.owner ? 'owner' : member.role !== 'member' && member.role,
+                  member.online ? 'online' : 'offline',
+                ]
+                  .filter(Boolean)
+                  .join(', ')}
+              </span>
             </span>
             {mayManage(member.user_id) && (
               <ManageButton groupId={groupId} member={member} isOwner={isOwner} onDone={refresh} />
@@ -58,13 +74,16 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
       <Edits groupId={groupId} isManager={isManager} everyone={answer.everyone_edits === true} onChanged={refresh} />
       {isManager && <Invitations groupId={groupId} />}
       <Computers groupId={groupId} mayRetire={mayManage} />
-      <ConfirmButton
-        action="Leave group"
-        question={`Leave ${groupId}? What you share there is no longer available to the others.`}
-        onYes={leave}
-      >
-        <LastCopies groupId={groupId} userId={userId.value} />
-      </ConfirmButton>
+      <div class="group-actions">
+        {isManager && <GroupNameButton groupId={groupId} />}
+        <ConfirmButton
+          action="Leave group"
+          question={`Leave ${groupLabel(groupId)}? What you share there is no longer available to the others.`}
+          onYes={leave}
+        >
+          <LastCopies groupId={groupId} userId={userId.value} />
+        </ConfirmButton>
+      </div>
     </div>
   );
 }
@@ -80,10 +99,13 @@ function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Pr
     <>
       <h2>Asking to join</h2>
       <Some rows={answer.requests}>
-        {({ user_id }) => (
+        {({ user_id, display_name }) => (
           <li key={user_id} class="request">
-            <Face name={user_id} />
-            <span class="name">{user_id}</span>
+            <Face name={display_name ?? user_id} />
+            <span class="name">
+              {display_name ?? user_id}
+              {display_name && <span class="quiet">{user_id}</span>}
+            </span>
             <button
               type="button"
               class="quiet-button"
@@ -116,14 +138,13 @@ export function Invitations({ groupId }: { groupId: string | null }) {
     <>
       <h2>Invitations that still work</h2>
       <Some rows={answer.invitations}>
-        {({ invitation_id, group_id, user_id, uses_left, expires_at }) => (
+        {({ invitation_id, uses_left, expires_at, ...invitation }) => (
           <li key={invitation_id}>
             <Icon name="people" />
             <span class="name">
               {plural(uses_left, 'person', 'people')} can use it
               <span class="quiet">
-                {groupId !== null ? `By ${user_id}` : group_id ? `Into ${group_id}` : 'For an account'}, until{' '}
-                {formatWhen(expires_at)}
+                {describeInvitation(invitation, groupId)}, until {formatWhen(expires_at)}
               </span>
             </span>
             <button
@@ -141,10 +162,24 @@ export function Invitations({ groupId }: { groupId: string | null }) {
   );
 }
 
+/** @param groupId the group whose page shows it, or null. */
+function describeInvitation(
+  invitation: Parameters<typeof groupIdsOf>[0] & { user_id: string },
+  groupId: string | null,
+): string {
+  const others = listOfNames(
+    groupIdsOf(invitation)
+      .filter((id) => id !== groupId)
+      .map(groupLabel),
+  );
+  if (groupId === null) return others === '' ? 'For an account' : `Into ${others}`;
+  return `By ${personLabel(invitation.user_id)}${others && `, also into ${others}`}`;
+}
+
 function Face({ name, isOnline = false }: { name: string; isOnline?: boolean }) {
   return (
     <span class={isOnline ? 'face is-online' : 'face'} aria-hidden="true">
-      {name.slice(0, 1).toUpperCase()}
+      {[...name][0]?.toUpperCase()}
     </span>
   );
 }

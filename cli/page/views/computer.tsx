@@ -7,7 +7,9 @@ import { ask } from '../api/server.ts';
 import { LocalFolders } from '../folder/local-folders.tsx';
 import { Computers } from '../people/computers.tsx';
 import { SecondFactor } from '../people/second-factor.tsx';
+import { OwnNameButton } from '../people/display-name.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
+import { personLabel } from '../state/names.ts';
 import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { sharePath } from '../transfers/share.tsx';
 import { Chooser } from '../widgets/chooser.tsx';
@@ -42,7 +44,7 @@ export function ComputerView() {
       <header class="head">
         <div>
           <h1>This computer</h1>
-          <p class="quiet">Logged in as {userId.value}</p>
+          <p class="quiet">Logged in as {personLabel(userId.value ?? '')}</p>
           {computer.value && <p class="quiet">mini-torrent {computer.value.version}</p>}
           {gatewayUrl && (
             <p class="quiet">
@@ -53,6 +55,7 @@ export function ComputerView() {
             </p>
           )}
         </div>
+        <OwnNameButton />
         <ChangePassword userId={userId.value} />
         <LogOutHere />
       </header>

@@ -12,6 +12,7 @@ import { TroubleList } from '../folder/trouble-list.tsx';
 import { troublesOf } from '../folder/troubles.ts';
 import { PeopleView } from '../people/people.tsx';
 import { useAnswer } from '../state/live.tsx';
+import { groupName, personName } from '../state/names.ts';
 import { groups, hrefTo, isOutside, isServerDown, manages, place, requestCounts } from '../state/store.ts';
 import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -75,7 +76,7 @@ export function GroupView({ groupId }: { groupId: string }) {
         </div>
       )}
       {!isStopped && <CopyWarning groupId={groupId} progress={progress} />}
-      <nav class="tabs" aria-label={`Views of ${groupId}`}>
+      <nav class="tabs" aria-label={`Views of ${groupName(groupId)}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
         <Tab groupId={groupId} name="history" text="History" here={tab} />
@@ -102,7 +103,7 @@ export function GroupView({ groupId }: { groupId: string }) {
       )}
       {isSharing && <ShareDialog groupId={groupId} onClose={() => setIsSharing(false)} />}
       {drop.isOver && (
-        <div class="drop-here">Drop files or a folder to add them to {(folder && directory) || groupId}</div>
+        <div class="drop-here">Drop files or a folder to add them to {(folder && directory) || groupName(groupId)}</div>
       )}
     </section>
   );
@@ -112,7 +113,7 @@ export function NotMember({ groupId }: { groupId: string }) {
   return (
     <section class="empty">
       <Icon name="group" />
-      <h1>You are not a member of {groupId}</h1>
+      <h1>You are not a member of {groupName(groupId)}</h1>
       <p class="quiet">To see its files, ask its owner for an invitation.</p>
       <a class="quiet-button" href={hrefTo()}>
         Your groups
@@ -129,8 +130,11 @@ export function GroupHead({ groupId, children }: { groupId: string; children?: p
         <Icon name="back" />
       </a>
       <div>
-        <h1>{groupId}</h1>
-        <p class="quiet">{group && `${plural(group.members, 'member')}, owned\u00a0by ${group.owner}`}</p>
+        <h1>{groupName(groupId)}</h1>
+        <p class="quiet">
+          {group?.display_name && `${groupId} · `}
+          {group && `${plural(group.members, 'member')}, owned\u00a0by ${personName(group.owner)}`}
+        </p>
       </div>
       {children}
     </header>

@@ -4,10 +4,11 @@ import { plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
 import { JoinForm } from '../people/join.tsx';
+import { NewGroup } from '../people/new-group.tsx';
 import { Loading } from '../state/live.tsx';
+import { groupLabel, groupName } from '../state/names.ts';
 import {
   type Group,
-  go,
   groups,
   groupsProblem,
   hrefTo,
@@ -17,9 +18,8 @@ import {
   refreshGroups,
   requestCounts,
 } from '../state/store.ts';
-import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
 /** Fewer fit on a screen without a search. */
@@ -31,10 +31,14 @@ export function GroupList() {
   const [wanted, setWanted] = useState('');
   const all = groups.value;
   if (all === null) return localGroups.value.length > 0 ? <LocalGroups /> : <Loading problem={groupsProblem.value} />;
-  const found = all.filter(({ group_id }) => group_id.toLowerCase().includes(wanted.toLowerCase()));
+  const found = all.filter(({ group_id, display_name = '' }) =>
+    `${group_id} ${display_name}`.toLowerCase().includes(wanted.toLowerCase()),
+  );
   const isOwn = ({ standing }: Group) => standing === 'owner' || standing === 'member';
   const ended = localGroups.value.filter(isOutside);
-  const own = found.filter(isOwn);
+  const own = found
+    .filter(isOwn)
+    .sort((a, b) => (a.display_name ?? a.group_id).localeCompare(b.display_name ?? b.group_id));
   const others = isGateway ? [] : found.filter((group) => !isOwn(group));
   return (
     <div class="groups">
@@ -70,7 +74,7 @@ export function GroupList() {
           </GroupLink>
         ))}
       </ul>
-      {!isGateway && <NewGroup />}
+      <NewGroup />
       <JoinWithCode />
       {others.length > 0 && <h2>Other groups</h2>}
       <ul>
@@ -104,7 +108,9 @@ function GroupLink({ groupId, children }: { groupId: string; children?: preact.C
     <li>
       <a href={hrefTo('group', groupId)} aria-current={place.value[1] === groupId ? 'page' : undefined}>
         <Icon name="folder" />
-        <span class="name">{groupId}</span>
+        <span class="name" title={groupLabel(groupId)}>
+          {groupName(groupId)}
+        </span>
         {children}
       </a>
     </li>
@@ -123,10 +129,13 @@ export function Waiting({ count }: { count: number }) {
 }
 
 function OtherGroup({ group_id, owner, standing }: Group) {
-  const join = () => attempt(() => ask('join_group', { group_id }), `Asked ${owner} to let you into ${group_id}.`);
+  const join = () =>
+    attempt(() => ask('join_group', { group_id }), `Asked ${owner} to let you into ${groupLabel(group_id)}.`);
   return (
     <li class="other-group">
-      <span class="name">{group_id}</span>
+      <span class="name" title={groupLabel(group_id)}>
+        {groupName(group_id)}
+      </span>
       {standing === 'requested' ? (
         <span class="quiet">Waiting for {owner}</span>
       ) : (
@@ -147,30 +156,5 @@ function JoinWithCode() {
         </Dialog>
       )}
     </DialogButton>
-  );
-}
-
-function NewGroup() {
-  const [isOpen, setIsOpen] = useState(false);
-  const [name, setName] = useState('');
-  const create = async () => {
-    if (!(await attempt(() => ask('create_group', { group_id: name, team: true }), `Created ${name}.`))) return;
-    setIsOpen(false);
-    await refreshGroups();
-    go('group', name);
-  };
-  return (
-    <>
-      <button type="button" class="quiet-button wide" onClick={() => setIsOpen(true)}>
-        <Icon name="plus" />
-        New group
-      </button>
-      {isOpen && (
-        <FormDialog title="New group" action="Create" onSubmit={create} onClose={() => setIsOpen(false)}>
-          <NameField autofocus value={name} onInput={setName} />
-          <p class="quiet">You decide who joins it.</p>
-        </FormDialog>
-      )}
-    </>
   );
 }

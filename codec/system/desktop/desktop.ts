@@ -1,6 +1,7 @@
 // Desktop integration for each operating system.
 
 import { spawn } from 'node:child_process';
+import { escapeForNotifySend } from '../../text/notification-markup.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
 import { outsideLoginUnit } from './session.ts';
@@ -38,7 +39,7 @@ export function openBrowser(url: string): void {
 
 /** Each takes the text from the environment or as an argument, never as a part of its script. */
 const NOTIFIERS = {
-  linux: (text: string) => ['notify-send', '--app-name=mini-torrent', '--', 'mini-torrent', text],
+  linux: (text: string) => ['notify-send', '--app-name=mini-torrent', '--', 'mini-torrent', escapeForNotifySend(text)],
   macos: (text: string) => appleScript('display notification (item 1 of argv) with title "mini-torrent"', text),
   windows: () => [
     'powershell',

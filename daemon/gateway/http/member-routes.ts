@@ -1,5 +1,5 @@
 // The routes of the members' page, below /api/. A question is answered as the local page's server does, with one JSON line that has a
-// `result` or an `error`. Every route but the login, an invitation's description and the list of installers needs the session's cookie, and
+// `result` or an `error`. Every route but the login, an invitation's description, the server's name and the list of installers needs the session's cookie, and
 // everything but a GET needs the gateway's own origin.
 import * as v from 'valibot';
 import { encodeServerCode } from '../../../codec/auth/invitation.ts';
@@ -44,6 +44,7 @@ export class MemberRoutes {
   readonly #withoutSession: ReadonlyMap<string, (exchange: Exchange) => Promise<object>> = new Map([
     ['POST /api/login', (exchange: Exchange) => this.#logins.logIn(exchange)],
     ['POST /api/ask/open_invitation', (exchange: Exchange) => this.#logins.openInvitation(exchange)],
+    ['POST /api/server-name', () => this.#context.client.read('read_server_name', {}, { timeoutMs: TIMES.trackersMs })],
     ['GET /api/packages', (exchange: Exchange) => this.#packages.offers(exchange)],
   ]);
   readonly #routes: ReadonlyMap<string, Route> = new Map<string, Route>([

@@ -14,8 +14,8 @@ const labFile = { group_id: 'lab', file_name: 'a b.txt' };
 
 const withGroupPath = (row: { file_name: string }) => ({ ...row, group_path: row.file_name });
 
-const groups = [{ group_id: 'lab', owner: 'alice', members: 2, standing: 'member' as const }];
-const members = [{ user_id: 'alice', owner: true, online: false }];
+const groups = [{ group_id: 'lab', owner: 'alice', members: 2, standing: 'member' as const, display_name: 'The Lab' }];
+const members = [{ user_id: 'alice', owner: true, online: false, display_name: 'Alice' }];
 const desk = {
   computer_id: 'ba9876543210',
   user_id: 'alice',
@@ -28,7 +28,14 @@ const desk = {
 } as const;
 const computers = [desk, { ...desk, computer_id: '0123456789ab', name: 'laptop', online: false, this_computer: false }];
 const invitations = [
-  { invitation_id: '0123456789ab', group_id: 'lab', user_id: 'alice', uses_left: 3, expires_at: 1_700_000_000_000 },
+  {
+    invitation_id: '0123456789ab',
+    group_id: 'lab',
+    group_ids: ['lab'],
+    user_id: 'alice',
+    uses_left: 3,
+    expires_at: 1_700_000_000_000,
+  },
 ];
 const appPassword = {
   computer_id: '00112233aabb',
@@ -37,7 +44,7 @@ const appPassword = {
   url: 'https://files.example.org/dav/lab/',
   expires_at: null,
 };
-const requests = [{ user_id: 'bob', at: 1_700_000_000_000 }];
+const requests = [{ user_id: 'bob', display_name: 'Bob', at: 1_700_000_000_000 }];
 const files = [{ file_name: 'a b.txt', size: 2_097_152, sha1: SHA1, piece_count: 32, seeders: 1 }];
 const versions = [2, 1].map((version) => ({
   ...{ version, size: 4_096, sha1: SHA1, user_id: 'bob', at: 1_700_000_000_000 },
@@ -191,7 +198,7 @@ const CASES: Case[] = [
   { words: ['create_group', 'lab'], params: lab, json: lab, shows: /Created group lab/ },
   { words: ['join_group', 'lab'], params: lab, json: lab, shows: /Asked to join lab/ },
   { words: ['leave_group', 'lab'], params: lab, json: lab, shows: /Left lab/ },
-  { words: ['list_groups'], params: {}, json: { groups }, shows: /lab +alice +2 +member/ },
+  { words: ['list_groups'], params: {}, json: { groups }, shows: /lab +alice +2 +member +The Lab/ },
   { words: ['list_members', 'lab'], params: lab, json: { members }, shows: /alice +owner +offline/ },
   {
     words: ['invitations', 'lab'],
@@ -480,6 +487,8 @@ test('every command that asks the daemon has a case here', () => {
     'daemon',
     'web',
     'invite',
+    'add_member',
+    'display_name',
     'join',
     'sync',
     'unsync',

@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { displayNameProblem, nameWithId, tidyDisplayName } from '../../../codec/text/display-name.ts';
+import { escapeForNotifySend } from '../../../codec/text/notification-markup.ts';
 
 const test = suite('codec/text display names');
 
@@ -18,6 +19,10 @@ test('empty, long, control and direction characters are refused', () => {
 
 test('the id stands beside a name that differs from it', () => {
   assert.equal([nameWithId('a', 'Anna'), nameWithId('a', 'a'), nameWithId('a', null)], ['Anna (a)', 'a', 'a']);
+});
+
+test("a name stays text in a Linux desktop's notification", () => {
+  assert.is(escapeForNotifySend('R&D <a href="x"> \\074b'), 'R&amp;D &lt;a href="x"&gt; \\\\074b');
 });
 
 test.run();

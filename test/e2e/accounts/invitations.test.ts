@@ -83,7 +83,7 @@ test(
       safety.is((await fresh.mt(['join', code])).code, 2, 'a script is asked nothing');
 
       const joined = await fresh.ok(['join', '-', 'bob', '--password-stdin'], `${code}\npw-bob\n`);
-      safety.equal(joined, { user_id: 'bob', group_id: 'lab' });
+      safety.equal(joined, { user_id: 'bob', group_id: 'lab', group_ids: ['lab'] });
       safety.equal(await fresh.ok(['list_files', 'lab']), { files: [] });
       safety.equal(await fresh.ok(['join', code]), joined, 'the same again');
       safety.equal(await fresh.ok(['join', code, 'bob', 'whatever']), joined);
@@ -118,7 +118,7 @@ test(
       const { code } = await alice.ok<Invited>('invite', 'lab', '--uses', '9');
       const { code: clubCode } = await zoe.ok<Invited>('invite', 'club');
       const bob = ['bob', 'pw-bob'];
-      const inLab = { user_id: 'bob', group_id: 'lab' };
+      const inLab = { user_id: 'bob', group_id: 'lab', group_ids: ['lab'] };
 
       safety.equal(await own.ok(['join', code, ...bob]), inLab, 'beside a tracker of its own');
 
@@ -132,7 +132,11 @@ test(
       safety.equal(await moved.ok(['join', code, ...bob]), inLab, 'the trackers have other addresses now');
 
       await used.ok(['daemon', 'start']);
-      safety.equal(await used.ok(['join', clubCode, ...bob]), { user_id: 'bob', group_id: 'club' }, 'nobody used it');
+      safety.equal(
+        await used.ok(['join', clubCode, ...bob]),
+        { user_id: 'bob', group_id: 'club', group_ids: ['club'] },
+        'nobody used it',
+      );
       await used.ok(['daemon', 'stop']);
       const refused = await used.mt(['join', code, ...bob, '--json']);
       const error = parseError(refused.stdout);

@@ -41,8 +41,14 @@ test(
       );
       await mt('create_user', 'ann', 'pw');
       await mt('login', 'ann', 'pw');
-      assert.equal(await mt('join'), { user_id: 'ann', group_id: null });
+      assert.equal(await mt('join'), { user_id: 'ann', group_id: null, group_ids: [] });
       await mt('create_group', 'lab');
+      // Beside the tracker, the cluster key sets what the account may not.
+      await mt('create_user', 'bob', 'pw');
+      for (const of of [['--server'], ['--user', 'bob']]) {
+        await mt('display_name', 'Müller & Söhne', ...of);
+        assert.equal(await mt('display_name', ...of), { display_name: 'Müller & Söhne' });
+      }
       const { code } = await mt<{ code: string }>('invite', 'lab');
       assert.equal(decodeInvitation(code).trackers, [address]);
 

@@ -226,7 +226,11 @@ runSideBySide('the account at the gateway', [
       assert.is(await errorOf(guesser, 'open_invitation', { code: made.code }), 'TOO_MANY_ATTEMPTS');
       await ok(phone, 'open_invitation', { code: made.code });
 
-      assert.equal(await newcomer.ok('join', made.url!, 'nina', 'a password'), { user_id: 'nina', group_id: group });
+      assert.equal(await newcomer.ok('join', made.url!, 'nina', 'a password'), {
+        user_id: 'nina',
+        group_id: group,
+        group_ids: [group],
+      });
       for (const secret of [code, made.code]) safety.not.match(world.logs(), secret);
     },
   },

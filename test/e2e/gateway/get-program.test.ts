@@ -123,7 +123,7 @@ testOrSkip(
     await arrives(await finishSetUp(page));
     assert.is(await startsAtLogin(desk), true);
     await desk.ok('logout');
-    assert.equal(await desk.ok('join', code, 'bob', PASSWORD), { user_id: 'bob', group_id: null });
+    assert.equal(await desk.ok('join', code, 'bob', PASSWORD), { user_id: 'bob', group_id: null, group_ids: [] });
   }),
 );
 

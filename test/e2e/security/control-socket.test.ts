@@ -220,7 +220,7 @@ testOrSkip(
       [at('real')],
     );
     safety.equal(await alice.ok('list_groups'), {
-      groups: [{ group_id: 'lab', owner: 'alice', members: 1, standing: 'owner' }],
+      groups: [{ group_id: 'lab', owner: 'alice', members: 1, standing: 'owner', display_name: null }],
     });
   }, 1),
 );

@@ -21,7 +21,7 @@ test(
     await alice.ok('create_group', 'lab');
     await bob.ok('join_group', 'lab');
     await carol.ok('join_group', 'lab');
-    const groups = { group_id: 'lab', owner: 'alice', members: 1 };
+    const groups = { group_id: 'lab', owner: 'alice', members: 1, display_name: null };
     safety.equal(await alice.ok('list_groups'), { groups: [{ ...groups, standing: 'owner' }] });
     safety.equal(await bob.ok('list_groups'), { groups: [{ ...groups, standing: 'requested' }] });
     const { requests } = await alice.ok<{ requests: { user_id: string; at: number }[] }>('list_requests', 'lab');
@@ -38,6 +38,7 @@ test(
       ['alice', 'bob', 'carol'].map((user_id) => ({
         user_id,
         owner: user_id === 'alice',
+        display_name: null,
         online: true,
         role: user_id === 'alice' ? 'owner' : 'member',
       })),

@@ -1,0 +1,81 @@
+// Adds somebody who has an account to a group: a colleague from the list, or any account by its user name.
+import { useEffect, useState } from 'preact/hooks';
+import { ask } from '../api/server.ts';
+import { colleagues, groupLabel, personLabel, personName, refreshNames } from '../state/names.ts';
+import { refreshGroups } from '../state/store.ts';
+import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
+import { NameField } from '../widgets/name-field.tsx';
+import { attempt } from '../widgets/notices.tsx';
+
+const ROLES = {
+  member: 'Member: adds and changes files',
+  reader: 'Reader: changes nothing',
+  admin: 'Admin: also manages people',
+} as const;
+type Role = keyof typeof ROLES;
+/** No id begins with it. */
+const SOMEBODY_ELSE = '*';
+
+interface AddProps {
+  readonly groupId: string;
+  readonly memberIds: readonly string[];
+  readonly onAdded: () => Promise<void>;
+}
+
+export function AddMemberButton(props: AddProps) {
+  return <DialogButton text="Add colleague">{(close) => <AddDialog {...props} onClose={close} />}</DialogButton>;
+}
+
+function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readonly onClose: () => void }) {
+  const [chosen, setChosen] = useState('');
+  const [typed, setTyped] = useState('');
+  const [role, setRole] = useState<Role>('member');
+  useEffect(() => void refreshNames(), []);
+  const others = colleagues.value.map(({ user_id }) => user_id).filter((id) => !memberIds.includes(id));
+  others.sort((a, b) => personName(a).localeCompare(personName(b)));
+  const isTyping = others.length === 0 || chosen === SOMEBODY_ELSE;
+  const user_id = isTyping ? typed : chosen;
+  const add = async () => {
+    const done = `Added ${personLabel(user_id)}.`;
+    if (!(await attempt(() => ask('add_member', { group_id: groupId, user_id, role }), done))) return;
+    onClose();
+    await Promise.all([onAdded(), refreshGroups(), refreshNames()]);
+  };
+  const type = (id: string) => {
+    setTyped(id);
+    setChosen(SOMEBODY_ELSE);
+  };
+  return (
+    <FormDialog title={`Add a colleague to ${groupLabel(groupId)}`} action="Add" onSubmit={add} onClose={onClose}>
+      {others.length > 0 && (
+        <label>
+          Colleague
+          <select required value={chosen} onChange={({ currentTarget }) => setChosen(currentTarget.value)}>
+            <option value="">Choose …</option>
+            {others.map((id) => (
+              <option key={id} value={id}>
+                {personLabel(id)}
+              </option>
+            ))}
+            <option value={SOMEBODY_ELSE}>Somebody else …</option>
+          </select>
+        </label>
+      )}
+      {isTyping && <NameField text="User name" value={typed} onInput={type} />}
+      <label>
+        Role
+        <select value={role} onChange={({ currentTarget }) => setRole(currentTarget.value as Role)}>
+          {Object.entries(ROLES).map(([value, text]) => (
+            <option key={value} value={value}>
+              {text}
+            </option>
+          ))}
+        </select>
+      </label>
+      <p class="quiet">
+        {user_id ? personLabel(user_id) : 'They'} can open all files and earlier versions at once, and will be told that
+        you added them. Somebody without an account needs an invitation.
+      </p>
+    </FormDialog>
+  );
+}

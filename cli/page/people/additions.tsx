@@ -1,0 +1,42 @@
+// Tells the user who has added them to which group, until they dismiss it. Each browser remembers that for itself.
+import { useState } from 'preact/hooks';
+import { orNull } from '../../../codec/or-null.ts';
+import { announcementsOf } from '../../render/people.ts';
+import { groupName } from '../state/names.ts';
+import { groups, hrefTo, place, userId } from '../state/store.ts';
+import { Icon } from '../widgets/icons.tsx';
+
+export function Additions() {
+  const storageKey = `mini-torrent additions ${userId.value}`;
+  // A browser may refuse storage.
+  const [dismissedHere, setDismissedHere] = useState<readonly string[]>([]);
+  const dismissed = [...dismissedHere, ...(orNull(() => localStorage.getItem(storageKey)?.split(' ')) ?? [])];
+  const all = announcementsOf(groups.value ?? []);
+  const due = all.filter(({ key }) => !dismissed.includes(key));
+  if (due.length === 0) return null;
+  const dismiss = () => {
+    const keys = all.map(({ key }) => key);
+    setDismissedHere(keys);
+    orNull(() => localStorage.setItem(storageKey, keys.join(' ')));
+  };
+  return (
+    <section class="additions" aria-label="New groups">
+      <Icon name="group" />
+      <ul>
+        {due.map(({ key, groupId, text }) => (
+          <li key={key}>
+            {text}{' '}
+            {place.value[1] !== groupId && (
+              <a href={hrefTo('group', groupId)} aria-label={`Open ${groupName(groupId)}`}>
+                Open
+              </a>
+            )}
+          </li>
+        ))}
+      </ul>
+      <button type="button" class="plain" aria-label="Dismiss" onClick={dismiss}>
+        <Icon name="close" />
+      </button>
+    </section>
+  );
+}

@@ -1,0 +1,61 @@
+// Creates a team group. The dialog asks for a name, and proposes the id from it.
+import { useState } from 'preact/hooks';
+import { tidyDisplayName } from '../../../codec/text/display-name.ts';
+import { AnswerError, ask } from '../api/server.ts';
+import { go, groups, refreshGroups } from '../state/store.ts';
+import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { NameField } from '../widgets/name-field.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { DisplayNameField } from './display-name.tsx';
+import { proposedId } from './proposed-id.ts';
+
+export function NewGroup() {
+  const text = (
+    <>
+      <Icon name="plus" />
+      New group
+    </>
+  );
+  return (
+    <DialogButton text={text} class="quiet-button wide">
+      {(close) => <NewGroupDialog onClose={close} />}
+    </DialogButton>
+  );
+}
+
+function NewGroupDialog({ onClose }: { onClose: () => void }) {
+  const [typedName, setTypedName] = useState('');
+  const [typedId, setTypedId] = useState<string | null>(null);
+  // The list of the first moment: after a lost answer, a second click must not create `sales-2`.
+  const [taken] = useState(() => groups.value?.map(({ group_id }) => group_id) ?? []);
+  const name = tidyDisplayName(typedName);
+  // Somebody who types a group's id as the name is told that it exists.
+  const id = typedId ?? (taken.includes(name) ? name : proposedId(name, taken));
+  const create = async () => {
+    if (!(await attempt(() => createGroup(id, name), `Created ${name}.`))) return;
+    onClose();
+    await refreshGroups();
+    go('group', id);
+  };
+  return (
+    <FormDialog title="New group" action="Create" onSubmit={create} onClose={onClose}>
+      <DisplayNameField required value={typedName} onInput={setTypedName} placeholder="Human Resources" />
+      <NameField text="Id" value={id} onInput={setTypedId} />
+      <p class="quiet">
+        The id appears in addresses and commands, and cannot be changed. You decide who joins the group.
+      </p>
+    </FormDialog>
+  );
+}
+
+/** While trackers are being upgraded, the group is created without its name. */
+async function createGroup(group_id: string, name: string): Promise<void> {
+  const group = { group_id, team: true };
+  try {
+    await ask('create_group', { ...group, ...(name !== group_id && { display_name: name }) });
+  } catch (error) {
+    if (!(error instanceof AnswerError) || error.code !== 'PROTOCOL_VERSION') throw error;
+    await ask('create_group', group);
+  }
+}

@@ -1,0 +1,59 @@
+// The display names of people, groups and the server. Without one, the id is shown.
+import { signal } from '@preact/signals';
+import { nameWithId } from '../../../codec/text/display-name.ts';
+import { isGateway } from '../api/mode.ts';
+import { ask, request } from '../api/server.ts';
+import { groups, keepFresh, setIfNew, userId } from './store.ts';
+
+/** Names seldom change, and the page's own changes refresh them at once. */
+const NAMES_MS = 30_000;
+
+/** The user, and the members of the user's groups. */
+export const colleagues = signal<readonly { readonly user_id: string; readonly display_name: string | null }[]>([]);
+export const serverName = signal<string | null>(null);
+
+export function displayNameOfPerson(id: string | null): string | null {
+  return colleagues.value.find(({ user_id }) => user_id === id)?.display_name ?? null;
+}
+
+export function displayNameOfGroup(id: string): string | null {
+  return groups.value?.find(({ group_id }) => group_id === id)?.display_name ?? null;
+}
+
+export function personName(id: string): string {
+  return displayNameOfPerson(id) ?? id;
+}
+
+export function groupName(id: string): string {
+  return displayNameOfGroup(id) ?? id;
+}
+
+/** With the id, for places that give access or say who did something. */
+export function personLabel(id: string): string {
+  return nameWithId(id, displayNameOfPerson(id));
+}
+
+export function groupLabel(id: string): string {
+  return nameWithId(id, displayNameOfGroup(id));
+}
+
+/** Earlier answers stay while no tracker answers. Older daemons and trackers have no names. */
+export async function refreshNames(): Promise<void> {
+  const asker = userId.value;
+  const [server, people] = await Promise.allSettled([
+    isGateway
+      ? request<{ display_name: string | null }>('POST', '/server-name')
+      : ask('find_display_name', { of: { kind: 'server' } }),
+    asker === null ? { colleagues: [] } : ask('list_colleagues', {}),
+  ]);
+  if (server.status === 'fulfilled') serverName.value = server.value.display_name;
+  if (people.status === 'fulfilled' && asker === userId.value) setIfNew(colleagues, people.value.colleagues);
+}
+
+export function followNames(): void {
+  userId.subscribe(() => {
+    setIfNew(colleagues, []);
+    void refreshNames();
+  });
+  keepFresh(async () => (userId.value === null ? undefined : refreshNames()), NAMES_MS);
+}

@@ -1,0 +1,34 @@
+// Reads a display name, and what it is for, from the command line of `mt` or `mt-trackerd`.
+import { MtError } from '../errors.ts';
+import { requireId } from '../ids.ts';
+import type { Named } from '../tracker/people-api.ts';
+import { displayNameProblem, tidyDisplayName } from './display-name.ts';
+
+interface NamedFlags {
+  readonly group?: string | undefined;
+  readonly user?: string | undefined;
+  readonly server?: boolean | undefined;
+}
+
+/** @returns null without any of the flags. @throws MtError USAGE, INVALID_NAME */
+export function parseNamed({ group, user, server }: NamedFlags): Named | null {
+  const named: Named[] = [];
+  if (group !== undefined) named.push({ kind: 'group', id: requireId('group', group) });
+  if (user !== undefined) named.push({ kind: 'user', id: requireId('user', user) });
+  if (server) named.push({ kind: 'server' });
+  if (named.length > 1) throw new MtError('USAGE', 'Give only one of --group, --user and --server');
+  return named[0] ?? null;
+}
+
+/** @throws MtError INVALID_ARGUMENT */
+export function parseDisplayName(typed: string): string {
+  const name = tidyDisplayName(typed);
+  const problem = displayNameProblem(name);
+  if (problem === null) return name;
+  throw new MtError('INVALID_ARGUMENT', problem);
+}
+
+export function namingSentence(of: Named, name: string | null): string {
+  const subject = of.kind === 'server' ? 'The server' : `The ${of.kind === 'user' ? 'account' : 'group'} ${of.id}`;
+  return name === null ? `${subject} has no display name.` : `${subject} is now shown as "${name}".`;
+}
