@@ -17,6 +17,7 @@ import { groups, hrefTo, isOutside, isServerDown, manages, place, requestCounts 
 import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { Waiting } from './groups.tsx';
+import { StoringLine } from './storing.tsx';
 
 const STATUS_MS = 1_500;
 
@@ -68,6 +69,7 @@ export function GroupView({ groupId }: { groupId: string }) {
           />
         )}
       </GroupHead>
+      <StoringLine groupId={groupId} />
       {statusLine ??
         ((hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />)}
       {!folder && troubles.length > 0 && (

@@ -64,7 +64,7 @@ export function GroupList() {
             {requestCounts.value.has(group.group_id) ? (
               <Waiting count={requestCounts.value.get(group.group_id)!} />
             ) : (
-              <span class="quiet">{plural(group.members, 'member')}</span>
+              <span class="quiet member-count">{plural(group.members, 'member')}</span>
             )}
           </GroupLink>
         ))}

@@ -421,4 +421,29 @@ for (const everyone_edits of [false, true]) {
   );
 }
 
+testOrSkip(
+  test,
+  'storing is turned off only after the files that would be lost were named',
+  reason,
+  inLab(
+    [],
+    {
+      list_groups: () => ({ groups: [{ group_id: 'lab', owner: 'ann', members: 1, standing: 'owner', stored: 'on' }] }),
+      store_group: ({ force }) => {
+        if (!force) throw new MtError('NEEDS_ATTENTION', 'Only the server has "minutes.txt" in lab');
+        return { stored: 'off' };
+      },
+    },
+    async ({ tab, asked }) => {
+      await tab.getByRole('button', { name: 'Change: storing on the server' }).click();
+      await tab.getByRole('button', { name: 'Turn off' }).click();
+      await tab.getByRole('alert').getByText('minutes.txt').waitFor();
+      safety.is(asked('store_group').length, 1);
+      await tab.getByRole('button', { name: 'Turn off anyway' }).click();
+      await tab.getByRole('dialog').waitFor({ state: 'detached' });
+      assert.is(asked('store_group').length, 2);
+    },
+  ),
+);
+
 test.run();

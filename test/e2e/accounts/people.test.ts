@@ -16,9 +16,10 @@ const test = suite('people and names');
 const PHONE = { viewport: { width: 390, height: 780 }, ignoreHTTPSErrors: true, reducedMotion: 'reduce' } as const;
 const FIRM = 'Müller & <b>Söhne</b>';
 
-async function operate(world: World, ...words: string[]): Promise<void> {
+async function operate(world: World, ...words: string[]): Promise<string> {
   const program = world.spawn('operator', BINS.trackerd, [...words, '--tracker-info', world.trackerInfo]);
   assert.is((await program.exit()).code, 0, program.stderr);
+  return program.stdout;
 }
 
 async function rolesIn(member: Daemon, groupId: string): Promise<string[]> {
@@ -90,7 +91,13 @@ testOrSkip(
   findBrowser() === null ? 'there is no browser here (install chromium)' : null,
   inWorld(async (world) => {
     await world.startTrackers();
-    const [{ bob, cat }, gateway] = await Promise.all([world.people('bob', 'cat', 'dan'), Gateway.of(world)]);
+    const store = world.daemon('store');
+    const [{ bob, cat }, gateway] = await Promise.all([
+      world.people('bob', 'cat'),
+      Gateway.of(world),
+      store.start(),
+      operate(world, 'users', 'add', 'dan'),
+    ]);
     await world.group('all', bob, cat);
     await cat.ok('display_name', 'Catherine O’Brien-Featherstonehaugh');
     await operate(world, 'limits', '--registration', 'invited');
@@ -127,6 +134,20 @@ testOrSkip(
     await inspect('new-group');
     await click('Create');
     await phone.getByRole('heading', { name: 'Geschäftsführung & Beirat' }).waitFor();
+    await see('The server does not store this group.');
+    await click('Change: storing on the server');
+    await click('Store it');
+    await see('The server cannot store this group yet');
+    await inspect('waiting');
+    await click('Close');
+    await inspect('not-stored');
+    await store.ok('join', JSON.parse(await operate(world, 'store_code', '--json')).code);
+    await see('The server stores this group.');
+    await click('Change: storing on the server');
+    await click('Turn off');
+    await see('The server does not store this group.');
+    await phone.getByRole('dialog').waitFor({ state: 'detached' });
+    safety.is((await bob.ok('store', 'board')).stored, 'off');
     await phone.getByRole('link', { name: 'People' }).click();
     await click('Rename group');
     await field('Name').fill('Management');
@@ -156,6 +177,9 @@ testOrSkip(
       await page.getByRole('link', { name: 'People' }).click();
       await desk.see('Bob Meier (bob), also into all');
       await desk.inspect('desk');
+      await desk.click('Details: storing on the server');
+      await desk.see('Only the owner, Bob Meier, can turn storing on or off.');
+      await desk.click('Close');
       await desk.click('Dismiss');
       await page.reload();
       await desk.click('Add colleague');

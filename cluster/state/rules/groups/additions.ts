@@ -19,7 +19,7 @@ export const additionRules = {
     if (!tx.state.policy.byInvitation && !group.requests.has(user.id)) {
       throw new MtError(
         'FORBIDDEN',
-        'Anybody can create an account on this server, so only its operator can add people without asking them',
+        'Anybody can create an account on this server, so people join by invitation, and only its operator can add them',
         withCommand(
           `Send ${user.id} an invitation: `,
           `mt invite ${group.id}`,

@@ -1,0 +1,102 @@
+// The line that says whether the server stores a team group, and the owner's switch.
+import { useState } from 'preact/hooks';
+import type { Stored } from '../../../codec/tracker/store-api.ts';
+import { AnswerError, ask } from '../api/server.ts';
+import { groupLabel, personName } from '../state/names.ts';
+import { type Group, groups, refreshGroups } from '../state/store.ts';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+
+const MEANING: Readonly<Record<Stored, string>> = {
+  on: 'The server keeps a copy of the files and their earlier versions, as far as its disk has room. Those are available while all other computers are off, and go into its off-site copy, if it has one.',
+  off: 'The owner has turned storing off. A file is available only while a member’s computer that has it is on, and is lost with the last such computer.',
+  waiting:
+    'Whoever runs the server can change that. Until then, a file is available only while a member’s computer that has it is on, and is lost with the last such computer.',
+};
+
+export function StoringLine({ groupId }: { groupId: string }) {
+  const group = groups.value?.find(({ group_id }) => group_id === groupId);
+  if (group?.stored === undefined) return null;
+  const isStored = group.stored === 'on';
+  const action = group.standing === 'owner' ? 'Change' : 'Details';
+  return (
+    <div class={isStored ? 'storing' : 'storing is-missing'}>
+      <Icon name={isStored ? 'cloud' : 'warning'} />
+      <span class="quiet">{sentenceOf(group)}</span>
+      <DialogButton text={action} class="link" label={`${action}: storing on the server`}>
+        {(close) => <StoringDialog group={group} onClose={close} />}
+      </DialogButton>
+    </div>
+  );
+}
+
+function sentenceOf({ stored }: Group): string {
+  return stored === 'on' ? 'The server stores this group.' : 'The server does not store this group.';
+}
+
+function StoringDialog({ group, onClose }: { group: Group; onClose: () => void }) {
+  const { group_id, stored = 'waiting' } = group;
+  /** The refusal that names the files that only the server has. */
+  const [onlyCopies, setOnlyCopies] = useState<string | null>(null);
+  const change = (on: boolean, force = false) =>
+    attempt(async () => {
+      try {
+        const now = await ask('store_group', { group_id, on, force });
+        await refreshGroups();
+        if (now.stored !== 'waiting') return onClose();
+        throw new AnswerError({
+          code: 'WAITING',
+          message: 'The server cannot store this group yet',
+          suggestion: 'Ask whoever runs it.',
+        });
+      } catch (error) {
+        if (!(error instanceof AnswerError) || error.code !== 'NEEDS_ATTENTION') throw error;
+        setOnlyCopies(error.message);
+      }
+    });
+  return (
+    <Dialog title={`Storing ${groupLabel(group_id)}`} onClose={onClose}>
+      <p>
+        {sentenceOf(group)} {MEANING[stored] ?? MEANING.waiting}
+      </p>
+      {group.standing !== 'owner' ? (
+        <p class="quiet">Only the owner, {personName(group.owner)}, can turn storing on or off.</p>
+      ) : (
+        <>
+          {stored === 'on' && (
+            <p>If you turn it off, the copy that the server has stays there until its operator deletes it.</p>
+          )}
+          {onlyCopies !== null && (
+            <p class="problem" role="alert">
+              {onlyCopies}. If you turn storing off now, members cannot get these files. Sync the group to a computer
+              first.
+            </p>
+          )}
+          <footer>
+            {stored !== 'off' && onlyCopies === null && (
+              <button type="button" class="quiet-button" onClick={() => change(false)}>
+                {stored === 'on' ? 'Turn off' : 'Keep it off the server'}
+              </button>
+            )}
+            {onlyCopies !== null && (
+              <>
+                <button type="button" class="danger-button" onClick={() => change(false, true)}>
+                  Turn off anyway
+                </button>
+                <button type="button" class="quiet-button" onClick={onClose}>
+                  Go back
+                </button>
+              </>
+            )}
+            {stored !== 'on' && (
+              <button type="button" onClick={() => change(true)}>
+                Store it
+              </button>
+            )}
+          </footer>
+        </>
+      )}
+    </Dialog>
+  );
+}
