@@ -72,9 +72,9 @@ function Seeders({ file, pieceCount }: { file: FileRef; pieceCount: number }) {
   if (answer.seeders.length === 0) return <>Nobody has it online now.</>;
   return (
     <>
-      {answer.seeders.map(({ user_id, complete, pieces }) => (
+      {answer.seeders.map(({ user_id, complete, pieces, store }) => (
         <span class="chip" key={user_id}>
-          {personName(user_id)}
+          {store ? 'the server' : personName(user_id)}
           {!complete && ` ${percentOf(pieces, pieceCount)}%`}
         </span>
       ))}

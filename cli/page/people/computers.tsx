@@ -45,7 +45,7 @@ export function Computers({ groupId, mayRetire = () => false, children }: Comput
               {titleOf(computer)}
               <span class="quiet">{describe(computer)}</span>
             </span>
-            {!computer.this_computer && mayEnd(computer.user_id) && (
+            {!computer.this_computer && !computer.store && mayEnd(computer.user_id) && (
               <button
                 type="button"
                 class="quiet-button"
@@ -66,6 +66,7 @@ export function Computers({ groupId, mayRetire = () => false, children }: Comput
 }
 
 function titleOf(computer: ComputerRow): string {
+  if (computer.store) return 'The server';
   return computer.user_id === userId.value
     ? nameOf(computer)
     : `${nameOf(computer)} of ${personLabel(computer.user_id)}`;
