@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
-import { namingSentence, parseDisplayName, parseNamed } from '../../codec/text/typed-names.ts';
 import type { Named } from '../../codec/tracker/people-api.ts';
+import { namingSentence, parseDisplayName, parseNamed } from '../../codec/tracker/typed-names.ts';
 import { ownCluster } from '../client/joining.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';

@@ -1,5 +1,5 @@
 // mt-trackerd display_name: sets the display name of the server, a group or an account. It needs the cluster key.
-import { namingSentence, parseDisplayName, parseNamed } from '../../codec/text/typed-names.ts';
+import { namingSentence, parseDisplayName, parseNamed } from '../../codec/tracker/typed-names.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';

@@ -1,8 +1,8 @@
 // Reads a display name, and what it is for, from the command line of `mt` or `mt-trackerd`.
 import { MtError } from '../errors.ts';
 import { requireId } from '../ids.ts';
-import type { Named } from '../tracker/people-api.ts';
-import { displayNameProblem, tidyDisplayName } from './display-name.ts';
+import { displayNameProblem, tidyDisplayName } from '../text/display-name.ts';
+import type { Named } from './people-api.ts';
 
 interface NamedFlags {
   readonly group?: string | undefined;
