@@ -1,5 +1,4 @@
 import * as Args from '@oclif/core/args';
-import { groupIdsOf, invitationSentence, listOfNames } from '../render/people.ts';
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
 import {
@@ -35,6 +34,7 @@ import {
   requireTerminal,
   tryPassword,
 } from '../input/passwords.ts';
+import { groupIdsOf, invitationSentence, listOfNames } from '../render/people.ts';
 import { issueLoginCode } from '../server/factor-policy.ts';
 import { addAccount } from '../server/registration.ts';
 
