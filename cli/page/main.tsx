@@ -9,13 +9,13 @@ import { GetProgram } from './gateway/get-program.tsx';
 import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
 import { Invited, Login, LogOut } from './gateway/login.tsx';
 import { renewSession, startSession } from './gateway/session.ts';
-import { AppSetUp } from './people/app-set-up.tsx';
 import { Additions } from './people/additions.tsx';
+import { AppSetUp } from './people/app-set-up.tsx';
 import { DrawnPasswordView } from './people/drawn-password.tsx';
 import { FactorBanner } from './people/second-factor.tsx';
 import { drawnPassword, followDrawnPassword } from './state/drawn-password.ts';
-import { followFactor } from './state/second-factor.ts';
 import { followNames, personName, serverName } from './state/names.ts';
+import { followFactor } from './state/second-factor.ts';
 import {
   downloads,
   groups,

@@ -1,8 +1,8 @@
 // Joining with an invitation code: on a new installation, or into one more group.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { invitationSentence } from '../../render/people.ts';
 import type { OpenedInvitation } from '../../../codec/tracker/people-api.ts';
+import { invitationSentence } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
 import { logInAndSetUp } from '../folder/first-run.tsx';
@@ -105,10 +105,7 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
           {host.is_login_code ? (
             <p>This code logs in {host.user_id}.</p>
           ) : (
-            <p>
-              {invitationSentence(host)}. Choose a name and
-              a password, or give those that you have.
-            </p>
+            <p>{invitationSentence(host)}. Choose a name and a password, or give those that you have.</p>
           )}
           <UserFields {...{ name, setName, password, setPassword }} />
           {field}
