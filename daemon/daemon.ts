@@ -36,6 +36,7 @@ import { OutboxStore } from './store/outbox-store.ts';
 import { SettingsStore } from './store/settings-store.ts';
 import { ShareStore } from './store/share-store.ts';
 import { isUnused, openStore, type Sqlite } from './store/store.ts';
+import { STORE_PORT_DEFAULT } from './system/listen-defaults.ts';
 import { every } from './system/ticks.ts';
 import { TopFolder } from './top/top-folder.ts';
 import { TrackerClient } from './trackers/client.ts';
@@ -125,7 +126,10 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
         identity: identityPort(identity, trust, client, () => session),
       },
       listen: args.listen,
-      keptPort: { get: () => settings.get('port'), set: (port) => settings.set('port', port) },
+      keptPort: {
+        get: () => settings.get('port') ?? (args.storeDirectory ? STORE_PORT_DEFAULT : null),
+        set: (port) => settings.set('port', port),
+      },
       limits: limitsAtStart(settings, { up: args.uploadLimit, down: args.downloadLimit }),
       connections: args.connections,
       db,

@@ -1,4 +1,5 @@
 // Entry point of mt-peerd: parses the command line, starts the daemon (daemon.ts), and stops it on a signal.
+
 import type { Logger } from 'pino';
 import { formatAddress } from '../codec/ids.ts';
 import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/service/lifecycle.ts';
@@ -13,6 +14,7 @@ import { type RunningDaemon, startDaemon, VERSION } from './daemon.ts';
 import { type DaemonArguments, parseArguments, USAGE } from './process/arguments.ts';
 import { detach } from './process/detach.ts';
 import { noteStart } from './process/last-start.ts';
+import { serveAsStore } from './supervised-store.ts';
 import { optimiseLater } from './system/compiler.ts';
 import { keepHeapSmall } from './system/garbage.ts';
 
@@ -41,8 +43,11 @@ async function run(args: DaemonArguments): Promise<void> {
     enterDirectory(args.dataDir);
   });
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
-  rememberStart(args, log);
+  // `mt daemon start` must never take the store for the user's daemon.
+  if (args.storeDirectory === null) rememberStart(args, log);
   process.stdout.write(`mt-peerd ready on ${formatAddress(daemon.address)}, socket ${daemon.socket}\n`);
+  if (args.storeDirectory === null) tellSupervisor({ daemon_key: daemon.context.client.identity.fingerprint });
+  else serveAsStore(daemon.context, args.storeDirectory, log).catch(fatal);
   tellSupervisor({ ready: true, version: VERSION });
   await notifySystemd(log, 'READY=1');
 }

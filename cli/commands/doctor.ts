@@ -61,7 +61,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       status = await this.ask('status', {});
     } catch (error) {
       const problem = failed('daemon', error);
-      return [...(await network(false)), ...(await server(false)), problem];
+      return [...(await network(false)), ...(await server(false, this.signal)), problem];
     }
     const cluster = this.ask('tracker_status', {});
     const quorum = await attempt('quorum', async () => checks.checkQuorum(await cluster));
@@ -78,7 +78,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     };
     return [
       ...(await network(status.tracker.connected)),
-      ...(await server(true)),
+      ...(await server(true, this.signal)),
       await attempt('socket', () => checks.checkSocket(afterLogout(socket))),
       await attempt('version', () => checks.checkVersion(status)),
       await attempt('login', () => checks.checkLogin(status)),
@@ -152,8 +152,8 @@ function ofError(check: string, { code, message, suggestion }: MtError): checks.
   return checks.bad(check, code, message, suggestion ?? 'The log of the daemon has the details.');
 }
 
-function server(hasDaemon: boolean): Promise<checks.Finding[]> {
-  return checkServer(hasDaemon).catch((error: unknown) => [failed('server', error)]);
+function server(hasDaemon: boolean, signal: AbortSignal): Promise<checks.Finding[]> {
+  return checkServer(hasDaemon, signal).catch((error: unknown) => [failed('server', error)]);
 }
 
 async function network(isTalking: boolean): Promise<checks.Finding[]> {

@@ -2,6 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import type { Purged } from '../../codec/control/purge-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { unanswered } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, pathArg } from '../input/arguments.ts';
@@ -56,9 +57,15 @@ Content that another path still uses stays, and is named. So do copies outside t
     }
     const purged = await this.ask('purge', request, { unbounded: true });
     const remains = remainsOf(purged, ignored_by);
+    const about = await this.ask('list_members', { group_id }).catch(unanswered);
     const lines = [
       `Purged ${target}: ${amountOf(purged)}.`,
       ...(remains.join() === shown.join() ? [] : remains),
+      ...(about?.was_stored
+        ? [
+            `The server no longer stores ${group_id}, so its earlier copy is not purged. Ask its operator to delete that.`,
+          ]
+        : []),
       `To wait until every computer has deleted its copies: mt wait ${group_id} --everyone`,
       // Only the server knows whether there are any.
       `${hasDocument('offsite') ? 'The off-site copies' : 'If the server makes off-site copies, they'} keep it until they expire. To delete it there now, run on the server: mt offsite run, then mt offsite forget --before now`,

@@ -1,11 +1,12 @@
-// The checks of `mt doctor` for a computer on which `mt server` has run: its programs, and its backups.
+// The checks of `mt doctor` for a computer on which `mt server` has run: its programs, its store and its backups.
 
-import { formatDuration } from '../render/units.ts';
+import { formatDuration, formatSize } from '../render/units.ts';
 import { DAY_MS } from '../server/backup-names.ts';
 import { currentStatus, furtherWarnings } from '../server/current-status.ts';
 import { damageWarnings, readDocument } from '../server/files.ts';
 import { packageWarnings } from '../server/packages.ts';
 import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf } from '../server/status.ts';
+import { withStoreWarnings } from '../server/store-warnings.ts';
 import { checkAccounts } from './accounts.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 import { checkOffsiteCopy } from './offsite.ts';
@@ -13,12 +14,21 @@ import { checkOffsiteCopy } from './offsite.ts';
 /** One daily backup may be late. */
 const BACKUP_AGE_MS_GOOD = 2 * DAY_MS;
 
+const CHECK_OF: Readonly<Record<string, string>> = {
+  BACKUP: 'backup',
+  NOT_STORED: 'store',
+  STORED_TWICE: 'store',
+  STORE_LEFTOVER: 'store',
+};
+
 /** @param hasDaemon with one, the owner may have gone back to separate programs. */
-export async function checkServer(hasDaemon: boolean): Promise<Finding[]> {
-  const status = await currentStatus();
+export async function checkServer(hasDaemon: boolean, signal: AbortSignal): Promise<Finding[]> {
+  const answer = await currentStatus();
+  const status = answer && (await withStoreWarnings(answer, { signal, asksStore: true }));
   if (status)
     return [
       ...checkPrograms(status),
+      ...checkStore(status),
       ...(await checkAccounts(status)),
       ...[...furtherWarnings(status), ...(await packageWarnings())].map(ofWarning),
       ...(status.backup_problem ? [] : [checkBackup(status, Date.now())]),
@@ -52,8 +62,14 @@ function checkPrograms({ programs, url }: ServerStatus): Finding[] {
   return findings.length > 0 ? findings : [good('server', `tracker, daemon and gateway run at ${url}`)];
 }
 
+/** Its troubles are among the warnings. */
+function checkStore({ store, warnings }: ServerStatus): Finding[] {
+  if (store === null || warnings.some(({ code }) => code === 'NOT_STORED')) return [];
+  return [good('store', `${formatSize(store.size ?? 0)} in ${store.path}`)];
+}
+
 function ofWarning({ code, message }: ServerWarning): Finding {
-  return warn(code === 'BACKUP' ? 'backup' : 'server', 'NEEDS_ATTENTION', message, 'See: mt server status');
+  return warn(CHECK_OF[code] ?? 'server', 'NEEDS_ATTENTION', message, 'See: mt server status');
 }
 
 function checkBackup({ last_backup_at, backup_dir }: ServerStatus, nowMs: number): Finding {

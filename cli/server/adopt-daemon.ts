@@ -10,9 +10,11 @@ const RECONNECT_MS = 100;
 
 /** @returns null if no daemon answers there. */
 export async function adoptDaemon(socket: string): Promise<Adopted | null> {
-  const run = <T>(action: string) => runMt<T>(['daemon', action, '--socket', socket]).catch(nullOn());
-  const status = await run<{ pid: number; version: string }>('status');
-  return status && { pid: status.pid, version: status.version, ended: untilRefused(socket), stop: () => run('stop') };
+  const run = <T>(...words: string[]) => runMt<T>([...words, '--socket', socket]).catch(nullOn());
+  const status = await run<{ pid: number; version: string; fingerprint: string }>('status');
+  if (status === null) return null;
+  const { pid, version, fingerprint } = status;
+  return { pid, version, key: fingerprint, ended: untilRefused(socket), stop: () => run('daemon', 'stop') };
 }
 
 /** A daemon closes a silent connection after a while, so only a refusal shows its end. */

@@ -1,4 +1,5 @@
 // `mt server backup` and `restore`: the tracker's own backup, with the server's part in it (codec/control/server-backup.ts).
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -19,10 +20,11 @@ import { newestBackups } from './backup-names.ts';
 import type { ServerOptions } from './documents.ts';
 import { defaultGatewayDir, readDocument, storedOptions, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
+import { STORE_OFF, storeDataDir, storeDirectoryOf } from './store.ts';
 
 /** The options that name a place of the old computer which the new one needs no copy of. */
 const NOT_RESTORED = ['data-dir', 'socket'];
-const NAMED_FILES = ['cert', 'key', 'config', 'packages', 'backup'];
+const NAMED_FILES = ['cert', 'key', 'config', 'packages', 'backup', 'store'];
 
 /** What the running daemon says of itself. */
 export interface DaemonFacts {
@@ -53,10 +55,12 @@ export async function writeServerBackup(file: string, daemon: DaemonFacts | null
     const path = join(gatewayDir, name);
     return [name, explaining(`${path} cannot be read`, () => readFileSync(path, 'utf8'))];
   });
+  const options = storedOptions() ?? {};
   const server: ServerBackup = {
-    options: storedOptions() ?? {},
+    options,
     certificates: Object.fromEntries(certificates),
-    computers: keysIn(daemon?.data_dir ?? defaultPeerDir(process.env), gatewayDir),
+    computers: keysIn(daemon?.data_dir ?? defaultPeerDir(process.env), gatewayDir, storeDataDir()),
+    ...(storeDirectoryOf(options) !== null && { has_store: true }),
     user_id: daemon?.user_id ?? null,
     folders,
   };
@@ -77,16 +81,29 @@ interface Restored {
   readonly server?: ServerBackup;
 }
 
+/** What an off-site restore has put on this computer. */
+interface RestoredFiles {
+  readonly folderSteps?: FolderSteps;
+  /** It has the store's groups. */
+  readonly storeDirectory?: string | undefined;
+}
+
 /** @param file absolute. @param daemon one that already runs on this computer. @throws MtError */
-export async function restoreServer(file: string, daemon: DaemonFacts | null, folderSteps: FolderSteps = new Map()) {
+export async function restoreServer(
+  file: string,
+  daemon: DaemonFacts | null,
+  { folderSteps = new Map(), storeDirectory }: RestoredFiles = {},
+) {
   requireNoServerData();
   refuseDirectory(file);
   const here = keysIn(daemon?.data_dir ?? defaultPeerDir(process.env));
   const restored = await runMt<Restored>(['trackerd', 'restore', file, `--server=${here.join()}`]);
   const { options: saved = {}, certificates = {} } = restored.server ?? {};
   const options = Object.fromEntries(Object.entries(saved).filter(([name]) => !NOT_RESTORED.includes(name)));
+  if (storeDirectory) options.store = storeDirectory;
   try {
     writeDocument('options', options);
+    if (restored.server?.has_store) writeDocument('store', {});
     explaining(`The certificate cannot be written to ${defaultGatewayDir()}`, () => {
       makePrivateDirectory(defaultGatewayDir());
       for (const name of GATEWAY_CERTIFICATE_FILES.filter((name) => name in certificates))
@@ -140,7 +157,9 @@ function remainingSteps(
 ): string[] {
   const address = orNull(() => readFileSync(ownTrackerInfo(ownTrackerDir(process.env)), 'utf8').split('\n')[0]);
   const name = options.domain ?? orNull(() => new URL(options.url as string).hostname);
-  const missing = NAMED_FILES.filter((option) => typeof options[option] === 'string' && !existsSync(options[option]));
+  const missing = NAMED_FILES.filter(
+    (option) => typeof options[option] === 'string' && options[option] !== STORE_OFF && !existsSync(options[option]),
+  );
   const isNew = ({ group_id }: { group_id: string }): boolean =>
     !here?.folders.some((one) => one.group_id === group_id);
   const stepsOf = (folder: ServerBackup['folders'][number]): readonly string[] =>
@@ -153,7 +172,7 @@ function remainingSteps(
     ),
     `mt server start${server ? '' : ', with the options that the gateway had: this backup has none'}`,
     ...(here?.user_id ? [] : [`mt login ${server?.user_id ?? '<user_id>'}`]),
-    ...(server?.folders.length
+    ...(server?.folders.length || server?.has_store
       ? server.folders.flatMap(stepsOf)
       : ['mt sync <group_id> <directory>, for each group whose files this computer should have']),
     ...(server && alone

@@ -37,7 +37,7 @@ export function withLocalWarnings(answer: ServerStatus): ServerStatus {
     ...versionWarnings(status),
     ...(lacksLingering() ? [NO_LINGERING] : []),
   ];
-  return { ...status, backup_problem, warnings };
+  return { ...status, store: status.store ?? null, backup_problem, warnings };
 }
 
 /** The warnings that do not repeat a program's `message`. */

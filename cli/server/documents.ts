@@ -24,6 +24,8 @@ export const launchSchema = v.object({
   options: optionsSchema,
   /** `parent`: it runs in the background, and writes its `Outcome` to stdout. */
   output: v.picklist(['parent', 'text', 'json']),
+  /** `--yes` */
+  is_confirmed: v.optional(v.boolean()),
 });
 export type Launch = Readonly<v.InferOutput<typeof launchSchema>>;
 
@@ -57,6 +59,8 @@ export const DOCUMENTS = {
   'backup-due': markerSchema,
   /** It exists once this server has given a backup directory its marker. */
   'backup-marked': markerSchema,
+  /** It exists while this server has a store: from its founding or a `--store DIR`, until `--store off`. */
+  store: markerSchema,
   offsite: offsiteSettingsSchema,
   'offsite-record': offsiteRecordSchema,
   /** The last change of access since `mt offsite start`. */

@@ -95,7 +95,7 @@ function damageError(name: DocumentName): MtError {
 
 /** The program that takes an option; null for the supervisor's own. */
 export function programOf(option: string): ProgramName | null {
-  if (option === 'backup') return null;
+  if (option === 'backup' || option === 'store') return null;
   if (option === 'socket') return 'daemon';
   return option === 'tracker-listen' || option in REACH_OPTIONS ? 'tracker' : 'gateway';
 }

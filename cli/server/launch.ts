@@ -10,7 +10,7 @@ import { fileError } from '../../codec/system/files/file-error.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { enterDirectory } from '../../codec/system/process/working-directory.ts';
 import { serverStartsAtLogin } from './at-login.ts';
-import type { Launch, ServerOptions } from './documents.ts';
+import type { Launch } from './documents.ts';
 import { logFile, serverDir } from './files.ts';
 import { withJitless } from './jitless.ts';
 import { openLog } from './log.ts';
@@ -23,8 +23,8 @@ const BESIDE_SYSTEMD =
   'It runs outside systemd, which this session cannot reach, or whose unit starts another installation.';
 
 /** Resolves once the supervisor has started, under systemd if that has its unit. @throws MtError once none of them runs. */
-export async function launchInBackground(options: ServerOptions, signal: AbortSignal): Promise<Launched> {
-  const launch: Launch = { options, output: 'parent' };
+export async function launchInBackground(wanted: Omit<Launch, 'output'>, signal: AbortSignal): Promise<Launched> {
+  const launch: Launch = { ...wanted, output: 'parent' };
   const args = prepare(launch);
   const managed = await launchUnderSystemd(launch, signal);
   if (managed) return withSecondLine(managed, UNDER_SYSTEMD);
@@ -62,8 +62,8 @@ function withSecondLine({ status, text }: Launched, line: string): Launched {
 }
 
 /** Becomes the supervisor, so that a service manager or a container sees one process. @returns its exit number, on Windows, which cannot. */
-export async function launchInForeground(options: ServerOptions, isJson: boolean): Promise<number> {
-  const args = prepare({ options, output: isJson ? 'json' : 'text' });
+export async function launchInForeground(wanted: Omit<Launch, 'output'>, isJson: boolean): Promise<number> {
+  const args = prepare({ ...wanted, output: isJson ? 'json' : 'text' });
   enterDirectory(serverDir());
   const env = withJitless(process.env);
   if (SYSTEM !== 'windows') process.execve!(process.execPath, [process.execPath, ...args], env);

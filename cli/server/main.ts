@@ -16,8 +16,9 @@ import { takeRequestedLaunch } from './systemd.ts';
 
 async function main({ output, ...own }: Launch): Promise<void> {
   const requested = output === 'parent' ? null : takeRequestedLaunch();
-  const { options } = requested ?? own;
-  const supervisor = new Supervisor(options, output !== 'parent');
+  const wanted = requested ?? own;
+  const { options } = wanted;
+  const supervisor = new Supervisor(wanted, output !== 'parent');
   let isStarted = false;
   let isStopping = false;
   const stop = (): void => {

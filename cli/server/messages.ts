@@ -11,8 +11,7 @@ import type { ServerStatus } from './status.ts';
 const FIRST_STEPS = `
 Next, on this computer:
   mt join                     creates your account
-  mt create_group lab --team
-  mt sync lab ~/Team          syncs this folder with the group
+  mt create_group lab --team  makes a group for a shared folder
   mt invite lab --uses 10     prints a code; the others type: mt join <code>`;
 
 /** How each program is run alone, and the server's option for its address. */
@@ -26,7 +25,7 @@ export interface Started {
   readonly reported: Report;
   /** null at the first start, also after a restore or a switch from separate programs. */
   readonly last: LastStart | null;
-  readonly status: Pick<ServerStatus, 'programs' | 'warnings'>;
+  readonly status: Pick<ServerStatus, 'programs' | 'store' | 'warnings'>;
 }
 
 /** It leaves out what the warnings say. */
@@ -41,6 +40,7 @@ export function readyText(started: Started): string {
     !warns('HTTPS_PORT') && notice,
     !warns('ADDRESS_CHANGED') && has_groups && changedAddress(started),
     !options.domain && fingerprint && `The SHA-256 fingerprint of its certificate: ${fingerprint}`,
+    status.store?.state === 'running' && `The team groups are stored in ${status.store.path}`,
     !warns('BACKUP') && aboutBackups(options),
     !has_groups && aboutPackages(options, url!),
     !has_groups && (replacedCluster(started) ?? FIRST_STEPS),

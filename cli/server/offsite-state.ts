@@ -46,6 +46,8 @@ const coverageSchema = v.object({
   /** Current files that neither the copy nor any computer has. */
   lost: count,
   reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
+  /** Only for a team group. */
+  stored: v.optional(v.picklist(['on', 'off', 'waiting'])),
 });
 export type GroupCoverage = Readonly<v.InferOutput<typeof coverageSchema>>;
 

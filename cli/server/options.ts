@@ -9,11 +9,17 @@ import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { parseRate } from '../../codec/text/typed-size.ts';
 import type { ServerOptions } from './documents.ts';
 import { oppositesOf, REACH_OPTIONS } from './reach-options.ts';
+import { STORE_OFF } from './store.ts';
 
 const { 'tracker-info': _trackers, 'cluster-key': _key, ...GATEWAYS } = GATEWAY_OPTIONS;
 
 export const SERVER_OPTIONS = {
   backup: { kind: 'path', value: 'DIR', description: 'Make a backup there daily, and after each change of access' },
+  store: {
+    kind: 'path',
+    value: 'DIR|off',
+    description: 'Where the team groups are stored (default: in the state directory of a new server)',
+  },
   'tracker-listen': {
     kind: 'text',
     value: 'IP:PORT',
@@ -39,6 +45,7 @@ export function typedOptions(flags: Readonly<Record<string, unknown>>): ServerOp
     if (typeof value !== 'string') return value ? [[name, true]] : [];
     if (value.trim() === '')
       throw new MtError('INVALID_ARGUMENT', `--${name} is empty`, `To remove it: --unset ${name}`);
+    if (name === 'store' && value.trim().toLowerCase() === STORE_OFF) return [[name, STORE_OFF]];
     if (name === 'socket' || SERVER_OPTIONS[name].kind === 'path')
       return [[name, resolveTypedPath(value, process.env)]];
     if (name === 'relay-rate') parseRate('--relay-rate', value);

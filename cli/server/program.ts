@@ -38,12 +38,14 @@ interface Start {
 export interface Adopted {
   readonly pid: number;
   readonly version: string;
+  /** The fingerprint of its key. */
+  readonly key: string;
   readonly ended: Promise<void>;
   stop(): Promise<unknown>;
 }
 
-export interface ProgramSpec {
-  readonly name: ProgramName;
+export interface ProgramSpec<Name extends string = ProgramName> {
+  readonly name: Name;
   /** After `mt`. */
   readonly words: () => string[];
   readonly env: NodeJS.ProcessEnv;
@@ -55,25 +57,27 @@ export interface ProgramSpec {
   readonly adopt?: () => Promise<Adopted | null>;
 }
 
-export class Program {
-  readonly #spec: ProgramSpec;
+export class Program<Name extends string = ProgramName> {
+  /** Why it last ended unasked, as a sentence. */
+  lastEnd: string | null = null;
+  readonly #spec: ProgramSpec<Name>;
   readonly #stopping = new AbortController();
   readonly #firstReady = Promise.withResolvers<void>();
   readonly #firstRetry = Promise.withResolvers<void>();
   #wasReady = false;
   #isRestartWanted = false;
-  #status: ProgramStatus;
+  #status: ProgramStatus<Name>;
   #warnings: NonNullable<Report['warnings']> = {};
   #child: ChildProcess | null = null;
   #adopted: Adopted | null = null;
   #kept: Promise<void> = Promise.resolve();
 
-  constructor(spec: ProgramSpec) {
+  constructor(spec: ProgramSpec<Name>) {
     this.#spec = spec;
     this.#status = { name: spec.name, state: 'stopped', pid: null, restarts: 0, message: null, version: null };
   }
 
-  get status(): ProgramStatus {
+  get status(): ProgramStatus<Name> {
     return this.#status;
   }
 
@@ -112,6 +116,13 @@ export class Program {
     clearTimeout(timer);
   }
 
+  /** Writes a line to the process that runs now. A later process does not get it. */
+  async answer(line: Promise<object>): Promise<void> {
+    const child = this.#child;
+    const text = JSON.stringify(await line);
+    if (child?.stdin?.writable) child.stdin.write(`${text}\n`);
+  }
+
   /** Before it is ready, a program has no handler for this signal. */
   reload(): void {
     if (this.#status.state === 'running') this.#child?.kill('SIGHUP');
@@ -138,6 +149,7 @@ export class Program {
       const mayPass = isAwaited || (isTransient && (this.#wasReady || retries(error)));
       log('error', `the ${name} ${mayPass ? 'is restarted' : 'has failed'}: ${sentenceOf(error)}`);
       this.#update({ state: mayPass ? 'restarting' : 'failed', pid: null, message: sentenceOf(error) });
+      if (!isAwaited) this.lastEnd = sentenceOf({ message: error.message });
       if (!mayPass) return this.#firstReady.reject(error);
       if (!isAwaited) this.#firstRetry.resolve();
       if (isAwaited || performance.now() - beganMs > STEADY_MS) attempt = 0;
@@ -153,6 +165,7 @@ export class Program {
     const found = ended.failure && BUSY.includes(ended.failure.code) ? await this.#spec.adopt?.() : null;
     if (!found || this.#stopping.signal.aborted) return ended;
     this.#adopted = found;
+    this.#spec.onReport({ daemon_key: found.key });
     this.#update({ version: found.version });
     this.#onReady(found.pid);
     await found.ended;
@@ -204,7 +217,7 @@ export class Program {
     this.#firstReady.resolve();
   }
 
-  #update(change: Partial<ProgramStatus>): void {
+  #update(change: Partial<ProgramStatus<Name>>): void {
     this.#status = { ...this.#status, ...change };
   }
 }

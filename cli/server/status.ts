@@ -1,6 +1,7 @@
 // The state of the server, as the supervisor reports it and as people read it.
 
 import * as v from 'valibot';
+import type { TeamGroups } from '../../codec/control/supervision.ts';
 import { type ErrorWire, errorWireSchema } from '../../codec/errors.ts';
 import { asSentence } from '../../codec/text/sentence.ts';
 
@@ -9,8 +10,8 @@ export type ProgramName = (typeof PROGRAM_NAMES)[number];
 
 export const RESTART = 'mt server stop, then mt server start';
 
-export interface ProgramStatus {
-  readonly name: ProgramName;
+export interface ProgramStatus<Name extends string = ProgramName> {
+  readonly name: Name;
   /** `failed`: it needs a person, and is not restarted. */
   readonly state: 'running' | 'restarting' | 'stopped' | 'failed';
   readonly pid: number | null;
@@ -18,6 +19,17 @@ export interface ProgramStatus {
   readonly message: string | null;
   /** null while it does not run. */
   readonly version: string | null;
+}
+
+export interface StoreStatus extends Pick<ProgramStatus, 'pid' | 'restarts' | 'message'> {
+  /** It has a directory for each group. */
+  readonly path: string;
+  /** `starting`: it runs, but is not logged in or has no directory yet. `missing`: the directory is gone. */
+  readonly state: ProgramStatus['state'] | 'starting' | 'missing';
+  /** Bytes of the groups' current files; null unless the store was asked, and has answered. */
+  readonly size: number | null;
+  /** Why it last ended unasked. */
+  readonly last_end: string | null;
 }
 
 /** Something that needs attention although the server runs. docs/server.md lists the codes. */
@@ -35,6 +47,9 @@ export interface ServerStatus {
   readonly pid: number | null;
   readonly version: string;
   readonly programs: readonly ProgramStatus[];
+  readonly store: StoreStatus | null;
+  /** Absent until the tracker has reported them. store-warnings.ts replaces them with its warnings. */
+  readonly team_groups?: TeamGroups | undefined;
   readonly warnings: readonly ServerWarning[];
   /** Unix ms. */
   readonly last_backup_at: number | null;

@@ -1,4 +1,4 @@
-// Starts the tracker, the gateway and the daemon, keeps them running, and stops them in order.
+// Starts the tracker, the gateway, the daemon and the store, keeps them running, and stops them in order.
 
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,7 +12,7 @@ import { VERSION } from '../client/version.ts';
 import { adoptDaemon } from './adopt-daemon.ts';
 import { seriesOf } from './backup-names.ts';
 import { BackupSchedule, noteAccessChanged } from './backup-schedule.ts';
-import type { ServerOptions } from './documents.ts';
+import type { Launch, ServerOptions } from './documents.ts';
 import {
   areStored,
   defaultGatewayDir,
@@ -29,8 +29,9 @@ import { lacksListenAddress, NETWORK_MS_MAX, ownAddresses, WAITING_FOR_NETWORK, 
 import { OffsiteSchedule } from './offsite-schedule.ts';
 import { Program, type ProgramSpec, STOP_MS_MAX } from './program.ts';
 import { reachVariables } from './reach-options.ts';
-import { abandonRegistration, registrationFlags } from './registration.ts';
+import { abandonRegistration, isFounding, registrationFlags } from './registration.ts';
 import { PROGRAM_NAMES, type ProgramName, type ServerStatus } from './status.ts';
+import { retireStore, STORE_OFF, Store, storeDirectoryOf, storeSocketOf } from './store.ts';
 
 const NETWORK_CHECK_MS = 500;
 const GATEWAY_CHECK_MS = 3_000;
@@ -39,6 +40,9 @@ const LOG_CHECK_MS = 3_600_000;
 export class Supervisor {
   readonly #options: ServerOptions;
   readonly #programs: Record<ProgramName, Program>;
+  readonly #store: Store | null;
+  /** The person accepts that `--store off` leaves some files without a copy. */
+  readonly #isConfirmed: boolean;
   readonly #backups: BackupSchedule | null;
   readonly #offsite: OffsiteSchedule;
   /** The newest value of each field that a program has reported. */
@@ -50,7 +54,7 @@ export class Supervisor {
   readonly #watch: GatewayWatch;
   #isStored = false;
 
-  constructor(options: ServerOptions, isForeground: boolean) {
+  constructor({ options, is_confirmed }: Pick<Launch, 'options' | 'is_confirmed'>, isForeground: boolean) {
     const { backup, 'tracker-listen': listen } = options;
     const socket = socketPath(options.socket as string | undefined, process.env);
     const program = (name: ProgramName, words: ProgramSpec['words'], more?: Pick<ProgramSpec, 'adopt'>): Program =>
@@ -68,6 +72,19 @@ export class Supervisor {
     this.#watch = new GatewayWatch(this.#isRepeat ? this.#last : null);
     this.#backups = typeof backup === 'string' ? new BackupSchedule({ directory: backup, socket }) : null;
     this.#offsite = new OffsiteSchedule(socket);
+    this.#isConfirmed = is_confirmed === true;
+    if (isFounding() && options.store !== STORE_OFF) orNull(() => writeDocument('store', {}));
+    const directory = storeDirectoryOf(options);
+    this.#store =
+      directory === null
+        ? null
+        : new Store({
+            directory,
+            socket: storeSocketOf(options),
+            env: process.env,
+            isForeground,
+            beside: () => this.#reported.daemon_key,
+          });
     this.#programs = {
       tracker: program('tracker', () => [
         'trackerd',
@@ -96,7 +113,7 @@ export class Supervisor {
     await tracker.start({ busyUntilMs, retries }).catch((error: unknown) => {
       throw explainedFailure(error, 'tracker', readDocument('options') ?? {});
     });
-    setInterval(() => [...PROGRAM_NAMES, 'server'].forEach(rotateLog), LOG_CHECK_MS).unref();
+    setInterval(() => [...PROGRAM_NAMES, 'store', 'server'].forEach(rotateLog), LOG_CHECK_MS).unref();
     const others = tracker.ready.then(() => this.#startOthers(busyUntilMs));
     // A later failure of the tracker shows in its status.
     if (tracker.status.state === 'running') await others;
@@ -109,6 +126,7 @@ export class Supervisor {
       program.start({ busyUntilMs, retries: () => this.#isRepeat }).catch((error: unknown) => {
         if (!this.#isRepeat || isMtError(error, 'INTERRUPTED')) throw error;
       });
+    if (this.#options.store === STORE_OFF) await retireStore(this.#isConfirmed);
     await start(gateway).catch((error: unknown) => {
       throw explainedFailure(error, 'gateway', readDocument('options') ?? {});
     });
@@ -117,6 +135,7 @@ export class Supervisor {
     this.#isStored = true;
     this.#noteLastStart();
     removeDocument('failure');
+    if (!this.#stopped) await this.#store?.start(busyUntilMs);
     if (this.#stopped) return;
     this.#backups?.start(seriesOf(this.#reported.cluster_id!));
     this.#offsite.start();
@@ -137,7 +156,13 @@ export class Supervisor {
   stop(isAsked: boolean): Promise<void> {
     const { tracker, daemon, gateway } = this.#programs;
     this.#stopped ??= (async () => {
-      await Promise.all([this.#backups?.stop(), this.#offsite.stop(), gateway.stop(isAsked), daemon.stop(isAsked)]);
+      await Promise.all([
+        this.#backups?.stop(),
+        this.#offsite.stop(),
+        gateway.stop(isAsked),
+        daemon.stop(isAsked),
+        this.#store?.stop(),
+      ]);
       await tracker.stop(isAsked);
       abandonRegistration();
     })();
@@ -146,6 +171,7 @@ export class Supervisor {
 
   reload(): void {
     for (const program of Object.values(this.#programs)) program.reload();
+    this.#store?.reload();
   }
 
   status(): ServerStatus {
@@ -158,12 +184,15 @@ export class Supervisor {
       programs: programs.map((one) =>
         one.name === 'gateway' && one.state === 'running' ? { ...one, message: this.#certificateMessage() } : one,
       ),
+      store: this.#store?.status ?? null,
+      team_groups: this.#reported.team_groups,
       warnings: [
         ...this.#watch.warnings(this.#certificateMessage() !== null),
         ...PROGRAM_NAMES.flatMap((name) => this.#programs[name].warnings).filter(
           // Only --domain shows that the server is on the internet.
           ({ code }) => code !== 'PASSWORD_ONLY' || this.#options.domain !== undefined,
         ),
+        ...(this.#store?.warnings ?? []),
       ],
       last_backup_at: readDocument('last-backup')?.at ?? null,
       backup_dir: (this.#options.backup as string | undefined) ?? null,

@@ -1,4 +1,5 @@
 // mt-trackerd inventory: streams the entries and versions that a restore of a backup would have (codec/control/inventory.ts).
+
 import { pipeline } from 'node:stream/promises';
 import type { InventoryLine } from '../../codec/control/inventory.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
@@ -6,6 +7,7 @@ import { sha256 } from '../node/base/digest.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { type EntryRow, entryOfRow } from '../state/model/entry.ts';
 import type { State } from '../state/model/state.ts';
+import { storedField } from '../state/queries/store-queries.ts';
 import { LIMIT } from '../state/storage/database.ts';
 import { paged } from '../state/storage/sequences.ts';
 import { replayLatest } from '../store/replay.ts';
@@ -40,9 +42,18 @@ export const inventory: Subcommand = {
 
 function* linesOf(state: State, daemonKey: string | undefined): Generator<InventoryLine> {
   const numbers = new Set<number>();
-  for (const { id, number, tree } of state.groupsInOrder.values()) {
+  for (const group of state.groupsInOrder.values()) {
+    const { id, number, tree, createdAt, seat } = group;
     numbers.add(number);
-    yield { kind: 'group', group_id: id, number, revision: tree?.revision ?? 0 };
+    yield {
+      kind: 'group',
+      group_id: id,
+      number,
+      revision: tree?.revision ?? 0,
+      created_at: createdAt,
+      ...storedField(state, group),
+      has_seat: seat !== null,
+    };
   }
   const rows = paged<EntryRow>((last, limit) => {
     state.directories.limitCache();
@@ -62,6 +73,7 @@ function* linesOf(state: State, daemonKey: string | undefined): Generator<Invent
       ...{ size, tree_size, piece_size, hash, target, executable, mtime },
       copies: sharers.completeCount,
       held: sharers.values().some(({ daemon, complete }) => complete && daemon.fingerprint === daemonKey),
+      in_store: sharers.values().some(({ daemon, complete }) => complete && daemon.user.isStore),
     };
   }
 }

@@ -1,4 +1,4 @@
-// What a tracker does for `mt server`: it reports when a backup is due, offers the tunnel, and tells members the server's public address.
+// What a tracker does for `mt server`: it reports when a backup is due and which groups are stored, offers the tunnel, and tells members the server's public address.
 
 import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
@@ -7,6 +7,8 @@ import { tellSupervisor } from '../../codec/service/supervised.ts';
 import { ownServerDir } from '../../codec/system/base/places.ts';
 import type { TrackerConfig } from '../node/tracker.ts';
 import type { StateEvent } from '../state/log/types.ts';
+import type { State } from '../state/model/state.ts';
+import { storedOf } from '../state/queries/store-queries.ts';
 
 /** A restore of an earlier backup would return access that these withdraw, or lock out the people whom they admit. */
 const ACCESS_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
@@ -36,6 +38,50 @@ const ACCESS_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
 
 export function changesAccess(event: StateEvent): boolean {
   return event.type === 'session_ended' ? event.reason !== 'renewed' : ACCESS_EVENTS.has(event.type);
+}
+
+/** After these, a team group may be stored or wait that did not before. */
+const STORING_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
+  'group_created',
+  'group_ended',
+  'storing_changed',
+  'logged_in',
+  'session_ended',
+  'upgraded',
+]);
+/** The supervisor keeps the report in its memory. */
+const TEAM_GROUPS_TOLD_MAX = 1_000;
+
+/** Tells the supervisor which team groups are stored and which wait, so that its status needs no tracker. */
+export class TeamGroupReporter {
+  readonly #state: () => State | undefined;
+  #told = '';
+  #isDue = false;
+
+  constructor(state: () => State | undefined) {
+    this.#state = state;
+  }
+
+  onEvents(events: readonly StateEvent[]): void {
+    if (this.#isDue || !events.some(({ type }) => STORING_EVENTS.has(type))) return;
+    this.#isDue = true;
+    setImmediate(() => this.report());
+  }
+
+  report(): void {
+    this.#isDue = false;
+    const state = this.#state();
+    if (state === undefined) return;
+    const team_groups = { on: [] as string[], waiting: [] as string[] };
+    for (const group of state.groupsInOrder.values()) {
+      const stored = storedOf(state, group);
+      if (stored && stored !== 'off' && team_groups[stored].length < TEAM_GROUPS_TOLD_MAX)
+        team_groups[stored].push(group.id);
+    }
+    const text = JSON.stringify(team_groups);
+    if (text !== this.#told) tellSupervisor({ team_groups });
+    this.#told = text;
+  }
 }
 
 /** @param listen the tracker's address. */

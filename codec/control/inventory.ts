@@ -1,4 +1,5 @@
 // The lines of `mt-trackerd inventory`, which `mt offsite` reads through a pipe. All groups come first.
+import type { Stored } from '../tracker/store-api.ts';
 
 export interface InventoryGroup {
   readonly kind: 'group';
@@ -6,6 +7,12 @@ export interface InventoryGroup {
   /** A later group of the same name has another one. */
   readonly number: number;
   readonly revision: number;
+  /** Unix ms. */
+  readonly created_at: number;
+  /** Only for a team group. */
+  readonly stored?: Stored;
+  /** Also true while the store is logged out. */
+  readonly has_seat: boolean;
 }
 
 export interface InventoryEntry {
@@ -24,9 +31,10 @@ export interface InventoryEntry {
   readonly executable: boolean;
   /** Unix ms. */
   readonly mtime: number | null;
-  /** How many computers had all of it, and whether the server's daemon was one of them. */
+  /** How many computers had all of it, and whether the server's daemon, and its store, were among them. */
   readonly copies: number;
   readonly held: boolean;
+  readonly in_store: boolean;
 }
 
 export type InventoryLine = InventoryGroup | InventoryEntry;

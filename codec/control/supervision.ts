@@ -1,4 +1,4 @@
-// What `mt server`'s supervisor and its three programs tell each other. A program writes one JSON report a line to stdout. Its stdin is a
+// What `mt server`'s supervisor and its programs tell each other. A program writes one JSON report a line to stdout. Its stdin is a
 // pipe from the supervisor, and it stops when that closes. So it never outlives the supervisor, and no stored process id is ever signalled.
 import type { ErrorWire } from '../errors.ts';
 
@@ -6,6 +6,18 @@ import type { ErrorWire } from '../errors.ts';
 export const SUPERVISED_VARIABLE = 'MT_SUPERVISED';
 /** For the tracker: `true` after --tunnel, `false` after --no-tunnel, and otherwise empty. */
 export const TUNNEL_VARIABLE = 'MT_SUPERVISED_TUNNEL';
+
+/** For a daemon: it is the server's store, and this is its top folder. */
+export const STORE_VARIABLE = 'MT_SUPERVISED_STORE';
+
+/** The ids of the team groups whose owners have not declined the store. */
+export interface TeamGroups {
+  readonly on: readonly string[];
+  readonly waiting: readonly string[];
+}
+
+/** The supervisor's line on the store's stdin, after `needs_code`. */
+export type CodeAnswer = { readonly code: string } | { readonly error: ErrorWire };
 
 export interface Report {
   readonly ready?: true;
@@ -33,6 +45,14 @@ export interface Report {
   readonly finds_address?: boolean;
   /** From the tracker: who has access has changed, so a restore of the last backup would undo that. */
   readonly access_changed?: true;
+  /** From the tracker, before `ready` and after each change. */
+  readonly team_groups?: TeamGroups;
+  /** From a member's daemon: the fingerprint of its key. */
+  readonly daemon_key?: string;
+  /** From the store, which then waits for a `CodeAnswer`. */
+  readonly needs_code?: true;
+  /** From the store: why it is not logged in or has no top folder, as whole sentences; null once it is ready to store. */
+  readonly store_problem?: string | null;
   /** Why the program is about to exit. A crash reports nothing. */
   readonly failure?: ErrorWire;
 }

@@ -1,10 +1,13 @@
 // Parses and validates the command line, environment and configuration file of mt-peerd. It has no side effects.
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseAddress, parseListen } from '../../codec/auth/tracker-info.ts';
+import { STORE_VARIABLE } from '../../codec/control/supervision.ts';
 import { MtError } from '../../codec/errors.ts';
-import { type Address, printable } from '../../codec/ids.ts';
+import { type Address, formatAddress, printable } from '../../codec/ids.ts';
+import { orNull } from '../../codec/or-null.ts';
 import { type AdmissionLimits, readConnectionLimits } from '../../codec/service/admission.ts';
 import { type LogLevel, parseLogLevel } from '../../codec/service/log.ts';
 import { parsePort } from '../../codec/service/monitor.ts';
@@ -115,6 +118,8 @@ export interface DaemonArguments {
   readonly scrub: { readonly bytesPerS: number; readonly intervalMs: number };
   readonly connections: AdmissionLimits;
   readonly detach: boolean;
+  /** The top folder, if this is the store of `mt server`. */
+  readonly storeDirectory: string | null;
   /** What the next start without arguments needs to know (last-start.ts). */
   readonly start: Omit<LastStart, 'at'>;
   /** The output of --print-config, or null without that flag. */
@@ -132,7 +137,8 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   const wantsConfig = values['print-config'] === true;
   if (positionals.length > 3) throw usage('Too many arguments');
   const flags = { ...values, ...placesOf(help || version ? ['127.0.0.1:0', ''] : positionals) };
-  const settings = loadWithLastStart(flags, env);
+  const storeDirectory = env[STORE_VARIABLE] || null;
+  const settings = storeDirectory ? loadForStore(flags, env) : loadWithLastStart(flags, env);
   if (settings.get('tracker-info') === undefined) {
     throw new MtError(
       'USAGE',
@@ -153,6 +159,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     metricsPort: settings.get('metrics-port') ? parsePort('--metrics-port', settings.get('metrics-port')!) : null,
     connections: readConnectionLimits(settings, PEER_CONNECTIONS_DEFAULT),
     detach: values.detach === true,
+    storeDirectory,
   };
   const config = values.config === undefined ? null : settings.file;
   const start = { data_dir: args.dataDir, socket: args.socket, config, options: toldOptions(settings) };
@@ -186,6 +193,16 @@ function loadWithLastStart(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<
   const config = flags.config ?? last.config ?? undefined;
   const places = { 'data-dir': last.data_dir, socket: last.socket };
   return loadSettings({ ...request, flags: { ...flags, config }, last: { ...last.options, ...places } });
+}
+
+/** The store has its own file and variables. Whoever binds the member's daemon to one address means to keep others away, so the store follows. */
+function loadForStore(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<keyof typeof OPTIONS> {
+  const request = { program: 'mt-store', table: OPTIONS, flags, env };
+  const settings = loadSettings(request);
+  const ofMember = orNull(() => loadSettings({ ...request, program: 'mt-peerd', flags: {} }).get('address'));
+  const host = ofMember ? parseListen(ofMember)?.host : undefined;
+  if (settings.get('address') !== undefined || host === undefined) return settings;
+  return loadSettings({ ...request, last: { address: formatAddress({ host, port: 0 }) } });
 }
 
 /** The options that the configuration file does not supply, except the addresses, which are stored separately. */

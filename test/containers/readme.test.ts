@@ -100,7 +100,7 @@ async function syncedFolder(machines: Machines): Promise<void> {
   assert.match(joined, /You are a member of lab, as bob/);
   machines.type(second, sync!);
   machines.type(second, 'echo hello > ~/Team/plan.txt && mt wait lab --everyone');
-  assert.is(machines.type(first, 'cat ~/Team/plan.txt'), 'hello\n');
+  assert.is(machines.type(first, 'cat ~/.local/state/mini-torrent/stored-groups/lab/plan.txt'), 'hello\n');
 }
 
 /** Trackers that have just met may still be dialling each other: a reader would ask again. */

@@ -150,6 +150,8 @@ export function inCell(
         'start',
         '--registration',
         'invited',
+        // The tests choose which computer has a file.
+        ...(options.includes('--store') ? [] : ['--store', 'off']),
         ...((await REVERSE_PROXIES[serverPlace]?.(server)) ?? byDomain),
         ...options,
       );

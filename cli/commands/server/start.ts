@@ -1,7 +1,11 @@
+import { accessSync, constants, mkdirSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import type { Registration } from '../../../codec/cluster/admin-api.ts';
 import { termsQuestion } from '../../../codec/control/acme.ts';
 import { EXIT_OF, isMtError, MtError } from '../../../codec/errors.ts';
+import { homeDir } from '../../../codec/system/base/places.ts';
+import { fileError } from '../../../codec/system/files/file-error.ts';
+import { requireTopPlace } from '../../../codec/system/files/top-folder.ts';
 import { PackageDirectory, requireIntact } from '../../../codec/system/packages/package-directory.ts';
 import { ownCluster, shouldMove } from '../../client/joining.ts';
 import { unanswered } from '../../client/unanswered.ts';
@@ -26,7 +30,9 @@ import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../../server/options
 import { packageWarnings } from '../../server/packages.ts';
 import { isFounding, requestRegistration, setRegistration } from '../../server/registration.ts';
 import { alreadyRunning } from '../../server/socket.ts';
-import { type ProgramStatus, type ServerWarning, sentenceOf } from '../../server/status.ts';
+import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf } from '../../server/status.ts';
+import { STORE_OFF } from '../../server/store.ts';
+import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 /** `typedOptions` reads them by the table, so they need no types. */
 const OPTION_FLAGS: Record<never, never> = Object.fromEntries(
@@ -39,9 +45,10 @@ const OPTION_FLAGS: Record<never, never> = Object.fromEntries(
 );
 
 export default class ServerStart extends ServerCommand {
-  static override description = `Starts the tracker, your daemon and the gateway, and restarts a program that ends.
+  static override description =
+    `Starts the tracker, your daemon, the gateway and the store, and restarts a program that ends.
 
-It returns when all three are ready. The first start founds a cluster; mt join follows. Options are stored, so a start without options repeats them.`;
+It returns when they are ready. The store keeps every team group. The first start founds a cluster; mt join follows. Options are stored, so a start without options repeats them.`;
   static override examples = [
     { description: 'For the local network:', command: 'mt server start' },
     {
@@ -60,6 +67,7 @@ It returns when all three are ready. The first start founds a cluster; mt join f
       options: ['open', 'invited'] as const,
     })(),
     ...OPTION_FLAGS,
+    yes: Flags.boolean({ description: 'For --store off: also if only the store has some files' }),
     unset: Flags.string({
       description: 'Forget this stored option',
       helpValue: 'OPTION',
@@ -93,7 +101,7 @@ It returns when all three are ready. The first start founds a cluster; mt join f
       const lines = [`The server is already running (process ${running.pid}).`];
       if (registration) lines.push(await setRegistration(registration, this.signal));
       if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));
-      return this.done((await currentStatus()) ?? running, lines.join('\n'));
+      return this.done(await this.#withStoreWarnings((await currentStatus()) ?? running), lines.join('\n'));
     }
     // A container or a service repeats its options at every boot.
     if (typeof typed.packages === 'string' && !(foreground && typed.packages === stored?.packages))
@@ -103,18 +111,22 @@ It returns when all three are ready. The first start founds a cluster; mt join f
     // A container or a script repeats its options at every boot, also when the disk is not mounted.
     if (typeof typed.backup === 'string' && (typed.backup !== stored?.backup || isFirst))
       markBackupDirectory(typed.backup, await this.folderPaths());
+    if (typeof typed.store === 'string' && typed.store !== STORE_OFF && typed.store !== stored?.store)
+      await this.#makeStoreDirectory(typed.store);
     if (stored === null && separateEntries().includes('gateway'))
       this.warning(
         'The options of mt gateway --at-login are not taken over. If it had any, give them to mt server start.',
       );
     await this.#chooseRegistration(registration);
+    const launch = { options, ...(flags.yes && { is_confirmed: true }) };
     if (foreground) {
       if (atLogin !== undefined) this.note(this.#setAtLogin(atLogin));
-      this.exitNumber = await launchInForeground(options, this.globals.json);
+      this.exitNumber = await launchInForeground(launch, this.globals.json);
       return;
     }
     if (waitsForNetwork(options)) this.note(WAITING_FOR_NETWORK);
-    const { status, text } = await launchInBackground(options, this.signal);
+    const { status: launched, text } = await launchInBackground(launch, this.signal);
+    const status = await this.#withStoreWarnings(launched);
     const isBroken = ({ name, state }: ProgramStatus): boolean =>
       state === 'failed' || (name === 'tracker' && state !== 'running');
     if (status.programs.some(isBroken)) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
@@ -128,6 +140,21 @@ It returns when all three are ready. The first start founds a cluster; mt join f
       if (!isMtError(error)) throw error;
       this.warning(`It will not start at login. ${sentenceOf(error)}`);
     });
+  }
+
+  #withStoreWarnings(status: ServerStatus): Promise<ServerStatus> {
+    return withStoreWarnings(status, { signal: this.signal, asksStore: false });
+  }
+
+  /** The store would only warn of a wrong place. @throws MtError */
+  async #makeStoreDirectory(path: string): Promise<void> {
+    requireTopPlace(path, await this.folderPaths(), homeDir(process.env));
+    try {
+      mkdirSync(path, { recursive: true, mode: 0o700 });
+      accessSync(path, constants.W_OK);
+    } catch (cause) {
+      throw fileError(cause, `The store's directory ${path} cannot be used`);
+    }
   }
 
   async #withAgreement(options: ServerOptions): Promise<ServerOptions> {

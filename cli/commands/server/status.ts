@@ -3,17 +3,18 @@ import { orNull } from '../../../codec/or-null.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { NO_AT_LOGIN } from '../../common/server-command.ts';
 import { facts } from '../../render/table.ts';
-import { formatTime, plural } from '../../render/units.ts';
+import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
 import { currentStatus, furtherWarnings } from '../../server/current-status.ts';
 import { readDocument, serverDir, storedOptions } from '../../server/files.ts';
 import { fullFolderWarnings } from '../../server/full-folders.ts';
 import { flagsOf } from '../../server/messages.ts';
 import { packageWarnings } from '../../server/packages.ts';
-import { type ProgramStatus, type ServerStatus, sentenceOf } from '../../server/status.ts';
+import { type ProgramStatus, type ServerStatus, type StoreStatus, sentenceOf } from '../../server/status.ts';
+import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 export default class ShowServerStatus extends BaseCommand {
-  static override description = `Shows the server's address, programs, backups and warnings.
+  static override description = `Shows the server's address, programs, store, backups and warnings.
 
 The exit number is 9 if a program has failed and is not restarted.`;
   static override examples = ['mt server status'];
@@ -30,10 +31,11 @@ The exit number is 9 if a program has failed and is not restarted.`;
     }
     const hasFailed = status.programs.some(({ state }) => state === 'failed');
     if (hasFailed) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
+    const stored = await withStoreWarnings(status, { signal: this.signal, asksStore: true });
     const shown = {
-      ...status,
+      ...stored,
       warnings: [
-        ...status.warnings,
+        ...stored.warnings,
         ...(await packageWarnings()),
         ...(await fullFolderWarnings(status, () => this.client(), this.signal)),
       ],
@@ -57,10 +59,19 @@ function statusText(status: ServerStatus): string {
   return facts([
     ['server', `${url ?? 'starting'}, process ${pid}`],
     ...programs.map((program) => [program.name, line(program)] as const),
+    ['store', storeText(status.store)],
     ['backup', `${last}; ${schedule}`],
     ['options', options.join(' ') || 'none'],
     ['at login', serverStartsAtLogin() ? 'starts' : 'does not start (mt server start --at-login)'],
     ['logs', `${serverDir()}, or stderr with --foreground`],
     ...furtherWarnings(status).map(({ message }) => ['warning', message] as const),
   ]);
+}
+
+function storeText(store: StoreStatus | null): string {
+  if (store === null) return 'none without --store DIR';
+  const { path, state, size, pid, restarts, last_end } = store;
+  const place = size === null ? path : `${formatSize(size)} in ${path}`;
+  const parts = [state, place, pid && `process ${pid}`, restarts && plural(restarts, 'restart')];
+  return parts.filter(Boolean).join(', ') + (state === 'running' && last_end ? `. Before that: ${last_end}` : '');
 }

@@ -7,7 +7,7 @@ import { PROGRAM_NAMES } from '../../server/status.ts';
 import { stopUnit } from '../../server/systemd.ts';
 
 export default class ServerStop extends BaseCommand {
-  static override description = 'Stops the tracker, your daemon and the gateway.';
+  static override description = 'Stops the tracker, your daemon, the gateway and the store.';
   static override examples = [
     'mt server stop',
     { description: 'And no longer start it at login:', command: 'mt server stop --at-login' },

@@ -1,11 +1,13 @@
 // How copies are stored in a repository (docs/formats.md): a restic snapshot of each folder, and a last one with the server's backup and
 // copy.json. The tags of that last one repeat what listing and retention need, so that both take one call of restic.
+
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { storedSchema } from '../../../codec/tracker/store-api.ts';
 import type { Restic } from './restic.ts';
 
 export const BACKUP_FILE = 'server.backup';
@@ -31,7 +33,8 @@ const folderSchema = v.object({
   bytes: countSchema,
 });
 const documentSchema = v.object({
-  format: v.literal(1),
+  /** 2 if it has folders of the store, which release 0.6.0 would leave out. */
+  format: v.picklist([1, 2]),
   at: countSchema,
   complete: v.boolean(),
   keep: v.nullable(countSchema),
@@ -45,12 +48,16 @@ const documentSchema = v.object({
       missing: countSchema,
       lost: countSchema,
       reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
+      stored: v.optional(storedSchema),
+      /** Of the member's daemon on the server. The counts above are those of the more complete folder. */
       folder: v.nullable(folderSchema),
+      store_folder: v.optional(folderSchema),
     }),
   ),
 });
 export type CopyDocument = v.InferOutput<typeof documentSchema>;
 export type CopiedGroup = CopyDocument['groups'][number];
+export type CopiedFolder = v.InferOutput<typeof folderSchema>;
 
 export interface Snapshot {
   readonly id: string;
@@ -68,7 +75,14 @@ export interface Copy extends Snapshot {
   readonly complete: boolean;
   readonly files: number;
   readonly size: number;
-  readonly folders: readonly { group_id: string; number: number; snapshot: string; complete: boolean; lost: number }[];
+  readonly folders: readonly {
+    group_id: string;
+    number: number;
+    snapshot: string;
+    complete: boolean;
+    lost: number;
+    isStore?: true;
+  }[];
 }
 
 export interface Catalog {
@@ -123,9 +137,11 @@ export async function storeCopy(
   const tags = [
     'mt-copy',
     ...Object.entries(facts).map(([name, value]) => `${name}=${value}`),
-    ...groups.flatMap(({ group_id, number, folder, reason, lost }) =>
-      folder ? `folder=${group_id}:${number}:${shortId({ id: folder.snapshot })}:${reason === null}:${lost}` : [],
-    ),
+    ...groups.flatMap(({ group_id, number, folder, store_folder, reason, lost }) => {
+      const tagOf = ({ snapshot }: CopiedFolder): string =>
+        `folder=${group_id}:${number}:${shortId({ id: snapshot })}:${reason === null}:${lost}`;
+      return [...(folder ? [tagOf(folder)] : []), ...(store_folder ? [`${tagOf(store_folder)}:store`] : [])];
+    }),
   ];
   writeFileSync(join(directory, DOCUMENT_FILE), `${JSON.stringify(document, null, 2)}\n`);
   const words = [BACKUP_FILE, DOCUMENT_FILE, '--force', ...tags.map((tag) => `--tag=${tag}`)];
@@ -139,7 +155,7 @@ export async function fetchDocument(restic: Restic, copy: Copy, directory: strin
   const path = join(directory, DOCUMENT_FILE);
   const json = orNull(() => (statSync(path).size > DOCUMENT_SIZE_MAX ? null : JSON.parse(readFileSync(path, 'utf8'))));
   if (v.is(documentSchema, json)) return json;
-  if (json?.format > 1)
+  if (json?.format > 2)
     throw new MtError('NEEDS_ATTENTION', `A newer release made the copy ${shortId(copy)}`, 'Upgrade mini-torrent.');
   throw new MtError(
     'INTEGRITY',
@@ -178,13 +194,14 @@ function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
     tags.flatMap((tag) => (tag.startsWith(`${name}=`) ? tag.slice(name.length + 1) : []));
   const count = (name: string): number => Number(all(name)[0]) || 0;
   const folders = all('folder').map((tag) => {
-    const [group_id, number, snapshot, complete, lost] = tag.split(':');
+    const [group_id, number, snapshot, complete, lost, owner] = tag.split(':');
     return {
       group_id: group_id!,
       number: Number(number),
       snapshot: understood(snapshotIdSchema, snapshot),
       complete: complete === 'true',
       lost: Number(lost) || 0,
+      ...(owner === 'store' && { isStore: true as const }),
     };
   });
   const complete = tags.includes('complete=true');

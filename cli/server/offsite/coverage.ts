@@ -26,6 +26,7 @@ interface Source {
   readonly group_id: string;
   /** The folder. */
   readonly path: string;
+  readonly isStore: boolean;
   readonly snapshot: string;
   /** Unix ms. The backup knows of every edit in the folder before this time. */
   readonly scannedAtMs: number;
@@ -83,12 +84,13 @@ export async function measureCoverage(
     } else if (entry.copies === 0) coverage.lost++;
     else {
       coverage.missing++;
-      coverage.skipped += Number(entry.held);
-      const named = entry.held ? held : absent;
+      coverage.skipped += Number(wasHeld(entry, source));
+      const named = wasHeld(entry, source) ? held : absent;
       if (named.length < NAMED_MAX) named.push(entry.path);
     }
   }
-  const named = [...held, ...absent].slice(0, NAMED_MAX);
+  // Whoever runs the server need not be a member of a stored group.
+  const named = source.isStore ? [] : [...held, ...absent].slice(0, NAMED_MAX);
   return {
     ...coverage,
     missing_files: named.map((path) => ({ path, unreadable: isUnreadable(join(source.path, path)) })),
@@ -106,8 +108,8 @@ function isUnreadable(path: string): boolean {
 
 /** An edit may keep the size, and a file may arrive after the backup. Only such files are hashed, in the folder, if they are still as restic saw them. */
 async function isSameVersion(entry: InventoryEntry, node: Node, source: Source, signal: AbortSignal): Promise<boolean> {
-  if (entry.kind === 'bundle') return entry.held;
-  if (entry.held && (node.ctime < source.scannedAtMs || isSameTime(node.mtime, entry.mtime))) return true;
+  if (entry.kind === 'bundle') return wasHeld(entry, source);
+  if (wasHeld(entry, source) && (node.ctime < source.scannedAtMs || isSameTime(node.mtime, entry.mtime))) return true;
   const path = join(source.path, node.spelling ?? node.path);
   const isSame = await isFileOf(entry, path, signal).catch(() => false);
   return (
@@ -117,6 +119,10 @@ async function isSameVersion(entry: InventoryEntry, node: Node, source: Source, 
       orNull(() => lstatSync(path).mtimeMs),
     )
   );
+}
+
+function wasHeld({ held, in_store }: InventoryEntry, { isStore }: Source): boolean {
+  return isStore ? in_store : held;
 }
 
 /** One of them may have been rounded. */

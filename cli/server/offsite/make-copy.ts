@@ -1,4 +1,5 @@
 // Makes one copy: the server's backup first, then each folder, measured against that backup. So the copy is the state at the backup's time.
+
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FolderRoot } from '../../../codec/control/folder-api.ts';
@@ -24,6 +25,7 @@ import { measureCoverage } from './coverage.ts';
 import { Inventory, needsContent } from './inventory.ts';
 import type { Caller } from './lock.ts';
 import type { Restic } from './restic.ts';
+import { StoreFolders } from './store-folders.ts';
 
 /** The first pass, and two more if files changed during it. */
 const PASSES_MAX = 3;
@@ -43,6 +45,9 @@ interface Job extends RunRequest {
 }
 
 interface Folder extends FolderRoot {
+  readonly isStore: boolean;
+  /** Whatever is at its path belongs to another group. */
+  readonly isMissing?: boolean;
   /** The revision that it has reached by a scan that began at `atMs`; null if it did not catch up. */
   reached?: { revision: number; atMs: number } | null;
 }
@@ -58,36 +63,52 @@ interface Made {
 export async function makeCopy(job: Job): Promise<Made> {
   const { ask, signal, scratch, catalog, settings, series } = job;
   const daemon = { ...(await ask('status', {})), folders: await folderRoots(ask) };
-  const folders: Folder[] = daemon.folders.filter(({ mode }) => mode !== 'send');
+  const folders: Folder[] = daemon.folders
+    .filter(({ mode }) => mode !== 'send')
+    .map((root) => ({ ...root, isStore: false }));
+  const store = new StoreFolders(job);
   const stored: Snapshot[] = [];
-  if (folders.length > 0) job.note(`Waiting up to ${formatDuration(job.waitMsMax)} for the folders to be up to date.`);
+  if (folders.length > 0 || store.directory)
+    job.note(`Waiting up to ${formatDuration(job.waitMsMax)} for the folders to be up to date.`);
   for (let pass = 1; ; pass++) {
-    await Promise.all(folders.map((folder) => catchUp(job, folder)));
+    await Promise.all([...folders.map((folder) => catchUp(job, folder)), store.catchUp()]);
     rmSync(join(scratch, BACKUP_FILE), { force: true });
     const { last_backup_at: at } = await writeServerBackup(join(scratch, BACKUP_FILE), daemon, signal);
     using inventory = new Inventory(scratch);
     await inventory.load(signal);
     const groups: CopiedGroup[] = [];
     for (const group of inventory.groups) {
-      const folder = folders.find(({ group_id }) => group_id === group.group_id);
-      groups.push(
-        folder ? await copyGroup(job, inventory, group, folder, stored) : uncopied(inventory, group, 'no_folder'),
-      );
+      const own = folders.find(({ group_id }) => group_id === group.group_id);
+      const ofOwn = own && (await copyGroup(job, inventory, group, own, stored));
+      const kept = store.folderOf(group);
+      const ofStore = kept && (await copyGroup(job, inventory, group, kept, stored));
+      // Another computer may be the store.
+      const lack = (): CopiedGroup => uncopied(inventory, group, group.stored === 'on' ? 'not_here' : 'no_folder');
+      groups.push({
+        ...(betterOf(ofOwn, ofStore) ?? lack()),
+        ...(group.stored && { stored: group.stored }),
+        folder: ofOwn?.folder ?? null,
+        ...(ofStore?.folder && { store_folder: ofStore.folder }),
+      });
     }
-    if (pass < PASSES_MAX && groups.some(({ reason }) => reason === 'changing')) {
+    if (pass < PASSES_MAX && (groups.some(({ reason }) => reason === 'changing') || store.isAnyNew(inventory.groups))) {
       job.note('Files changed during the copy, so it is repeated.');
       continue;
     }
     const here = groups.filter(({ reason }) => reason !== 'no_folder');
     const complete = here.length > 0 && here.every(({ reason }) => reason === null);
-    const document = { format: 1, at, complete, keep: settings.keep, limit: settings.limit, groups } as const;
+    const format = groups.some(({ store_folder }) => store_folder) ? 2 : 1;
+    const document = { format, at, complete, keep: settings.keep, limit: settings.limit, groups } as const;
     const key = shortId({ id: daemon.cluster_keys?.[0] ?? series });
     const sequence = (catalog.copies[0]?.sequence ?? 0) + 1;
     const copy = await storeCopy(job.restic, { series, key, sequence }, scratch, document);
     const problems = folders
       .filter((folder) => !hasMarker(folder))
       .map(({ group_id, path }) => `The folder ${path} is missing. Mount its disk, or see: mt sync ${group_id}`);
-    if (here.length === 0)
+    problems.push(...store.problemsOf(inventory.groups));
+    if (here.length === 0 && store.directory)
+      problems.push('The server stores no group, so no file is copied. See: mt server status');
+    else if (here.length === 0)
       problems.push(
         `The server has no folder, so no file is copied. Run: ${daemon.user_id ? 'mt keep <group_id> <directory>' : 'mt login <user_id>'}`,
       );
@@ -97,6 +118,13 @@ export async function makeCopy(job: Job): Promise<Made> {
       problems,
     };
   }
+}
+
+/** A group that the server has twice is complete if either folder is. */
+function betterOf(a: CopiedGroup | undefined, b: CopiedGroup | undefined): CopiedGroup | undefined {
+  if (!a || !b) return a ?? b;
+  if (a.reason === null || b.reason === null) return a.reason === null ? a : b;
+  return a.missing <= b.missing ? a : b;
 }
 
 /** A folder that has failed to catch up is not waited for again. */
@@ -117,17 +145,19 @@ async function copyGroup(
   stored: Snapshot[],
 ): Promise<CopiedGroup> {
   const { group_id, number } = group;
-  const isHere = hasMarker(folder);
+  const isHere = !folder.isMissing && hasMarker(folder);
   if (isHere) {
     job.note(`Copying ${group_id}.`);
     stored.push(await storeFolder(job.restic, job.series, folder));
   }
-  const snapshot = isHere ? stored.at(-1)!.id : lastSnapshotOf(job, group);
+  const snapshot = isHere ? stored.at(-1)!.id : lastSnapshotOf(job, group, folder.isStore);
   if (snapshot === undefined) return uncopied(inventory, group, 'not_here');
   const source = { ...folder, snapshot, scannedAtMs: (isHere && folder.reached?.atMs) || 0 };
   const { skipped, bytes, ...counts } = await measureCoverage(job.restic, inventory, source, job.signal);
   const hasChanged = isHere && (skipped > 0 || (folder.reached?.revision ?? group.revision) < group.revision);
-  const listed = await job.ask('ignore', { group_id, add: [], remove: [], local: true }).catch(nullOn());
+  const listed = folder.isStore
+    ? null
+    : await job.ask('ignore', { group_id, add: [], remove: [], local: true }).catch(nullOn());
   const local_rules = listed?.rules.flatMap((rule) => (rule.source === 'local' ? rule.pattern : [])) ?? [];
   const isAllLost = counts.lost > 0 && counts.files === 0;
   return {
@@ -148,10 +178,10 @@ function uncopied(
   return { group_id, number, ...counts, reason, folder: null };
 }
 
-function lastSnapshotOf({ catalog, series }: Job, { number }: InventoryGroup): string | undefined {
+function lastSnapshotOf({ catalog, series }: Job, { number }: InventoryGroup, isStore: boolean): string | undefined {
   return catalog.copies
     .flatMap((copy) => (copy.series === series ? copy.folders : []))
-    .find((one) => one.number === number)?.snapshot;
+    .find((one) => one.number === number && Boolean(one.isStore) === isStore)?.snapshot;
 }
 
 /** A disk that is not mounted leaves an empty directory. */

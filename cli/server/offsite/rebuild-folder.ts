@@ -1,5 +1,6 @@
 // Builds a folder from a fetched snapshot. A new installation publishes whatever its folder has, and knows no local rules. So a file gets there
 // only if the backup lists its path and its hash. Each step is a rename, so the work can be repeated after an interruption.
+
 import {
   chmodSync,
   cpSync,
@@ -20,6 +21,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { isOutOfSpace } from '../../../codec/system/base/errno.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
+import { STORED_TAG } from '../../../codec/system/files/top-folder.ts';
 import { isFileOf, membersOfBundle } from './content.ts';
 import { ARCHIVES, MARKER_PREFIX } from './copies.ts';
 import { type Inventory, needsContent } from './inventory.ts';
@@ -79,6 +81,7 @@ async function sortDirectory(job: Rebuild, directory: string, prefix: string): P
     const isMadeAnew =
       (isArchive && child.name.startsWith(MARKER_PREFIX)) ||
       path === `${ARCHIVES}/.gitignore` ||
+      path === STORED_TAG ||
       (entry?.kind === 'link' && orNull(() => readlinkSync(source).normalize()) === entry.target.normalize());
     if (isMadeAnew) rmSync(source, { recursive: true });
     else if (child.isDirectory()) {

@@ -1,15 +1,17 @@
 // `mt offsite restore`: the folders first, then the server. It writes nothing to the repository, so it also serves as a rehearsal.
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statfsSync } from 'node:fs';
+
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { ownTrackerDir } from '../../../codec/system/base/places.ts';
+import { homeDir, ownTrackerDir } from '../../../codec/system/base/places.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { freeBytes } from '../../../codec/system/files/disks.ts';
 import { replaceFileSync, syncWholeDisk } from '../../../codec/system/files/durable.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
+import { requireTopPlace, tagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
 import { wrap } from '../../render/text.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { type DaemonFacts, requireNoServerData, restoreServer } from '../backup.ts';
@@ -17,6 +19,7 @@ import { hasDocument } from '../files.ts';
 import {
   BACKUP_FILE,
   type Catalog,
+  type CopiedFolder,
   type CopiedGroup,
   type Copy,
   type CopyDocument,
@@ -50,6 +53,16 @@ interface Job extends RestoreRequest {
   readonly restic: Restic;
   readonly document: CopyDocument;
   readonly scratch: string;
+}
+
+/** Where one folder of a copy goes. */
+interface Place {
+  readonly folder: CopiedFolder;
+  readonly isStore: boolean;
+  readonly root: string;
+  readonly unpublished: string;
+  /** It exists once the snapshot is in `unpublished`. */
+  readonly fetched: string;
 }
 
 interface RestoredGroup {
@@ -99,6 +112,8 @@ export async function restoreOffsite(request: RestoreRequest): Promise<Restored>
     if (!existsSync(join(progress, 'copy'))) requireUnused(directory);
     const restic = new Restic({ variables, signal, cacheDir: join(progress, 'cache') });
     const job = { ...request, restic, scratch, document: await fetchDocument(restic, copy, scratch) };
+    if (!isFilesOnly && allPlaces(job).some(({ isStore }) => isStore))
+      requireTopPlace(directory, [], homeDir(process.env));
     unmarkDeletedGroups(job);
     requireRoom(job);
     using inventory = new Inventory(scratch);
@@ -151,9 +166,17 @@ function stepLines(label: string, step: string, columns: number): string[] {
 }
 
 async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup): Promise<RestoredGroup> {
-  const { group_id, folder, missing, lost } = group;
-  if (folder === null) return { group_id, path: null, missing: missing + lost, set_aside: 0, set_aside_in: null };
-  const { root, unpublished, fetched } = placesOf(job, group);
+  const { group_id, missing, lost } = group;
+  const restored: RestoredGroup[] = [];
+  for (const place of placesOf(job, group)) restored.push(await restoreFolder(job, inventory, group_id, place));
+  const [first] = restored;
+  if (first === undefined) return { group_id, path: null, missing: missing + lost, set_aside: 0, set_aside_in: null };
+  // Two folders of a group fetch from each other what one of them lacks.
+  return { ...first, missing: Math.min(...restored.map((one) => one.missing)) };
+}
+
+async function restoreFolder(job: Job, inventory: Inventory, group_id: string, place: Place): Promise<RestoredGroup> {
+  const { folder, root, unpublished, fetched } = place;
   if (!existsSync(fetched)) {
     job.note(`Fetching ${group_id} (${formatSize(folder.bytes)}).`);
     makePrivateDirectory(unpublished);
@@ -168,6 +191,11 @@ async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup):
   }
   job.note(`Comparing ${group_id} with the group's hashes.`);
   const counts = await rebuildFolder({ ...job, inventory, group_id, root, unpublished });
+  if (place.isStore) {
+    // Other users of the server must not read what it stores.
+    orNull(() => chmodSync(root, 0o700));
+    tagStoredDirectory(root, inventory.groups.find((group) => group.group_id === group_id)!);
+  }
   return { group_id, path: root, ...counts, set_aside_in: counts.set_aside > 0 ? unpublished : null };
 }
 
@@ -187,40 +215,40 @@ export function directoryNameOf(
   return isTaken ? `${group.group_id}+${group.number}` : group.group_id;
 }
 
-function placesOf(
-  { directory, document }: Job,
-  group: CopiedGroup,
-): { root: string; unpublished: string; fetched: string } {
-  const root = join(
-    directory,
-    directoryNameOf(
-      group,
-      document.groups.filter(({ folder }) => folder),
-    ),
-  );
-  return {
-    root,
-    unpublished: root + UNPUBLISHED,
-    fetched: join(directory, PROGRESS, `fetched-${group.folder!.snapshot}`),
-  };
+/** The member's folder comes first. If there is one, the store's has a suffix that no group's name can have. */
+function placesOf({ directory, document }: Job, group: CopiedGroup): Place[] {
+  const withFolders = document.groups.filter(({ folder, store_folder }) => folder || store_folder);
+  const root = join(directory, directoryNameOf(group, withFolders));
+  const placeOf = (folder: CopiedFolder, isStore: boolean, path: string): Place => ({
+    folder,
+    isStore,
+    root: path,
+    unpublished: path + UNPUBLISHED,
+    fetched: join(directory, PROGRESS, `fetched-${folder.snapshot}`),
+  });
+  const { folder, store_folder } = group;
+  return [
+    ...(folder ? [placeOf(folder, false, root)] : []),
+    ...(store_folder ? [placeOf(store_folder, true, folder ? `${root}+store` : root)] : []),
+  ];
+}
+
+function allPlaces(job: Job): Place[] {
+  return job.document.groups.flatMap((group) => placesOf(job, group));
 }
 
 /** `rm -r DIRECTORY/*` between two attempts deletes the fetched files, but leaves the hidden record of them. */
 function unmarkDeletedGroups(job: Job): void {
-  for (const group of job.document.groups.filter(({ folder }) => folder)) {
-    const { root, unpublished, fetched } = placesOf(job, group);
+  for (const { root, unpublished, fetched } of allPlaces(job))
     if (!existsSync(root) && !existsSync(unpublished)) rmSync(fetched, { force: true });
-  }
 }
 
 /** It first deletes what an interrupted fetch has left, which restic 0.14 cannot continue. */
 function requireRoom(job: Job): void {
-  const due = job.document.groups.filter((group) => group.folder && !existsSync(placesOf(job, group).fetched));
-  for (const group of due) rmSync(placesOf(job, group).unpublished, { recursive: true, force: true });
-  const [needed, free] = [
-    due.reduce((sum, { folder }) => sum + folder!.bytes, 0),
-    freeBytes(statfsSync(job.directory)),
-  ];
+  const due = allPlaces(job).filter(({ fetched }) => !existsSync(fetched));
+  for (const { unpublished } of due) rmSync(unpublished, { recursive: true, force: true });
+  const needed = due.reduce((sum, { folder }) => sum + folder.bytes, 0);
+  const free = freeBytes(statfsSync(job.directory));
   if (free === null || free >= needed) return;
   const message = `The copy needs ${formatSize(needed)}, and the disk of ${job.directory} has ${formatSize(free)} free`;
   throw new MtError('DISK_FULL', message, 'Free some space, or name a directory on another disk.');
@@ -253,7 +281,8 @@ async function installServer(job: Job, address: string): Promise<string[]> {
   const folderSteps = new Map(
     groups.filter(({ folder }) => folder).map((group) => [group.group_id, stepsOf(job, group)]),
   );
-  const { json } = await restoreServer(join(job.scratch, BACKUP_FILE), job.daemon, folderSteps);
+  const storeDirectory = groups.some(({ store_folder }) => store_folder) ? job.directory : undefined;
+  const { json } = await restoreServer(join(job.scratch, BACKUP_FILE), job.daemon, { folderSteps, storeDirectory });
   const options = `${keep === KEEP_DAYS ? '' : ` --keep ${keep ?? 'all'}`}${limit > 0 ? ` --limit ${Math.ceil(limit / 1024)}K` : ''}`;
   return [
     ...json.steps,
@@ -265,7 +294,7 @@ async function installServer(job: Job, address: string): Promise<string[]> {
 function stepsOf(job: Job, group: CopiedGroup): string[] {
   const { group_id } = group;
   const { mode, local_rules } = group.folder!;
-  const root = shellWord(placesOf(job, group).root);
+  const root = shellWord(placesOf(job, group)[0]!.root);
   if (job.daemon?.folders.some((one) => one.group_id === group_id && one.mode !== 'send'))
     return [`This computer already has a folder of ${group_id}. Copy the files that it lacks from ${root}.`];
   return [

@@ -77,7 +77,9 @@ async function copyAndMaintain(request: RunRequest, settings: OffsiteSettings, s
   updateRecord(settings, timesOf(catalog.copies));
   const made = await makeCopy({ ...request, restic, settings, series: ownSeries(), catalog, scratch });
   const { at, complete } = made.catalog.copies[0]!;
-  const groups = made.groups.map(({ number: _number, folder: _folder, ...coverage }) => coverage);
+  const groups = made.groups.map(
+    ({ number: _number, folder: _folder, store_folder: _ofStore, ...coverage }) => coverage,
+  );
   const problems = [...made.problems];
   updateRecord(settings, { ...timesOf(made.catalog.copies), attempts: 0, error: null, groups, problems });
   // With --backup, that time describes the backup directory.

@@ -85,7 +85,10 @@ export function statusText(status: OffsiteStatus): string {
   ]);
 }
 
-function groupText({ group_id, files, size, missing, reason }: GroupCoverage): string {
+function groupText({ group_id, files, size, missing, reason, stored }: GroupCoverage): string {
+  if (reason === 'no_folder' && stored === 'off')
+    return `${group_id}: not copied, since its owner keeps it off the server`;
+  if (reason === 'no_folder' && stored) return `${group_id}: not copied, since it is not stored. See: mt server status`;
   if (reason === 'no_folder')
     return `${group_id}: not copied, since it has no folder here. Run: mt keep ${group_id} <directory>`;
   return `${group_id}: ${plural(files, 'file')}, ${formatSize(size)}${missing > 0 ? `; ${missing} missing` : ''}`;
@@ -96,11 +99,11 @@ function missingFilesOf({ group_id, missing_files = [] }: GroupCoverage): string
   return missing_files.map(({ path, unreadable }) => `${group_id}: ${path}${unreadable ? ' (cannot be read)' : ''}`);
 }
 
-function gapsOf({ group_id, missing, lost, reason }: GroupCoverage): string[] {
+function gapsOf({ group_id, missing, lost, reason, stored }: GroupCoverage): string[] {
   const why =
     reason === 'changing'
       ? 'kept changing or could not be read'
-      : `the server has not received, or ignores (see: mt sync ${group_id})`;
+      : `the server has not received, or ignores (see: ${stored === 'on' ? 'mt server status' : `mt sync ${group_id}`})`;
   return [
     missing > 0 && `${group_id} lacks ${plural(missing, 'file')} that ${why}.`,
     lost > 0 &&

@@ -25,7 +25,7 @@ export function isKeyBackup(head: Uint8Array): boolean {
 /** What such a backup is made of, for a folder that contains the state directory. The paths have no symlinks, and need not exist. */
 export function serverSecrets(env: NodeJS.ProcessEnv): string[] {
   const state = orNull(() => realpathSync.native(stateDir(env))) ?? stateDir(env);
-  return ['cluster.key', 'own-tracker', 'gateway', 'server'].map((name) => join(state, name));
+  return ['cluster.key', 'own-tracker', 'gateway', 'server', 'store'].map((name) => join(state, name));
 }
 
 /**

@@ -322,6 +322,13 @@ const CASES: Case[] = [
     shows: /by its publisher, and the owner and admins of lab/,
   },
   {
+    words: ['store', 'lab'],
+    method: 'list_members',
+    params: { group_id: 'lab' },
+    json: { group_id: 'lab', stored: 'on' },
+    shows: /The server stores lab/,
+  },
+  {
     words: ['list_seeders', 'lab', 'photos/'],
     params: { group_id: 'lab', file_name: 'photos' },
     json: { seeders },
@@ -416,7 +423,7 @@ test.before(async () => {
     list_sessions: () => ({ sessions }),
     list_computers: () => ({ computers }),
     list_groups: () => ({ groups }),
-    list_members: () => ({ members }),
+    list_members: () => ({ members, is_team: true, stored: 'on' }),
     list_requests: () => ({ requests }),
     list_invitations: () => ({ invitations }),
     list_files: () => ({ files }),

@@ -49,7 +49,9 @@ test(
   withComputers(async (add, world) => {
     const [server, bob] = [add('server'), add('bob')];
     bob.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
-    const { url } = await server.ok<{ url: string }>(...start!, ...onLoopback(server, world).options, '--spool', '8M');
+    // A store would take the uploads and the laptop's files.
+    const options = [...onLoopback(server, world).options, '--spool', '8M', '--store', 'off'];
+    const { url } = await server.ok<{ url: string }>(...start!, ...options);
     await forSafety(server.fails('FORBIDDEN', 'create_user', 'eve', 'pw-eve'));
     safety.not.match(readFileSync(server.state('server', 'options.json'), 'utf8'), 'registration');
     await atTerminal(world, server, ['join', '--quiet'], newAccount('ann'));
@@ -127,7 +129,7 @@ testOrSkip(
     const [server, bob] = [add('server'), add('bob')];
     bob.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
     await withMount(server.home, 'size=200m,mode=700', async () => {
-      const words = ['server', 'start', '--no-at-login', ...onLoopback(server, world).options];
+      const words = ['server', 'start', '--no-at-login', '--store', 'off', ...onLoopback(server, world).options];
       await atTerminal(world, server, words, { 'need an invitation? [Y/n]': '' });
       await forSafety(server.fails('FORBIDDEN', 'create_user', 'eve', 'pw-eve'));
       const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'ann', '--json'));

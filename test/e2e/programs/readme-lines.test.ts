@@ -77,12 +77,13 @@ test(
     for (const line of blocksOf('## Undo and links')[0]!) {
       if (line.startsWith('mt rewind')) {
         safety.is(await bob.type('cat Team/plan.txt Team/junk.txt'), 'draft\njunk\n');
-        await answer(server, line, { 'Rewind for every member?': 'y' });
-      } else await ann.type(line);
+        await answer(laptop, line, { 'Rewind for every member?': 'y' });
+      } else await bob.type(line);
     }
-    await bob.type('mt wait lab');
+    await bob.type('mt wait lab --everyone');
+    safety.is(readFileSync(server.state('stored-groups/lab/plan.txt'), 'utf8'), 'draft\n');
     assert.not(existsSync(laptop.path('Team', 'junk.txt')));
-    const url = /http\S+\/s\/\w+/.exec(ann.stdout)![0];
+    const url = /http\S+\/s\/\w+/.exec(bob.stdout)![0];
     const response = await fetch(url.replace('/s/', '/d/'), { headers: { connection: 'close' } });
     assert.is(await response.text(), 'draft\n');
   }),

@@ -72,7 +72,7 @@ run(
     assert.match(lost!.stderr, 'The server is already running');
     const first = await server.status();
     assert.is(statesOf(first), ALL_RUNNING);
-    assert.equal(server.pids().sort(), [first.pid, ...first.programs.map(({ pid }) => pid)].sort());
+    assert.equal(server.pids().sort(), [first.pid, first.store!.pid, ...first.programs.map(({ pid }) => pid)].sort());
     budget('the supervisor', ownMemoryMiB(first.pid), SUPERVISOR_MIB_MAX, 'MiB');
     for (const { pid } of first.programs) safety.not.match(readFileSync(`/proc/${pid}/environ`, 'utf8'), 'jitless');
     await server.ok('create_user', 'ann', 'pw-ann');
@@ -88,7 +88,7 @@ run(
     process.kill(frozen, 'SIGCONT');
     assert.not.match(await again, 'create_group');
     const second = await server.status();
-    assert.equal([second.url, statesOf(second), server.pids().length], [first.url, ALL_RUNNING, 4]);
+    assert.equal([second.url, statesOf(second), server.pids().length], [first.url, ALL_RUNNING, 5]);
 
     process.kill(second.programs[0]!.pid!, 'SIGKILL');
     assert.match(await server.text('daemon', 'stop'), 'The server starts it again');

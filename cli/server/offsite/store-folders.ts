@@ -1,0 +1,93 @@
+// Finds the store's directories for a copy. It goes by their tags on the disk, so they are copied also while the store does not run.
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { InventoryGroup } from '../../../codec/control/inventory.ts';
+import { nullOn } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { type StoredTag, storedTagOf } from '../../../codec/system/files/top-folder.ts';
+import { storedOptions } from '../files.ts';
+import { storeDirectoryOf, storeSocketOf } from '../store.ts';
+import { asking } from '../store-warnings.ts';
+
+const ANSWER_MS_MAX = 30_000;
+
+/** The revision that a folder has reached by a scan that began at `atMs`; null if it did not catch up. */
+type Reached = { readonly revision: number; readonly atMs: number } | null;
+
+export class StoreFolders {
+  readonly #options = storedOptions() ?? {};
+  /** null: this server has no store. */
+  readonly directory = storeDirectoryOf(this.#options);
+  readonly #job: { readonly signal: AbortSignal; readonly waitMsMax: number };
+  /** Of the groups that the store has listed, by id. */
+  readonly #reached = new Map<string, Reached>();
+  #isAnswering = false;
+  #tagged: (StoredTag & { readonly path: string })[] = [];
+
+  constructor(job: { readonly signal: AbortSignal; readonly waitMsMax: number }) {
+    this.#job = job;
+  }
+
+  /** A folder that has failed to catch up is not waited for again. */
+  async catchUp(): Promise<void> {
+    const { directory } = this;
+    if (directory === null) return;
+    const { signal, waitMsMax } = this.#job;
+    const answer = await asking(
+      storeSocketOf(this.#options),
+      signal,
+      async (ask) => {
+        await ask('show_top_folder', { is_current: true });
+        const { groups, state } = await ask('show_store', {});
+        const reach = async ({ group_id }: { group_id: string }): Promise<void> => {
+          if (this.#reached.get(group_id) === null) return;
+          const atMs = Date.now();
+          const params = { group_id, user_id: null, everyone: false, timeout_ms: waitMsMax };
+          const waited = state === 'ok' && (await ask('wait_for_folder', params, { unbounded: true }).catch(nullOn()));
+          this.#reached.set(group_id, waited ? { revision: waited.revision, atMs } : null);
+        };
+        return await Promise.all(groups.map(reach));
+      },
+      ANSWER_MS_MAX,
+    );
+    this.#isAnswering = answer !== null;
+    this.#tagged = (orNull(() => readdirSync(directory)) ?? []).flatMap((name) => {
+      const path = join(directory, name);
+      const tag = storedTagOf(path);
+      return tag ? { ...tag, path } : [];
+    });
+  }
+
+  /** Undefined unless this server's store is to have the group. */
+  folderOf(group: InventoryGroup) {
+    if (this.directory === null || !group.has_seat) return undefined;
+    const { group_id, created_at } = group;
+    const found = this.#tagged.find((one) => one.group_id === group_id && one.created_at === created_at);
+    const path = found?.path ?? join(this.directory, group_id);
+    return {
+      group_id,
+      path,
+      mode: 'receive',
+      isStore: true,
+      isMissing: !found,
+      reached: this.#reached.get(group_id) ?? null,
+    } as const;
+  }
+
+  /** Whether the store got a seat after it was waited for. */
+  isAnyNew(groups: readonly InventoryGroup[]): boolean {
+    return this.#isAnswering && groups.some(({ group_id, has_seat }) => has_seat && !this.#reached.has(group_id));
+  }
+
+  problemsOf(groups: readonly InventoryGroup[]): string[] {
+    const lacks = (group: InventoryGroup): boolean => {
+      const folder = this.folderOf(group);
+      return folder ? folder.isMissing : group.stored === 'on';
+    };
+    const ids = groups.filter(lacks).map(({ group_id }) => group_id);
+    if (ids.length === 0) return [];
+    if (this.directory === null)
+      return [`Another computer is the store, so this copy cannot rely on it for: ${ids.join(', ')}.`];
+    return [`The store has no directory of ${ids.join(', ')} in ${this.directory}. See: mt server status`];
+  }
+}

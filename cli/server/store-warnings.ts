@@ -1,0 +1,144 @@
+// Compares the team groups with what this computer has of them. Invariant: a group that the server lacks always has a warning, unless its
+// owner has declined. The supervisor itself warns while the store does not run.
+import { causeOf, hasCause } from '../../codec/causes/causes.ts';
+import type { FolderRoot } from '../../codec/control/folder-api.ts';
+import type { TeamGroups } from '../../codec/control/supervision.ts';
+import type { StoreStatus as Shown } from '../../codec/control/top-folder-api.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
+import { ControlClient } from '../client/control-client.ts';
+import { type Ask, folderRoots } from '../client/folders.ts';
+import { socketPath } from '../client/socket-path.ts';
+import { unanswered } from '../client/unanswered.ts';
+import { formatSize, plural } from '../render/units.ts';
+import { logFile, storedOptions } from './files.ts';
+import { RESTART, type ServerStatus, type ServerWarning, type StoreStatus, sentenceOf } from './status.ts';
+import { storeSocketOf } from './store.ts';
+
+/** The server's status must not wait for a tracker or a disk. */
+const ANSWER_MS_MAX = 2_000;
+const NAMED_MAX = 20;
+
+export interface StoreFacts {
+  readonly teamGroups: TeamGroups;
+  readonly store: Pick<StoreStatus, 'path' | 'state'> | null;
+  /** The folders of the member's daemon on this computer. */
+  readonly folders: readonly FolderRoot[];
+  /** The store's answer; null if it gave none, and absent if it was not asked. */
+  readonly shown?: Shown | null | undefined;
+  readonly socket: string;
+}
+
+/** @param asksStore false just after a start, when every folder is still catching up. */
+export async function withStoreWarnings(
+  { team_groups: teamGroups, ...status }: ServerStatus,
+  { signal, asksStore }: { signal: AbortSignal; asksStore: boolean },
+): Promise<ServerStatus> {
+  if (teamGroups === undefined) return status;
+  const options = orNull(storedOptions) ?? {};
+  const socket = storeSocketOf(options);
+  const { store } = status;
+  const [folders, shown] = await Promise.all([
+    asking(socketPath(options.socket as string | undefined, process.env), signal, folderRoots),
+    asksStore && store?.state === 'running' ? asking(socket, signal, (ask) => ask('show_store', {})) : undefined,
+  ]);
+  return {
+    ...status,
+    store:
+      store && shown ? { ...store, size: shown.size, ...(shown.state === 'missing' && { state: 'missing' }) } : store,
+    warnings: [...status.warnings, ...storeWarnings({ teamGroups, store, folders: folders ?? [], shown, socket })],
+  };
+}
+
+export function storeWarnings(facts: StoreFacts): ServerWarning[] {
+  const { teamGroups, store, shown } = facts;
+  // While the store is logged out, all of its groups wait.
+  if (store !== null && store.state !== 'running') return [];
+  const received = facts.folders.filter(({ mode }) => mode !== 'send');
+  const waiting = teamGroups.waiting.filter((id) => !received.some(({ group_id }) => group_id === id));
+  const twice = store ? received.filter(({ group_id }) => teamGroups.on.includes(group_id)) : [];
+  const notStored = [...(waiting.length > 0 ? [aboutWaiting(waiting, store !== null)] : []), ...troublesOf(facts)];
+  return [
+    ...notStored.map((message) => ({ code: 'NOT_STORED', message })),
+    ...twice.map(({ group_id, path, mode }) => ({
+      code: 'STORED_TWICE',
+      message: `The files of ${group_id} are on this computer twice: in the store, and in ${path}. If you do not work in that folder, run mt ${mode === 'receive' ? 'unkeep' : 'unsync'} ${group_id} once the store has them. Its earlier versions go when you delete it.`,
+    })),
+    ...(shown?.leftovers ?? []).map(({ group_id, path, size }) => ({
+      code: 'STORE_LEFTOVER',
+      message: `The store still has ${formatSize(size)} of ${group_id}, which has ended or is no longer stored. It may be the only copy. Once nobody needs it, delete ${shellWord(path)}`,
+    })),
+  ];
+}
+
+/** Opens a connection for one piece of work. @returns null if the daemon does not answer. */
+export async function asking<T>(
+  socket: string,
+  signal: AbortSignal,
+  work: (ask: Ask) => Promise<T>,
+  timeoutMs = ANSWER_MS_MAX,
+): Promise<T | null> {
+  const client = await ControlClient.open(socket, { signal, timeoutMs }).catch(unanswered);
+  if (client === null) return null;
+  return await work((method, params, more) => client.call(method, params, { signal, timeoutMs, ...more }))
+    .catch(unanswered)
+    .finally(() => client.close());
+}
+
+function aboutWaiting(ids: readonly string[], hasStore: boolean): string {
+  const advice = hasStore
+    ? `To store ${ids.length === 1 ? 'it' : 'one'}: mt trackerd groups store ${ids.length === 1 ? ids[0] : '<group_id>'}`
+    : `It has no store. To give it one: ${RESTART} --store DIR`;
+  return `The server does not store ${namesOf(ids)}, and no off-site copy has ${ids.length === 1 ? 'its' : 'their'} files. ${advice}`;
+}
+
+function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): string[] {
+  if (shown === undefined || store === null) return [];
+  if (shown === null) return [`The store does not answer, so it may lack changes. Its log is ${logFile('store')}`];
+  if (shown.state !== 'ok') {
+    const again = `mt top_folder ${shellWord(store.path)} --socket ${shellWord(socket)}`;
+    return [
+      `The store's directory ${store.path} is missing, so nothing is stored. Mount its disk. If that is lost, fetch the files from members again: ${again}`,
+    ];
+  }
+  const isFull = ({ folder, error }: Shown['groups'][number]): boolean =>
+    error?.code === 'DISK_FULL' ||
+    (folder?.troubles ?? []).some((one) => hasCause(one, 'disk_full', 'no_space', 'server_full'));
+  const full = shown.groups.filter(isFull).map(({ group_id }) => group_id);
+  const others = shown.groups.filter((group) => !isFull(group));
+  const unknown = teamGroups.on.filter((id) => !shown.groups.some(({ group_id }) => group_id === id));
+  const problems = others.flatMap((group) => problemOf(group, socket) ?? []);
+  const behind = others.filter((group) => problemOf(group, socket) === null && isBehind(group));
+  const lacking = [...unknown, ...behind.map(({ group_id }) => group_id)];
+  return [
+    ...(full.length > 0
+      ? [
+          `The store's disk is full, so it lacks files of ${namesOf(full)}. Free some space there, or move it: ${RESTART} --store DIR`,
+        ]
+      : []),
+    ...problems.slice(0, NAMED_MAX),
+    ...(lacking.length > 0
+      ? [
+          `The store does not have all files of ${namesOf(lacking)} yet. They arrive while a computer that has them is online.`,
+        ]
+      : []),
+  ];
+}
+
+/** What does not end by itself. It names no file, because operators who are no members read it. */
+function problemOf({ group_id, folder, error }: Shown['groups'][number], socket: string): string | null {
+  if (error) return `The store cannot keep ${group_id}. ${sentenceOf(error)}`;
+  const troubles = folder?.troubles.filter((one) => causeOf(one)?.severity !== 'waiting') ?? [];
+  const [first] = troubles;
+  if (first === undefined) return null;
+  if (first.file === null) return `The store cannot keep ${group_id}. ${first.message}`;
+  return `The store has problems with ${plural(troubles.length, 'file')} of ${group_id}. See them: mt sync ${group_id} --socket ${shellWord(socket)}`;
+}
+
+function isBehind({ folder }: Shown['groups'][number]): boolean {
+  return folder === null || folder.missing > 0 || folder.troubles.length > 0;
+}
+
+function namesOf(ids: readonly string[]): string {
+  return ids.slice(0, NAMED_MAX).join(', ') + (ids.length > NAMED_MAX ? ` and ${ids.length - NAMED_MAX} more` : '');
+}

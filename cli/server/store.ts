@@ -1,0 +1,129 @@
+// The supervisor's care of the store, a second daemon that keeps every team group. Its troubles are warnings, and stop nothing else.
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type CodeAnswer, type Report, STORE_VARIABLE } from '../../codec/control/supervision.ts';
+import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { knownTrackers, requireSocketPath, stateDir } from '../../codec/system/base/places.ts';
+import { socketPath } from '../client/socket-path.ts';
+import type { ServerOptions } from './documents.ts';
+import { hasDocument, removeDocument, writeDocument } from './files.ts';
+import { Program, type ProgramSpec } from './program.ts';
+import { ofOwnTracker } from './registration.ts';
+import { runMt } from './run-mt.ts';
+import { RESTART, type ServerWarning, type StoreStatus } from './status.ts';
+
+/** The value of `--store` for none. */
+export const STORE_OFF = 'off';
+/** A start waits this long for the store to log in, and to move its directories if `--store` has changed. It goes on afterwards. */
+const START_MS_MAX = 30_000;
+const STARTING = 'It is starting.';
+
+/** Where the groups are stored; null without a store. A server that an earlier release has founded has none until it gets `--store`. */
+export function storeDirectoryOf({ store }: ServerOptions): string | null {
+  if (typeof store === 'string') return store === STORE_OFF ? null : store;
+  return hasDocument('store') ? join(stateDir(process.env), 'stored-groups') : null;
+}
+
+/** It has the store's key and databases. */
+export function storeDataDir(): string {
+  return join(stateDir(process.env), 'store');
+}
+
+/** Beside the daemon's, if the path would otherwise be too long. */
+export function storeSocketOf({ socket }: ServerOptions): string {
+  return (
+    orNull(() => requireSocketPath(join(storeDataDir(), 'ctl.sock'))) ??
+    join(dirname(socketPath(socket as string | undefined, process.env)), 'store.sock')
+  );
+}
+
+/** For `--store off`, once the tracker runs. @throws MtError NEEDS_ATTENTION while only the store has some files. */
+export async function retireStore(isConfirmed: boolean): Promise<void> {
+  if (!hasDocument('store')) return;
+  await runMt(ofOwnTracker('retire_store', ...(isConfirmed ? ['--yes'] : []))).catch((error: unknown) => {
+    if (!isMtError(error, 'NEEDS_ATTENTION')) throw error;
+    throw new MtError(error.code, `The server was not started. ${error.message}`, error.suggestion);
+  });
+  removeDocument('store');
+}
+
+interface StoreSpec extends Pick<ProgramSpec, 'env' | 'isForeground'> {
+  readonly directory: string;
+  readonly socket: string;
+  /** The key of the member's daemon on this computer. */
+  readonly beside: () => string | undefined;
+}
+
+export class Store {
+  readonly #spec: StoreSpec;
+  readonly #program: Program<'store'>;
+  readonly #stopping = new AbortController();
+  readonly #firstOutcome = Promise.withResolvers<void>();
+  /** Of the process that runs now. */
+  #problem: string | null = STARTING;
+
+  constructor(spec: StoreSpec) {
+    const { directory, socket, env, isForeground } = spec;
+    this.#spec = spec;
+    this.#program = new Program({
+      name: 'store',
+      words: () => ['peerd', knownTrackers(process.env), `--data-dir=${storeDataDir()}`, `--socket=${socket}`],
+      env: { ...env, [STORE_VARIABLE]: directory },
+      isForeground,
+      lacksAddress: () => false,
+      onReport: (report) => this.#onReport(report),
+    });
+  }
+
+  /** Resolves once it stores, or has met a problem. */
+  async start(busyUntilMs: number): Promise<void> {
+    orNull(() => writeDocument('store', {}));
+    await this.#program.start({ busyUntilMs, retries: () => true }).catch(() => {});
+    if (this.#program.status.state !== 'running') return;
+    const { signal } = this.#stopping;
+    await Promise.race([this.#firstOutcome.promise, sleep(START_MS_MAX, null, { signal }).catch(() => {})]);
+  }
+
+  stop(): Promise<void> {
+    this.#stopping.abort();
+    return this.#program.stop(true);
+  }
+
+  reload(): void {
+    this.#program.reload();
+  }
+
+  get status(): StoreStatus {
+    const { state, pid, restarts, message } = this.#program.status;
+    const { directory: path } = this.#spec;
+    const isUp = state === 'running';
+    const problem = isUp ? this.#problem : (message ?? STARTING);
+    const last_end = this.#program.lastEnd;
+    return { path, state: isUp && problem ? 'starting' : state, size: null, pid, restarts, message: problem, last_end };
+  }
+
+  get warnings(): ServerWarning[] {
+    const { state, message } = this.status;
+    if (state === 'running') return [];
+    const next = state === 'failed' ? `Repair that, and run ${RESTART}` : 'The server keeps trying.';
+    return [{ code: 'NOT_STORED', message: `The store is not working, so no change is stored. ${message} ${next}` }];
+  }
+
+  #onReport({ ready, needs_code, store_problem }: Report): void {
+    if (ready) this.#problem = STARTING;
+    if (needs_code) void this.#program.answer(this.#makeCode());
+    if (store_problem === undefined) return;
+    this.#problem = store_problem;
+    this.#firstOutcome.resolve();
+  }
+
+  /** The code goes through pipes only. */
+  #makeCode(): Promise<CodeAnswer> {
+    const beside = this.#spec.beside();
+    const words = ofOwnTracker('store_code', ...(beside ? [`--beside=${beside}`] : []));
+    return runMt<{ code: string }>(words, { signal: this.#stopping.signal }).catch((error: unknown) => ({
+      error: toMtError(error).toWire(),
+    }));
+  }
+}

@@ -1,0 +1,47 @@
+// The store of `mt server`: it asks the supervisor for a code whenever it is logged out, and keeps its top folder where the options say.
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { backoffMs } from '../codec/backoff.ts';
+import type { CodeAnswer } from '../codec/control/supervision.ts';
+import { MtError, toMtError } from '../codec/errors.ts';
+import { tellSupervisor } from '../codec/service/supervised.ts';
+import type { ControlContext } from './control/context.ts';
+import { joinAsStore } from './control/invitations.ts';
+import { nextTick } from './system/ticks.ts';
+
+const RETRY = { minMs: 1_000, maxMs: 30_000 };
+const CHECK_MS = 2_000;
+const LOGGED_OUT = 'It was logged out, and is logging in again.';
+
+/** Runs until the process ends. */
+export async function serveAsStore(context: ControlContext, directory: string, log: Logger): Promise<never> {
+  const { session, top } = context;
+  const answers = createInterface({ input: process.stdin });
+  const logIn = async (): Promise<void> => {
+    tellSupervisor({ needs_code: true });
+    const answer = JSON.parse((await once(answers, 'line'))[0]) as CodeAnswer;
+    if ('error' in answer) throw MtError.fromWire(answer.error);
+    await joinAsStore(context, answer.code, {});
+  };
+  const { signal } = new AbortController();
+  // A login at each start ends what an earlier cluster key has admitted. The old session serves if that fails, as on a full disk.
+  if (session.isStore) await logIn().catch((error: unknown) => log.warn(toMtError(error).message));
+  for (let failureCount = 0; ; ) {
+    try {
+      if (!session.isStore) await logIn();
+      await top.change({ path: directory, isUnlessSet: true }, {});
+      tellSupervisor({ store_problem: null });
+      failureCount = 0;
+      while (session.isStore) await nextTick(CHECK_MS, signal);
+      tellSupervisor({ store_problem: LOGGED_OUT });
+    } catch (thrown) {
+      const { message, code } = toMtError(thrown);
+      const problem = `It cannot ${session.isStore ? `use ${directory}` : 'log in'}: ${message}.`;
+      log.warn({ code }, problem);
+      tellSupervisor({ store_problem: problem });
+      await sleep(backoffMs(RETRY, failureCount++), null, { ref: false });
+    }
+  }
+}

@@ -1,0 +1,74 @@
+// A real server of release 0.6.0 that syncs a group gets a store, while a laptop stays on that release.
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ServerStatus } from '../../../cli/server/status.ts';
+import { contentOf } from '../../harness/folders.ts';
+import { hostIn } from '../../harness/gateway.ts';
+import { writeFiles } from '../../harness/offsite.ts';
+import { BINS } from '../../harness/program.ts';
+import { unpackRelease } from '../../harness/release.ts';
+import { safety } from '../../harness/safety.ts';
+import { onLoopback, withComputers } from '../../harness/server.ts';
+import { until } from '../../harness/until.ts';
+
+const test = suite('an upgrade to the store');
+
+test(
+  'nothing is stored twice, fetched again or lost',
+  withComputers(async (add, world) => {
+    const [server, laptop] = [add('server'), add('laptop')];
+    laptop.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
+    const released = unpackRelease('0.6.0', world.dir);
+    const onLaptop = <T = Record<string, unknown>>(...words: string[]): Promise<T> => {
+      world.bins = released;
+      return laptop.ok<T>(...words).finally(() => {
+        world.bins = BINS;
+      });
+    };
+    const storeWarnings = ({ warnings }: ServerStatus) => warnings.filter(({ code }) => code.includes('STORE'));
+
+    world.bins = released;
+    await server.ok('server', 'start', '--registration', 'invited', ...onLoopback(server, world).options);
+    // A person has the name that the store would take.
+    const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'server', '--json'));
+    await server.ok('login', 'server', password);
+    await server.ok('create_group', 'lab', '--team');
+    await server.ok('sync', 'lab', 'Team');
+    await laptop.ok('join', (await server.ok<{ code: string }>('invite', 'lab')).code, 'bob', 'pw-bob');
+    await laptop.ok('create_group', 'management', '--team');
+    writeFiles(laptop.path('Team'), { 'plan.txt': 'plan', 'notes/a.txt': 'a' });
+    writeFiles(laptop.path('M'), { 'minutes.txt': 'agreed' });
+    await laptop.ok('sync', 'lab', 'Team');
+    await laptop.ok('sync', 'management', 'M');
+    await laptop.ok('wait', 'lab', '--everyone');
+    const { ino } = statSync(server.path('Team/plan.txt'));
+    await server.ok('server', 'stop');
+
+    world.bins = BINS;
+    assert.is((await server.ok('server', 'start')).store, null);
+    const warning = await until('it warns', async () => storeWarnings(await server.status())[0], { everyMs: 300 });
+    safety.match(warning.message, /does not store management,.*--store DIR/);
+    await server.ok('server', 'stop');
+    await server.ok('server', 'start', '--store', 'Groups');
+    writeFiles(laptop.path('M'), { 'minutes.txt': 'changed' });
+    await onLaptop('wait', 'management', '--everyone');
+    await onLaptop('wait', 'lab', '--everyone');
+
+    safety.is(readFileSync(server.path('Groups/management/minutes.txt'), 'utf8'), 'changed');
+    safety.equal(readdirSync(server.path('Groups')).sort(), ['.mt-kept', 'management']);
+    assert.equal([storeWarnings(await server.status()), (await server.ok('store', 'lab')).stored], [[], 'waiting']);
+    safety.equal(contentOf(server.path('Team')), contentOf(laptop.path('Team')));
+    safety.equal([statSync(server.path('Team/plan.txt')).ino, (await server.ok('status')).bytes_downloaded], [ino, 0]);
+    const { members } = await onLaptop<{ members: object[] }>('list_members', 'management');
+    assert.is(members.length, 1);
+
+    // The old laptop gets a file that only the store has.
+    await onLaptop('sync', 'management', '--skip', 'minutes.txt');
+    await until('the laptop has given it up', () => !existsSync(laptop.path('M/minutes.txt')));
+    await onLaptop('download_file', 'management', 'minutes.txt', 'copy.txt');
+    safety.is(readFileSync(laptop.path('copy.txt'), 'utf8'), 'changed');
+  }),
+);
+
+test.run();
