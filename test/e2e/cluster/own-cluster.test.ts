@@ -45,9 +45,9 @@ test(
       await mt('create_group', 'lab');
       // Beside the tracker, the cluster key sets what the account may not.
       await mt('create_user', 'bob', 'pw');
-      for (const of of [['--server'], ['--user', 'bob']]) {
-        await mt('display_name', 'Müller & Söhne', ...of);
-        assert.equal(await mt('display_name', ...of), { display_name: 'Müller & Söhne' });
+      for (const flags of [['--server'], ['--user', 'bob']]) {
+        await mt('display_name', 'Müller & Söhne', ...flags);
+        assert.equal(await mt('display_name', ...flags), { display_name: 'Müller & Söhne' });
       }
       const { code } = await mt<{ code: string }>('invite', 'lab');
       assert.equal(decodeInvitation(code).trackers, [address]);
