@@ -9,6 +9,7 @@ import { nameWithId } from '../../codec/text/display-name.ts';
 import type { Ask } from '../client/folders.ts';
 import { Additions } from './additions.ts';
 import { pageFile } from './address/always.ts';
+import { Arrivals } from './arrivals.ts';
 import { Standstills } from './standstills.ts';
 import type { Observation } from './status.ts';
 
@@ -30,6 +31,7 @@ export class Notices {
   readonly #file: string;
   readonly #standstills: Standstills;
   readonly #additions: Additions;
+  readonly #arrivals: Arrivals;
   #stored: string;
   #hasSeenLogin = false;
   #isFirstRun = false;
@@ -40,6 +42,7 @@ export class Notices {
     this.#ask = ask;
     this.#additions = new Additions(pageFile(socket, 'additions'));
     this.#file = pageFile(socket, 'standstills');
+    this.#arrivals = new Arrivals(pageFile(socket, 'arrivals'));
     this.#stored = orNull(() => readFileSync(this.#file, 'utf8')) ?? '[]';
     this.#standstills = new Standstills(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
   }
@@ -55,8 +58,9 @@ export class Notices {
   /** The other notifications. */
   async after(observation: Observation): Promise<string[]> {
     if (typeof observation === 'string') return [];
+    const arrivals = this.#arrivals.after(await this.#ask('show_top_folder', {}).catch(() => null));
     const ofPeople = await Promise.all([this.#newRequests(), this.#newAdditions()]);
-    return [...this.#newConflicts(observation), ...ofPeople.flat()];
+    return [...this.#newConflicts(observation), ...ofPeople.flat(), ...arrivals];
   }
 
   /** A newcomer on the welcome page has no daemon or no login, and nothing has stopped. */

@@ -4,6 +4,7 @@ import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { isGateway } from './api/mode.ts';
 import { firstRun, followFirstRun } from './folder/first-run.tsx';
+import { WaitingBar } from './folder/top-folder.tsx';
 import { AccountView } from './gateway/account.tsx';
 import { GetProgram } from './gateway/get-program.tsx';
 import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
@@ -95,6 +96,7 @@ function Page() {
         <FactorBanner />
         {!isGateway && <UpdateOffer />}
         <Additions />
+        {!isGateway && view !== 'computer' && <WaitingBar />}
         <UploadQueue verb={isGateway ? 'sent' : 'added'} />
         {isGateway && <RunningDownloads />}
         {view === 'group' && group !== undefined && <Group key={group} groupId={group} />}

@@ -54,9 +54,9 @@ export async function enterWithCode(page: Page, name: string, password: string):
   await page.getByRole('button', { name: /^(Join|Log in)$/ }).click();
 }
 
-/** Accepts the proposed folder, and starting at login. @returns the folder, as its system writes it. */
+/** Accepts the proposed top folder, and starting at login. @returns the folder of the group lab, as its system writes it. */
 export async function finishSetUp(page: Page): Promise<string> {
-  const folder = await page.getByLabel('Folder for').inputValue();
+  const top = await page.getByLabel('Folder for').inputValue();
   for (const [step, name] of Object.entries({
     '5-folder': 'Choose the folder',
     '6-at-login': 'Start at login',
@@ -67,7 +67,7 @@ export async function finishSetUp(page: Page): Promise<string> {
     await page.getByRole('button', { name: /^(Continue|Done)$/ }).click();
   }
   await page.getByRole('link', { name: 'This computer' }).waitFor();
-  return folder;
+  return `${top}${top.includes('\\') ? '\\' : '/'}lab`;
 }
 
 export async function saveScreenshot(page: Page, step: string): Promise<void> {

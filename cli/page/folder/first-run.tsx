@@ -1,4 +1,4 @@
-// The set-up after a login on a computer that has no folder yet: choose a folder, and start at login.
+// The set-up after a login on a computer that has no folder yet: choose a top folder, and start at login.
 import { effect, signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { AtLogin } from '../../desktop/web/answers.ts';
@@ -9,6 +9,7 @@ import { computer, go, groups, groupsProblem, refreshDaemon, refreshGroups } fro
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { type FirstSyncPlan, planFirstSync } from './team-folder.tsx';
+import { inHome, proposeTopFolder, TopFolderField } from './top-folder.tsx';
 
 export const NOT_AT_LOGIN = 'After a restart, nothing syncs until you open mini-torrent.';
 /** Holds the unfinished step, so that closing the tab does not skip starting at login. */
@@ -72,14 +73,91 @@ export function FirstRunStep() {
   if (step === 'at-login') return <AtLoginStep />;
   if (groups.value === null) return <Loading problem={groupsProblem.value} />;
   const own = groups.value.filter(({ standing }) => standing === 'owner' || standing === 'member');
-  return own.length === 0 ? <AtLoginStep /> : <FolderStep groupIds={own.map(({ group_id }) => group_id)} />;
+  return <FoldersStep groupIds={own.map(({ group_id }) => group_id)} />;
 }
 
-function FolderStep({ groupIds }: { groupIds: readonly string[] }) {
+/** The top folder is set last, so that no group arrives for which the user is about to name a directory. */
+function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
+  /** `top` null: the server is too old for a top folder, or none of the user's groups would appear in one. */
+  const [offer, setOffer] = useState<{ top: string | null } | null>(null);
+  const [isNaming, setIsNaming] = useState(false);
+  /** The directories that the user has named, by group. */
+  const [named, setNamed] = useState<ReadonlyMap<string, string>>(new Map());
+  useEffect(() => {
+    const propose = async () => {
+      const { groups: own } = await ask('list_own_groups', {});
+      return own.length === 0 || own.some(({ team }) => team) ? await proposeTopFolder() : null;
+    };
+    void propose()
+      .catch(() => null)
+      .then((top) => setOffer({ top }));
+  }, []);
+  if (offer === null) return <Loading problem={null} />;
+  const { top } = offer;
+  const left = groupIds.filter((id) => !named.has(id));
+  const skip = (
+    <button type="button" class="link" onClick={() => advance({ step: 'at-login' })}>
+      Continue without a folder
+    </button>
+  );
+  if (top === null) {
+    if (groupIds.length === 0) return <AtLoginStep />;
+    return (
+      <GroupFolderStep groupIds={groupIds} onSynced={(_, folder) => advance({ step: 'at-login', folder })}>
+        {skip}
+      </GroupFolderStep>
+    );
+  }
+  if (isNaming) {
+    const onSynced = (groupId: string, folder: string) => {
+      setNamed(new Map(named).set(groupId, folder));
+      setIsNaming(false);
+    };
+    return (
+      <GroupFolderStep groupIds={left} onSynced={onSynced}>
+        <button type="button" class="link" onClick={() => setIsNaming(false)}>
+          Back
+        </button>
+      </GroupFolderStep>
+    );
+  }
+  const finish = async () => {
+    const { path } = await ask('set_top_folder', { path: top });
+    advance({ step: 'at-login', folder: path! });
+  };
+  return (
+    <Step title="Choose the folder" action="Continue" onSubmit={finish}>
+      <TopFolderField path={top} onInput={(path) => setOffer({ top: path })} />
+      <p>
+        Each of your groups gets a folder in it. What you put into a group’s folder goes to everybody in that group.
+      </p>
+      {[...named].map(([groupId, folder]) => (
+        <p key={groupId} role="status">
+          {groupId} stays in {folder}.
+        </p>
+      ))}
+      {left.length > 0 && (
+        <button type="button" class="link" onClick={() => setIsNaming(true)}>
+          I already have a folder for a group
+        </button>
+      )}
+      {skip}
+    </Step>
+  );
+}
+
+interface GroupFolderProps {
+  readonly groupIds: readonly string[];
+  readonly onSynced: (groupId: string, folder: string) => void;
+  /** The way out. */
+  readonly children: preact.ComponentChildren;
+}
+
+function GroupFolderStep({ groupIds, onSynced, children }: GroupFolderProps) {
   const home = computer.value?.home ?? '';
-  const [groupId, setGroupId] = useState(firstRun.value?.groupId ?? groupIds[0]!);
+  const [groupId, setGroupId] = useState(groupIds.find((id) => id === firstRun.value?.groupId) ?? groupIds[0]!);
   const [typed, setPath] = useState<string | null>(null);
-  const path = typed ?? `${home}${home.includes('\\') ? '\\' : '/'}${groupId}`;
+  const path = typed ?? inHome(groupId);
   /** Set once the user has been shown its warning. */
   const [shown, setShown] = useState<FirstSyncPlan | null>(null);
   const sync = async () => {
@@ -95,7 +173,7 @@ function FolderStep({ groupIds }: { groupIds: readonly string[] }) {
     if (shown === null && plan.warning !== null) return setShown(plan);
     await ask('sync', { group_id: groupId, path, selection: plan.selection, paused: null });
     go('group', groupId);
-    advance({ step: 'at-login', folder: path });
+    onSynced(groupId, path);
   };
   return (
     <Step title="Choose the folder" action={shown === null ? 'Continue' : 'Sync it'} onSubmit={sync}>
@@ -130,9 +208,7 @@ function FolderStep({ groupIds }: { groupIds: readonly string[] }) {
       <p role="status">
         {shown?.warning ?? `The files of ${groupId} appear here, and what you put here goes to everybody.`}
       </p>
-      <button type="button" class="link" onClick={() => advance({ step: 'at-login' })}>
-        Continue without a folder
-      </button>
+      {children}
     </Step>
   );
 }

@@ -5,6 +5,7 @@ import { formatSize, plural } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
 import { ask } from '../api/server.ts';
 import { LocalFolders } from '../folder/local-folders.tsx';
+import { TopFolderSettings } from '../folder/top-folder.tsx';
 import { Computers } from '../people/computers.tsx';
 import { OwnNameButton } from '../people/display-name.tsx';
 import { SecondFactor } from '../people/second-factor.tsx';
@@ -75,6 +76,7 @@ export function ComputerView() {
         <ProxyButton />
       </p>
       <LocalFolders />
+      <TopFolderSettings />
       <Shares />
       <SecondFactor />
       <Computers groupId={null} />

@@ -62,7 +62,7 @@ testOrSkip(
           await page.keyboard.press('Enter');
         }
         await page.getByRole('heading', { name: 'lab' }).waitFor();
-        const folder = join(world.env.HOME!, 'lab');
+        const folder = join(world.env.HOME!, 'Team folders', 'lab');
         await until('the file arrives', () => read(join(folder, 'plan')) === 'one');
         assert.is(JSON.parse((await mt('daemon', 'status', '--json')).stdout).at_login, true);
 
@@ -77,6 +77,29 @@ testOrSkip(
         );
 
         const notified = (text: string) => until(text, () => read(join(desktop, 'notify-send.log')).includes(text));
+        await notified('lab has appeared in your folder Team folders.');
+        await notified('club has appeared');
+        writeFileSync(join(folder, '..', 'loose'), '');
+        await mt('top_folder', '--ask-above', '1K');
+        await ann.ok('create_group', 'video', '--team');
+        const video = new Folder(ann, 'video');
+        video.write({ film: 'x'.repeat(2_000) });
+        await (await video.sync()).ok('wait');
+        await mt('join_group', 'video');
+        await ann.ok('accept_request', 'video', 'bob');
+        await notified('Files that are directly in Team folders do not sync.');
+        await notified('video is not on this computer yet.');
+        await page.getByRole('button', { name: 'Not now' }).waitFor();
+        await isAccessible(page);
+        if (process.env.SHOTS) await page.screenshot({ path: `${process.env.SHOTS}/waiting.png` });
+        await page.getByRole('button', { name: 'Not now' }).click();
+        await page.getByRole('link', { name: 'This computer' }).click();
+        await page.getByText('not synced: loose').waitFor();
+        if (process.env.SHOTS) await page.screenshot({ path: `${process.env.SHOTS}/computer.png`, fullPage: true });
+        await page.getByRole('button', { name: 'Get it' }).click();
+        await until('the accepted group arrives', () => read(join(folder, '..', 'video', 'film')).length === 2_000);
+
+        await notified('video has appeared');
         await ann.ok('join_group', 'club');
         await notified('ann asks to join club.');
         await mt('sync', 'lab', '--pause');
@@ -91,7 +114,7 @@ testOrSkip(
         for (let at = 0; at < 100; at++) writeFileSync(join(folder, `${at}`), 'overwritten');
         await notified('lab: Two people changed the same file');
         await notified('lab: A large change is held back');
-        assert.is(read(join(desktop, 'notify-send.log')).trimEnd().split('\n').length, 3);
+        assert.is(read(join(desktop, 'notify-send.log')).trimEnd().split('\n').length, 8);
       } finally {
         await browser.close();
         await mt('daemon', 'stop');

@@ -1,6 +1,6 @@
 // From an invitation's address to a synced folder, in a real browser. The packages are stand-ins; desktop-journey.test.ts installs real ones.
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -120,7 +120,14 @@ testOrSkip(
     await enterWithCode(page, 'bob', PASSWORD);
     await see('Choose the folder');
     await page.reload();
-    await arrives(await finishSetUp(page));
+    const own = join(world.dir, 'own lab');
+    await click('I already have a folder for a group');
+    await page.getByLabel('Folder for lab').fill(own);
+    await click('Continue');
+    await see(`lab stays in ${own}`);
+    const proposed = await finishSetUp(page);
+    await arrives(own);
+    assert.equal([existsSync(dirname(proposed)), existsSync(proposed)], [true, false]);
     assert.is(await startsAtLogin(desk), true);
     await desk.ok('logout');
     assert.equal(await desk.ok('join', code, 'bob', PASSWORD), { user_id: 'bob', group_id: null, group_ids: [] });

@@ -1,0 +1,71 @@
+// Decides which notifications the top folder calls for: an arrival, a group that waits, and loose files. What was announced
+// is stored, so that each is announced once.
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import * as v from 'valibot';
+import type { TopFolderStatus, WaitingGroup } from '../../codec/control/top-folder-api.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { replaceFileSync } from '../../codec/system/files/durable.ts';
+import { nameWithId } from '../../codec/text/display-name.ts';
+import { whyWaiting } from '../render/arrivals.ts';
+
+/** More arrivals at once share one notification. */
+const NAMED_MAX = 3;
+const REMEMBERED_MAX = 1_000;
+/** The errors that do not pass by themselves. */
+const LASTING = ['PERMISSION', 'DISK_FULL', 'TOO_LARGE'];
+const LOOSE = 'loose ';
+
+export class Arrivals {
+  readonly #file: string;
+  #announced: readonly string[];
+
+  constructor(file: string) {
+    this.#file = file;
+    this.#announced = orNull(() => v.parse(v.array(v.string()), JSON.parse(readFileSync(file, 'utf8')))) ?? [];
+  }
+
+  /** @param top null: the daemon has not answered. @returns the notifications that are due. */
+  after(top: TopFolderStatus | null): string[] {
+    if (top === null) return [];
+    const { due, announced } = arrivalNotices(top, this.#announced);
+    // On a full disk this fails, and the list stays in memory.
+    if (due.length > 0) orNull(() => replaceFileSync(this.#file, JSON.stringify(announced)));
+    this.#announced = announced;
+    return due;
+  }
+}
+
+/** @param announced as the previous call has returned it. */
+export function arrivalNotices(
+  { path, state, arrived, waiting, loose }: TopFolderStatus,
+  announced: readonly string[],
+): { due: string[]; announced: string[] } {
+  if (state !== 'ok') return { due: [], announced: [...announced] };
+  const top = basename(path!);
+  // A daemon that has just started lists no waiting group yet, so only loose files are forgotten once they are gone.
+  const known = new Set(announced.filter((key) => !key.startsWith(LOOSE) || loose.includes(key.slice(LOOSE.length))));
+  const isNew = (key: string): boolean => !known.has(key) && known.add(key).has(key);
+  const names = arrived
+    .filter((folder) => isNew(`arrived ${folder.group_id} ${basename(folder.path)}`))
+    .map((folder) => basename(folder.path));
+  const asking = waiting
+    .filter(({ error }) => error === null || LASTING.includes(error.code))
+    .filter(({ group_id, cause }) => isNew(`waiting ${group_id} ${cause}`));
+  const hasNewLoose = loose.filter((name) => isNew(LOOSE + name)).length > 0;
+  const due = [
+    ...(names.length > NAMED_MAX
+      ? [`${names.length} groups have appeared in your folder ${top}.`]
+      : names.map((name) => `${name} has appeared in your folder ${top}.`)),
+    ...(asking.length > NAMED_MAX
+      ? [`${asking.length} groups are not on this computer yet. Open mini-torrent to get them.`]
+      : asking.map(waitingText)),
+    ...(hasNewLoose ? [`Files that are directly in ${top} do not sync. Move them into a group's folder.`] : []),
+  ];
+  return { due, announced: [...known].slice(-REMEMBERED_MAX) };
+}
+
+function waitingText(group: WaitingGroup): string {
+  const name = nameWithId(group.group_id, group.display_name);
+  return `${name} is not on this computer yet. ${whyWaiting(group)}. Open mini-torrent to get it.`;
+}

@@ -1,0 +1,148 @@
+// The top folder: the groups that wait for this computer, and where new groups appear.
+import { signal } from '@preact/signals';
+import { useState } from 'preact/hooks';
+import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
+import { directoryName } from '../../../codec/text/directory-name.ts';
+import { nameWithId } from '../../../codec/text/display-name.ts';
+import { looseText, whyWaiting } from '../../render/arrivals.ts';
+import { ask } from '../api/server.ts';
+import { useAnswer } from '../state/live.tsx';
+import { computer, hrefTo, refreshGroups } from '../state/store.ts';
+import { shortPath } from '../transfers/fetching.ts';
+import { FormDialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+
+const REFRESH_MS = 3_000;
+const STORAGE_KEY = 'mini-torrent postponed groups';
+/** For a server without a name. */
+const DEFAULT_NAME = 'Team folders';
+
+/** The ids of the waiting groups that only "This computer" shows. */
+const postponed = signal<readonly string[] | null>(null);
+
+export function inHome(name: string): string {
+  const home = computer.value?.home ?? '';
+  return `${home}${home.includes('\\') ? '\\' : '/'}${name}`;
+}
+
+/** @throws AnswerError; PROTOCOL_VERSION if the server is too old for a top folder. */
+export async function proposeTopFolder(): Promise<string> {
+  const { display_name } = await ask('find_display_name', { of: { kind: 'server' } });
+  return inHome(directoryName(display_name ?? DEFAULT_NAME, []));
+}
+
+export function TopFolderField({ path, onInput }: { path: string; onInput: (path: string) => void }) {
+  return (
+    <label>
+      Folder for your groups
+      <input required spellcheck={false} value={path} onInput={({ currentTarget }) => onInput(currentTarget.value)} />
+    </label>
+  );
+}
+
+/** Above every other view. */
+export function WaitingBar() {
+  const { answer, refresh } = useAnswer('show_top_folder', {}, REFRESH_MS);
+  const hidden = postponed.value ?? localStorage.getItem(STORAGE_KEY)?.split(' ') ?? [];
+  const postpone = (groupId: string) => {
+    postponed.value = [...hidden, groupId];
+    localStorage.setItem(STORAGE_KEY, postponed.value.join(' '));
+  };
+  const waiting = answer?.waiting.filter(({ group_id }) => !hidden.includes(group_id)) ?? [];
+  return <WaitingGroups waiting={waiting} onChanged={refresh} onPostpone={postpone} />;
+}
+
+interface WaitingProps {
+  readonly waiting: readonly WaitingGroup[];
+  readonly onChanged: () => Promise<void>;
+  readonly onPostpone?: (groupId: string) => void;
+}
+
+function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
+  if (waiting.length === 0) return null;
+  const accept = (group_id: string) =>
+    attempt(() => ask('accept_group', { group_id }), `${group_id} syncs with this computer now.`)
+      .then(onChanged)
+      .then(refreshGroups);
+  return (
+    <section class="status-line" aria-label="Groups that wait">
+      {waiting.map((group) => (
+        <div key={group.group_id} class="team-folder decision">
+          <Icon name="folder" />
+          <span class="name">
+            <b>{nameWithId(group.group_id, group.display_name)}</b> is not on this computer yet.
+            <span class="quiet">{whyWaiting(group)}.</span>
+          </span>
+          {onPostpone && (
+            <button type="button" class="quiet-button" onClick={() => onPostpone(group.group_id)}>
+              Not now
+            </button>
+          )}
+          {group.cause === 'room' ? (
+            <a class="quiet-button" href={hrefTo('group', group.group_id)}>
+              Sync a part
+            </a>
+          ) : (
+            <button type="button" aria-label={`Get it: ${group.group_id}`} onClick={() => accept(group.group_id)}>
+              Get it
+            </button>
+          )}
+        </div>
+      ))}
+    </section>
+  );
+}
+
+/** The part of "This computer". */
+export function TopFolderSettings() {
+  const { answer, refresh } = useAnswer('show_top_folder', {}, REFRESH_MS);
+  /** null: the dialog is closed. */
+  const [typed, setTyped] = useState<string | null>(null);
+  if (answer === null) return null;
+  const { path, state, waiting, loose } = answer;
+  const open = () => attempt(async () => setTyped(path ?? (await proposeTopFolder())));
+  const set = async (to: string | null) => {
+    if (await attempt(() => ask('set_top_folder', { path: to }))) setTyped(null);
+    await refresh();
+  };
+  return (
+    <>
+      <h2>New groups</h2>
+      <ul class="cards">
+        <li>
+          <Icon name={state === 'missing' || loose.length > 0 ? 'warning' : 'folder'} />
+          <span class="name">
+            {path === null
+              ? 'They do not appear on this computer by themselves.'
+              : `They appear in ${shortPath(path)}.`}
+            {state === 'missing' && (
+              <span class="quiet">That folder cannot be found. Connect its disk, or choose its new place.</span>
+            )}
+            {loose.length > 0 && <span class="quiet">{looseText(loose)}</span>}
+          </span>
+          {path !== null && (
+            <button type="button" class="quiet-button" onClick={() => set(null)}>
+              Turn off
+            </button>
+          )}
+          <button type="button" class="quiet-button" onClick={open}>
+            Choose a place
+          </button>
+        </li>
+      </ul>
+      <WaitingGroups waiting={waiting} onChanged={refresh} />
+      {typed !== null && (
+        <FormDialog
+          title="Where new groups appear"
+          action="Save"
+          onSubmit={() => set(typed)}
+          onClose={() => setTyped(null)}
+        >
+          <TopFolderField path={typed} onInput={setTyped} />
+          <p class="quiet">Each of your groups that has no folder on this computer gets one in it.</p>
+        </FormDialog>
+      )}
+    </>
+  );
+}
