@@ -7,11 +7,14 @@
 // A retired version is an earlier version of a file, or any version of a removed file.
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import { costOf, peakOf, type Sized } from './room.ts';
+import type { Neighbours, Share } from './shared-disk.ts';
 
 /** A current version is evicted only while this many other keepers have it and are online: an offline one may never return. */
 export const OTHERS_MIN = 2;
 /** Retired versions are fetched only while this fraction of the quota stays free, since new files would evict them again. */
 const RESERVE_FOR_NEW = 1 / 10;
+/** What a group archived more recently comes before the current files of other groups, so that none can wipe out another's undo. */
+const PROTECTED_MS = 7 * 24 * 60 * 60_000;
 /** Per plan. The next plan continues. */
 const EVICTIONS_MAX = 1_000;
 
@@ -62,6 +65,8 @@ export interface Plan<C extends Content> {
   readonly short: number;
   /** Wanted current versions that no online daemon has. */
   readonly sourceless: number;
+  /** Only with `neighbours`. */
+  readonly share?: Share;
 }
 
 export interface PlanInput<C extends Content> {
@@ -72,35 +77,58 @@ export interface PlanInput<C extends Content> {
   readonly nowMs: number;
   /** Differs between keepers, so that they start with different files. */
   readonly salt: number;
+  /** Of a folder of the store, which evicts neither a current version nor one that a snapshot needs. */
+  readonly neighbours?: Neighbours | undefined;
+  /** How far the disk's free space is below its reserve. That much must be freed before anything fits. */
+  readonly deficitBytes?: number;
 }
 
-export function planKeep<C extends Content>({ contents, options, usedBytes, nowMs, salt }: PlanInput<C>): Plan<C> {
+export function planKeep<C extends Content>(input: PlanInput<C>): Plan<C> {
+  const { contents, options, usedBytes, nowMs, salt, neighbours, deficitBytes = 0 } = input;
+  const isSpare = (content: C): boolean =>
+    !content.isCurrent && !content.inSnapshot && nowMs - content.retiredAtMs! > PROTECTED_MS;
   const isRetained = retention(contents, options, nowMs);
   const isWanted = (content: C): boolean =>
     content.isCurrent ? options.copies === null || content.keepers < options.copies : isRetained(content);
   const cancel = contents.filter((content) => content.here === 'fetching' && !isWanted(content));
   const expired = contents.filter((content) => content.here === 'kept' && !content.isCurrent && !isRetained(content));
-  const budget = new Budget(contents, new Set(expired), options, usedBytes);
+  const mayEvict = (content: C): boolean => !neighbours || !(content.isCurrent || content.inSnapshot);
+  const budget = new Budget(contents, new Set(expired), options, usedBytes, mayEvict);
   const stopped = budget.stopDownloads(new Set(cancel));
   budget.shrink();
   const wanted = contents.filter((content) => content.here === null && isWanted(content));
   const current = wanted.filter(({ isCurrent }) => isCurrent);
   const fetch: C[] = [];
-  let [short, sourceless] = [0, 0];
+  const short: C[] = [];
+  let sourceless = 0;
   for (const content of rarestFirst(current, salt)) {
     if (content.seeders === 0) sourceless++;
     else if (budget.makeRoom(content)) fetch.push(content);
-    else short++;
+    else short.push(content);
   }
+  const isLacking = short.length + fetch.length > 0 || contents.some((one) => one.isCurrent && one.here === 'fetching');
+  if (neighbours) budget.give(neighbours.owedBytes, isSpare);
   const reserve = (options.roomBytes ?? 0) * RESERVE_FOR_NEW;
   const retired = wanted.filter(({ isCurrent, seeders }) => !isCurrent && seeders > 0);
   for (const content of retired.sort((a, b) => b.retiredAtMs! - a.retiredAtMs!)) {
-    if (budget.freeBytes - peakOf(content) < reserve) continue;
+    if (budget.freeBytes - peakOf(content) < reserve || (neighbours?.areLacking && isSpare(content))) continue;
     budget.take(content);
     fetch.push(content);
   }
   const evict = [...expired.map((content) => ({ content, others: 0, isExpired: true as const })), ...budget.evictions];
-  return { fetch, evict, cancel: [...cancel, ...stopped], short, sourceless };
+  const plan = { fetch, evict, cancel: [...cancel, ...stopped], short: short.length, sourceless };
+  if (!neighbours) return plan;
+  const spare = budget.evictable.filter(isSpare).map((one) => ({ retiredAtMs: one.retiredAtMs!, bytes: costOf(one) }));
+  const ownBytes = budget.freeBytes + totalCost(budget.evictable) - deficitBytes;
+  return { ...plan, share: { spare, isLacking, neededBytes: neededFor(short, ownBytes, neighbours.spareBytes) } };
+}
+
+/** What the others must free for the files that can be made to fit, smallest first. No version is deleted for a file that would not fit anyway. */
+function neededFor(short: readonly Content[], ownBytes: number, othersBytes: number): number {
+  let wantedBytes = 0;
+  for (const bytes of short.map(peakOf).sort((a, b) => a - b))
+    if (wantedBytes + bytes <= ownBytes + othersBytes) wantedBytes += bytes;
+  return wantedBytes > 0 ? Math.max(0, wantedBytes - ownBytes) : 0;
 }
 
 /** Which retired versions this keeper should have. */
@@ -150,9 +178,15 @@ class Budget<C extends Content> {
   /** The bytes that can be freed for a file, by its number of copies. */
   readonly #evictableBytes = new Map<number, number>();
 
-  constructor(contents: readonly C[], expired: ReadonlySet<C>, { roomBytes, copies }: KeepOptions, usedBytes: number) {
+  constructor(
+    contents: readonly C[],
+    expired: ReadonlySet<C>,
+    { roomBytes, copies }: KeepOptions,
+    usedBytes: number,
+    mayEvict: (content: C) => boolean,
+  ) {
     this.#othersMin = Math.max(OTHERS_MIN, copies ?? 0);
-    const kept = contents.filter((content) => content.here === 'kept' && !expired.has(content));
+    const kept = contents.filter((content) => content.here === 'kept' && !expired.has(content) && mayEvict(content));
     this.#downloads = contents.filter(({ here }) => here === 'fetching').sort((a, b) => b.copies - a.copies);
     const taken = usedBytes - totalCost([...expired]) + totalCost(this.#downloads);
     this.freeBytes = (roomBytes ?? Number.POSITIVE_INFINITY) - taken;
@@ -163,6 +197,18 @@ class Budget<C extends Content> {
       .filter(({ isCurrent, inSnapshot, keepersOnline }) => !isCurrent && !(inSnapshot && keepersOnline === 0))
       .sort((a, b) => Number(a.inSnapshot ?? false) - Number(b.inSnapshot ?? false) || rank(a) - rank(b));
     this.#candidates = [...retired, ...kept.filter(({ isCurrent }) => isCurrent).sort((a, b) => b.copies - a.copies)];
+  }
+
+  /** What this plan has not evicted, and could. */
+  get evictable(): readonly C[] {
+    return this.#candidates;
+  }
+
+  /** Evicts for other groups, so the space does not become this keeper's. */
+  give(bytes: number, isSpare: (content: C) => boolean): void {
+    const given = minimalSubset(this.#candidates.filter(isSpare), bytes).slice(0, EVICTIONS_MAX);
+    this.#evict(given, 0);
+    this.freeBytes -= totalCost(given);
   }
 
   take(content: C): void {

@@ -37,7 +37,10 @@ const RESUBSCRIBE_MS = 1_000;
 const CALL_MS_MAX = 10_000;
 
 export interface FolderParts
-  extends Pick<EnginePorts, 'database' | 'singles' | 'firstGroup' | 'isHeldElsewhere' | 'attributesElsewhere'>,
+  extends Pick<
+      EnginePorts,
+      'database' | 'singles' | 'firstGroup' | 'sharedDisk' | 'isHeldElsewhere' | 'attributesElsewhere'
+    >,
     Pick<MovePorts, 'onMoved'> {
   readonly client: TrackerClient;
   readonly transfers: FolderTransfers & ProofTransfers;

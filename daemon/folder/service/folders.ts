@@ -21,6 +21,7 @@ import { attributesOf, type FileAttributes } from '../../system/attributes.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
+import { SharedDisk } from '../core/shared-disk.ts';
 import { diskPathWithin, pathWithin } from '../disk/root.ts';
 import { checkDatabase, createDatabase, readRows } from '../engine/engine.ts';
 import { errnoOf } from '../ports/disk.ts';
@@ -64,6 +65,7 @@ export class Folders implements FolderPort {
   readonly #records: FolderRecords;
   /** Commands and changes of the user run one at a time. */
   readonly #turns = fastq.promise((work: () => Promise<unknown>) => work(), 1);
+  readonly #sharedDisk = new SharedDisk();
   #userId: string | null = null;
   #userChange: Promise<unknown> = Promise.resolve();
   #folders: Folder[] = [];
@@ -290,6 +292,7 @@ export class Folders implements FolderPort {
     const { client, transfers, hasher, log, shares } = this.#parts;
     const folder: Folder = new Folder(this.#settingsOf(record, records), {
       ...{ client, hasher, log, firstGroup, transfers: transfers(), database: this.#databasePath(record) },
+      sharedDisk: this.#sharedDisk,
       singles: {
         shares,
         stopped: () => this.#records.stoppedIn(record),

@@ -7,29 +7,18 @@ import { DaemonClient } from '../../../cli/client/daemon-client.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { tagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
 import type { Params } from '../../../codec/wire/rpc-types.ts';
+import { clockOffBy } from '../../harness/clock.ts';
 import { Folder } from '../../harness/folders.ts';
+import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { safety } from '../../harness/safety.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { createStoredGroup, startStore } from '../../harness/store.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
 
 const test = suite('store folders');
-
-async function trackerd(world: World, ...words: string[]): Promise<string> {
-  const program = world.spawn(words[0]!, world.bins.trackerd, [
-    ...words,
-    '--tracker-info',
-    world.trackerInfo,
-    '--json',
-  ]);
-  assert.is((await program.exit()).code, 0, program.stderr);
-  return program.stdout;
-}
-
-async function startStore(world: World, name: string): Promise<Daemon> {
-  const store = await world.daemon(name).start();
-  await store.ok('join', JSON.parse(await trackerd(world, 'store_code')).code);
-  return store;
-}
+const MIB = 2 ** 20;
+const DAY_MS = 86_400_000;
 
 /** For the methods that only the supervisor of `mt server` calls. */
 function ask<M extends keyof ControlApi>({ socket }: Daemon, method: M, params: Params<ControlApi, M>) {
@@ -45,8 +34,7 @@ async function untilLeftovers(store: Daemon, ...paths: string[]): Promise<void> 
 }
 
 async function storedTeam(world: World, owner: Daemon, directory: string, text: string): Promise<Folder> {
-  await owner.ok('create_group', 'lab', '--team');
-  await trackerd(world, 'groups', 'store', 'lab');
+  await createStoredGroup(world, owner, 'lab');
   const folder = new Folder(owner, 'lab', owner.path(directory));
   folder.write({ [text]: text });
   return await folder.sync();
@@ -76,7 +64,6 @@ test(
       await untilLeftovers(store, join(top, 'lab'));
       first.write({ more: 'more' });
       await ann.ok('store', 'lab', 'on');
-      await trackerd(world, 'groups', 'store', 'lab');
       await first.ok('wait', '--everyone');
       assert.equal(stored('top', 'lab').content(), { one: 'one', more: 'more' });
       assert.is(stored('top', 'lab').inodeOf('one'), inode);
@@ -110,6 +97,46 @@ test(
       await restored.ok('wait');
       assert.is((await restored.status()).path, restored.root);
       safety.equal(readdirSync(heir.path('restored', 'lab')), [], 'a directory without the tag is not adopted');
+    },
+    { trackerCount: 1 },
+  ),
+);
+
+testOrSkip(
+  test,
+  "a new file takes the room of another group's archive, but not of its last 7 days",
+  mountRefusal(),
+  inWorld(
+    async (world) => {
+      const tracker = await world.startTracker(1);
+      const [ann, store] = await Promise.all([world.person('ann'), startStore(world, 'store')]);
+      // A keeper leaves 64 MiB free.
+      await withMount(store.path('disk'), 'size=74m', async () => {
+        await store.ok('top_folder', store.path('disk'));
+        const [old, fresh] = [new Folder(ann, 'old'), new Folder(ann, 'fresh')];
+        const stored = ({ group }: Folder) => new Folder(store, group, store.path('disk', group));
+        for (const folder of [old, fresh]) {
+          await createStoredGroup(world, ann, folder.group);
+          await folder.sync();
+        }
+        old.file('deleted', 6 * MIB);
+        await old.ok('wait', '--everyone');
+        old.remove('deleted');
+        await old.ok('wait', '--everyone');
+        fresh.file('new', 6 * MIB);
+        await fresh.ok('wait');
+        await until('the store says that it is full', async () => {
+          const { groups } = await ask(store, 'show_store', {});
+          return groups.some(({ folder }) => folder?.state === 'full' && folder.status === 'attention');
+        });
+        safety.is(stored(old).archived().length, 1);
+
+        await Promise.all([ann.program, store.program, tracker].map((program) => program.stop()));
+        world.env.NODE_OPTIONS = `${world.env.NODE_OPTIONS ?? ''} ${clockOffBy(8 * DAY_MS)}`;
+        await Promise.all([world.startTracker(1), ann.start(), store.start()]);
+        await until('the new file is stored', () => existsSync(stored(fresh).path('new')));
+        assert.is(stored(old).archived().length, 0);
+      });
     },
     { trackerCount: 1 },
   ),

@@ -1,5 +1,6 @@
 // One member's computer: a file system, a database that survives crashes, and the real engine in a process that may die at any step.
 import Database from 'better-sqlite3';
+import { SharedDisk } from '../../../daemon/folder/core/shared-disk.ts';
 import { Engine } from '../../../daemon/folder/engine/engine.ts';
 import { FolderDb } from '../../../daemon/folder/engine/store/folder-db.ts';
 import type { Clock } from '../../../daemon/folder/ports/clock.ts';
@@ -13,6 +14,8 @@ import type { Sim } from './sim.ts';
 import { type Process, SimDisk } from './sim-disk.ts';
 
 const TICK_MS = 2_000;
+/** The store's account, and the name of its computer. */
+export const STORE = 'server';
 
 /** Migrating once is quicker than once for each computer. */
 const EMPTY_DATABASE = new FolderDb(new Database(':memory:')).sql.serialize();
@@ -70,6 +73,7 @@ export class Computer {
     this.scanStepEntries = sim.scenario.scanStepEntries;
     const place = { path: '/folder', inode: 1n, groupMadeAt: null };
     this.record = { ...DEFAULT_SETTINGS, ...place, id: tokenOf(name), userId: name, groupId: 'g', mode };
+    if (this.isStore) this.record = { ...this.record, isArrived: true };
     this.fs = new FileSystem(() => sim.tick(), disk);
     this.fs.onEvent = (directory, entry) => {
       const { running } = this;
@@ -80,6 +84,10 @@ export class Computer {
         if (node === directory) running!.events.push(path === '' ? entry : `${path}/${entry}`);
       }
     };
+  }
+
+  get isStore(): boolean {
+    return this.name === STORE;
   }
 
   get engine(): Engine | undefined {
@@ -147,8 +155,10 @@ export class Computer {
         guardWeight: sim.scenario.guardWeight,
         scanStepEntries: this.scanStepEntries,
         isHeldElsewhere: () => false,
+        sharedDisk: new SharedDisk(),
       },
     );
+    if (this.isStore) running.engine.announce();
     const tick = () => {
       clock.at(sim.nowMs + TICK_MS, tick);
       running.engine.onTick();

@@ -226,6 +226,7 @@ export const FAULTS = {
   membership: ofPolicy((sim, computer) => {
     const { trackers } = sim;
     if (sim.scenario.isAlone) return false;
+    if (computer.isStore) return retire(sim, computer) || logIn(sim, computer);
     const isMember = trackers.isMember(computer.name);
     if (isMember) sim.lastCopies.removeMember(computer);
     else {
@@ -237,6 +238,7 @@ export const FAULTS = {
   }),
   removeAndAdd: (sim, computer) => {
     if (!sim.passive.has(computer) || !sim.scenario.isAlone) return false;
+    if (computer.isStore) return retire(sim, computer) && logIn(sim, computer);
     sim.lastCopies.removeMember(computer);
     sim.trackers.admit(computer.name);
     computer.engine?.onGap();
@@ -295,7 +297,7 @@ export function heal(sim: Sim): void {
     const record = { ...computer.record, selection: computer.selection };
     logIn(sim, computer);
     if (!trackers.isMember(name)) trackers.admit(name);
-    trackers.setRole(name, 'member');
+    if (!computer.isStore) trackers.setRole(name, 'member');
     if (computer.unplugged) computer.setRoot(computer.unplugged);
     computer.unplugged = null;
     fs.capacity = Number.POSITIVE_INFINITY;

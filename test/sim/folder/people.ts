@@ -37,7 +37,16 @@ export function retire(sim: Sim, computer: Computer): boolean {
   const { name } = computer;
   if (!hasAccess(sim, computer)) return false;
   const before = JSON.stringify(trackers.tree());
-  ok(trackers.world.run('owner', 'retire_computer', { ...G, user_id: name, fingerprint: fingerprintOf(name) }));
+  const { world } = trackers;
+  if (!computer.isStore)
+    ok(world.run('owner', 'retire_computer', { ...G, user_id: name, fingerprint: fingerprintOf(name) }));
+  // As `mt store g off`, or `mt server start --store off`.
+  else
+    ok(
+      sim.prng.chance(0.5)
+        ? world.run('owner', 'store_group', { ...G, on: false, force: true })
+        : world.runCluster('retire_store', { force: true }),
+    );
   trackers.world.finishJobs();
   trackers.onChanged();
   if (JSON.stringify(trackers.tree()) !== before) sim.fail(`retiring ${name} changed the group's tree`);
@@ -55,7 +64,8 @@ export function retire(sim: Sim, computer: Computer): boolean {
 
 export function logIn(sim: Sim, computer: Computer): boolean {
   if (hasAccess(sim, computer)) return false;
-  ok(sim.trackers.world.login(computer.name));
+  if (computer.isStore) sim.trackers.startStoring();
+  else ok(sim.trackers.world.login(computer.name));
   sim.trackers.onChanged();
   computer.engine?.onGap();
   return true;

@@ -21,6 +21,8 @@ export interface Scenario {
   readonly isAlone: boolean;
   /** The mode of the third computer. Nobody works on one that only receives. */
   readonly third: Mode;
+  /** The third computer is the server's store, which has a seat instead of a membership. */
+  readonly hasStore?: true;
   /** Ignore rules come and go. */
   readonly hasRules: boolean;
   readonly theme: string;
@@ -194,6 +196,23 @@ function writerScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `writers ${scenario.theme}`, actions: [...planting, ...work] };
 }
 
+/** A million seeds from here on are those of the other ranges, with the server's store as the third computer. */
+const STORE_FROM_SEED = 14_000_000;
+/** What only a person does with a computer. */
+const PERSONAL = kinds('lock makeReader stopShare freeFile limitRoom ignoreHere keepPrivate pause unsync');
+
+function storeScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const ranges = [RESTORES_FROM_SEED, RESTORES_FROM_SEED, ...RANGES.filter((from) => from < STORE_FROM_SEED)];
+  const scenario = scenarioOf(prng.pick(ranges) + prng.int(0, 999_999));
+  const actions = scenario.actions.flatMap((action): Action[] => {
+    const own = action.computer === 2 && PERSONAL.includes(action.kind) ? { ...action, computer: 1 } : action;
+    const kind = prng.pick(kinds('membership retire logIn logIn'));
+    return prng.chance(0.05) ? [own, { kind, computer: 2, seed: prng.uint32(), steps: prng.pick([3, 30]) }] : [own];
+  });
+  return { ...scenario, theme: `store ${scenario.theme}`, third: 'receive', hasStore: true, actions };
+}
+
 /** The first seed of each kind of scenario. */
 export const RANGES = [
   0,
@@ -206,9 +225,11 @@ export const RANGES = [
   ENDINGS_FROM_SEED,
   ABSENCES_FROM_SEED,
   WRITERS_FROM_SEED,
+  STORE_FROM_SEED,
 ];
 
 export function scenarioOf(seed: number): Scenario {
+  if (seed >= STORE_FROM_SEED && seed < STORE_FROM_SEED + 1_000_000) return storeScenarioOf(seed);
   if (seed >= WRITERS_FROM_SEED && seed < WRITERS_FROM_SEED + 1_000_000) return writerScenarioOf(seed);
   if (seed >= ABSENCES_FROM_SEED && seed < ABSENCES_FROM_SEED + 1_000_000) return absenceScenarioOf(seed);
   if (seed >= ENDINGS_FROM_SEED && seed < ENDINGS_FROM_SEED + 1_000_000) return endingScenarioOf(seed);

@@ -3,7 +3,7 @@ import { setImmediate as drain } from 'node:timers/promises';
 import { START_MS } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 import type { Bundle } from './bundles.ts';
-import { Computer } from './computer.ts';
+import { Computer, STORE } from './computer.ts';
 import { Deletions } from './deletions.ts';
 import { Gitignores } from './gitignores.ts';
 import { LastCopies } from './last-copies.ts';
@@ -59,7 +59,7 @@ export class Sim {
 
   constructor(scenario: Scenario) {
     this.scenario = scenario;
-    const names = ['ann', 'bob', 'cat'];
+    const names = ['ann', 'bob', scenario.hasStore ? STORE : 'cat'];
     const modes = ['two-way', 'two-way', scenario.third] as const;
     this.computers = names.map((name, index) => new Computer(this, name, modes[index]!, scenario.disks[index]!));
     this.trackers = new Trackers(this, names);

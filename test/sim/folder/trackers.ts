@@ -1,5 +1,6 @@
 // The real tracker state behind a network that loses requests and answers, and delivers requests late.
 
+import { findSession } from '../../../cluster/state/access/guards.ts';
 import { type LoggedStep, payloadOfCommit } from '../../../cluster/state/log/commit-payload.ts';
 import type { Payloads } from '../../../cluster/state/log/types.ts';
 import { noManifests } from '../../../cluster/state/model/manifests.ts';
@@ -24,7 +25,7 @@ import { listedOf } from '../../../daemon/folder/service/version-listing.ts';
 import { retiredOf } from '../../cluster/state/rows.ts';
 import { closeState, ok, restoreFrom, snapshotOf, tokenOf, World } from '../../cluster/state/world.ts';
 import { isInBundle } from './bundles.ts';
-import type { Computer } from './computer.ts';
+import { type Computer, STORE } from './computer.ts';
 import { hashOf } from './ledger.ts';
 import type { Purges } from './people.ts';
 import type { Sim } from './sim.ts';
@@ -72,12 +73,28 @@ export class Trackers {
   #epoch = 0;
   #backup: { image: Uint8Array; index: number; purged: Set<string>; barred: Purges['barred'] } | null = null;
 
-  constructor(sim: Sim, members: readonly string[]) {
+  constructor(sim: Sim, names: readonly string[]) {
     this.#sim = sim;
+    const members = names.filter((name) => name !== STORE);
     this.world.people(this.#owner, ...members);
     for (const member of members) this.world.run(member, 'resume', { address: { host: '127.0.0.1', port: 1 } });
     ok(this.world.run(this.#owner, 'create_group', { ...G, team: true }));
     for (const member of members) this.admit(member);
+    if (names.includes(STORE)) this.startStoring();
+  }
+
+  /** Logs the store in unless it is, and gives it its seat unless it has it. */
+  startStoring(): void {
+    const { world } = this;
+    if (!findSession(world.state, world.actor(STORE))) {
+      const secret = `code ${this.#sim.newToken()}`;
+      ok(world.storeCode(secret));
+      ok(world.storeLogin(STORE, secret));
+      ok(world.run(STORE, 'resume', { address: { host: '127.0.0.1', port: 1 } }));
+    }
+    ok(world.run(this.#owner, 'store_group', { ...G, on: true }));
+    ok(world.runCluster('admit_group', G));
+    this.onChanged();
   }
 
   admit(user_id: string): void {
@@ -182,7 +199,7 @@ export class Trackers {
   }
 
   isMember(name: string): boolean {
-    return this.world.state.groups.get('g')!.members.has(name);
+    return this.world.state.groups.get('g')!.memberOrSeat(name) !== undefined;
   }
 
   /** Whether the group needs the content, and did not say otherwise when this computer gave it up. */

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { MtError } from '../../../codec/errors.ts';
 import { waitForFolders } from '../../../daemon/folder/service/wait.ts';
 import { Freeing } from '../../../daemon/space/free.ts';
-import { scripted } from './script.ts';
+import { Desk, scripted } from './script.ts';
 
 const test = suite('wait');
 test.after.each(() => mock.restoreAll());
@@ -71,6 +71,24 @@ test(
     });
     await sim.rest();
     assert.equal(await atAnswer, {});
+  }),
+);
+
+test(
+  'the trackers list a new folder as behind before its first scan',
+  scripted({ plan: 'first' }, async ({ sim }) => {
+    const cat = sim.computers[2]!;
+    new Desk(sim, cat).write({ own: 'text' });
+    cat.start();
+    cat.engine!.announce();
+    const appliedBeforeScan = new Set<number | null | undefined>();
+    sim.onStep.add(() => {
+      const device = sim.trackers.devices('ann').devices.find(({ user_id }) => user_id === 'cat');
+      if (cat.engine!.view.fullScanCount === 0) appliedBeforeScan.add(device?.applied);
+    });
+    await sim.rest();
+    assert.equal([...appliedBeforeScan], [undefined, 0]);
+    assert.not.ok(cat.engine!.isAnnouncing);
   }),
 );
 

@@ -12,6 +12,7 @@ import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import { type Plan, planKeep } from '../../core/keeper-plan.ts';
 import { costOf, peakOf } from '../../core/room.ts';
+import type { SharedDisk, Tenant } from '../../core/shared-disk.ts';
 import type { Listed } from '../../ports/trackers.ts';
 import { hashBytesOf, PAUSE_MS_PER_VERSION } from '../../ports/trackers.ts';
 import type { Quota } from '../../rules/policy.ts';
@@ -26,7 +27,7 @@ import { ArchiveFetcher } from './archive-fetcher.ts';
 import { type Item, isBlocked, isOutdated, takeInventory } from './inventory.ts';
 import type { Shortfall } from './report.ts';
 import { Schedule } from './schedule.ts';
-import { freeBytesOf, readStaging, usageOf } from './usage.ts';
+import { deficitOf, freeBytesOf, readStaging, usageOf } from './usage.ts';
 
 /** Without a limit, a change is followed by a plan within this time. */
 const AFTER_CHANGE_MS = 30_000;
@@ -52,6 +53,7 @@ export class Keeper {
   readonly #admissions: Admissions;
   readonly #archiveFetcher: ArchiveFetcher;
   readonly #schedule: Schedule;
+  readonly #tenant: Tenant = { canPlan: () => this.#mayPlan(), requestPlan: () => this.#request() };
   /** By hash: failed downloads into the archive, and refused evictions. */
   readonly #failures = new Map<string, { path: string; error: MtError | null; untilMs: number }>();
   /** Rises whenever something needs a plan before the folder is up to date. */
@@ -81,7 +83,10 @@ export class Keeper {
       lack: () => this.#lack(),
     });
     this.#archiveFetcher = new ArchiveFetcher(parts, turns, (item, error) => this.#onFetched(item, error));
-    parts.space.signal.addEventListener('abort', () => this.#schedule.cancel());
+    parts.space.signal.addEventListener('abort', () => {
+      this.#schedule.cancel();
+      parts.space.ports.sharedDisk?.leave(this.#tenant);
+    });
     this.configure();
   }
 
@@ -104,6 +109,7 @@ export class Keeper {
     this.#archiveFetcher.stop();
     // The engine reconciles every row again, and the new options may admit less.
     this.#admissions.clear();
+    this.#space.ports.sharedDisk?.leave(this.#tenant);
     this.#request();
   }
 
@@ -139,6 +145,12 @@ export class Keeper {
   #hasLimits(): boolean {
     const { roomBytes, copies } = this.#space.record.keep;
     return roomBytes !== null || copies !== null;
+  }
+
+  /** The store's folders share one. */
+  get #sharedDisk(): SharedDisk | undefined {
+    const { record, ports } = this.#space;
+    return record.isArrived && record.mode === 'receive' && !this.#hasLimits() ? ports.sharedDisk : undefined;
   }
 
   #isLimited(): boolean {
@@ -238,14 +250,17 @@ export class Keeper {
     const diskBytes = takenBytes + freeBytesOf(disk, this.#bytesWhenFull - takenBytes);
     const isFull = diskBytes <= Math.max(takenBytes, this.#bytesWhenFull);
     const roomBytes = Math.min(record.keep.roomBytes ?? diskBytes, diskBytes);
+    const sharedDisk = space.signal.aborted ? undefined : this.#sharedDisk;
     const plan = planKeep({
       contents: inventory.items,
       options: { ...record.keep, roomBytes },
       usedBytes,
       nowMs: space.clock.surelyMs(),
       salt: Number.parseInt(record.id.slice(0, 8), 16),
+      ...(sharedDisk && { neighbours: sharedDisk.take(this.#tenant), deficitBytes: deficitOf(disk) }),
     });
-    const evictedBytes = await this.#evictArchived(plan);
+    if (plan.share) sharedDisk!.ask(this.#tenant, plan.share);
+    const evictedBytes = await this.#evictArchived(plan).finally(() => sharedDisk?.done(this.#tenant));
     const cancelled = new Set(plan.cancel);
     const running = inventory.items.filter((item) => item.here === 'fetching' && !cancelled.has(item));
     const freeBytes = roomBytes - usedBytes - usage.releasedBytes + evictedBytes;

@@ -38,6 +38,12 @@ export function freeBytesOf(disk: Disk, evictedBytes = 0): number {
   return Math.max(0, freeBytes - DISK_RESERVE_BYTES - serverBytes, Math.min(evictedBytes, freeBytes));
 }
 
+/** How far the disk's free space is below what a keeper leaves free. */
+export function deficitOf(disk: Disk): number {
+  const { freeBytes, serverBytes = 0 } = disk.space();
+  return Math.max(0, DISK_RESERVE_BYTES + serverBytes - freeBytes);
+}
+
 /** The disk space of the files in the staging area, and the hashes of the downloads that can resume. */
 export function readStaging({ disk, stagingDirectory }: Workspace): { bytes: number; resumable: Set<string> } {
   const files = disk.filesBelow(stagingDirectory);

@@ -8,6 +8,7 @@ import type { Sqlite } from '../../../store/store.ts';
 import type { FileAttributes } from '../../../system/attributes.ts';
 import type { DirectoryIdentity } from '../../../system/directory-handle.ts';
 import type { FolderTransfers } from '../../../transfer/folder-ports.ts';
+import type { SharedDisk } from '../../core/shared-disk.ts';
 import type { RealDisk } from '../../disk/real-disk.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Disk } from '../../ports/disk.ts';
@@ -47,6 +48,8 @@ export interface EnginePorts {
   attributesElsewhere?(hash: string): FileAttributes | null;
   readonly singles?: SingleShares;
   readonly move?: MovePorts;
+  /** One for all folders of a daemon. Only those of the store use it. */
+  readonly sharedDisk?: SharedDisk;
   /** The group's settings, for a new folder until it has read them itself. */
   readonly firstGroup?: GroupSettings | undefined;
   /** The simulator's folders are small, so the guard counts each of their files this many times. */

@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert';
 import { RETIRED_MS } from '../../../../codec/limits.ts';
 import { type Content, type KeepOptions, planKeep } from '../../../../daemon/folder/core/keeper-plan.ts';
 import { costOf, peakOf } from '../../../../daemon/folder/core/room.ts';
+import type { Neighbours } from '../../../../daemon/folder/core/shared-disk.ts';
 import { budget } from '../../../harness/budget.ts';
 
 const MB = 1024 * 1024;
@@ -161,6 +162,58 @@ test('100,000 files are planned, also when none fits', () => {
   assert.is(found.short, 50_000);
   const { user } = process.cpuUsage(before);
   budget('planning 100,000 files', user / 1_000, 5_000, 'CPU ms');
+});
+
+const ALONE: Neighbours = { owedBytes: 0, spareBytes: 0, areLacking: false };
+const KEPT = { here: 'kept' } as const;
+
+/** A plan of one of the store's folders, on a disk with this much free space. */
+function planInStore(contents: Content[], freeBytes: number, neighbours: Partial<Neighbours>, deficitBytes = 0) {
+  const usedBytes = contents.filter(({ here }) => here === 'kept').reduce((sum, one) => sum + costOf(one), 0);
+  const options = { ...ALL, roomBytes: usedBytes + freeBytes };
+  const input = { contents, options, usedBytes, nowMs: NOW_MS, salt: 1, deficitBytes };
+  const { fetch, evict, share } = planKeep({ ...input, neighbours: { ...ALONE, ...neighbours } });
+  return {
+    fetch: fetch.map(({ fileName }) => fileName),
+    evict: evict.map(({ content }) => content.fileName),
+    needs: share!.neededBytes / MB,
+    spares: share!.spare.length,
+  };
+}
+
+test('the store evicts neither a current file nor a snapshot, and asks other groups for what its own archive lacks', () => {
+  const contents = [
+    file('common', { ...KEPT, copies: 5 }),
+    retired('pinned', 20, { ...KEPT, inSnapshot: true }),
+    retired('own', 1, KEPT),
+    file('new', { sizeBytes: 3 * MB }),
+  ];
+  assert.equal(planInStore(contents, MB, { spareBytes: 9 * MB }), { fetch: [], evict: [], needs: 1, spares: 0 });
+  assert.equal(planInStore(contents, 2 * MB, {}), { fetch: ['new'], evict: ['own'], needs: 0, spares: 0 });
+});
+
+test('the store asks for nothing on behalf of a file that would not fit anyway', () => {
+  const contents = [file('small', { sizeBytes: 2 * MB }), file('huge', { sizeBytes: 9 * MB })];
+  assert.is(planInStore(contents, 0, { spareBytes: 5 * MB }).needs, 2);
+  assert.is(planInStore(contents, 0, { spareBytes: 5 * MB }, 3 * MB).needs, 5);
+  assert.is(planInStore(contents, 0, { spareBytes: 5 * MB }, 4 * MB).needs, 0);
+});
+
+test('for another group, the store evicts its oldest versions, and none of the last 7 days or of a snapshot', () => {
+  const contents = [
+    retired('recent', 6, KEPT),
+    retired('older', 8, KEPT),
+    retired('oldest', 9, KEPT),
+    retired('pinned', 20, { ...KEPT, inSnapshot: true }),
+  ];
+  assert.equal(planInStore(contents, 0, { owedBytes: MB }), { fetch: [], evict: ['oldest'], needs: 0, spares: 1 });
+  assert.equal(planInStore(contents, 0, { owedBytes: 9 * MB }).evict, ['oldest', 'older']);
+});
+
+test('the store does not fetch a spare version into the room that another group waits for', () => {
+  const contents = [retired('recent', 6), retired('old', 8)];
+  assert.equal(planInStore(contents, 9 * MB, { areLacking: true }).fetch, ['recent']);
+  assert.equal(planInStore(contents, 9 * MB, {}).fetch, ['recent', 'old']);
 });
 
 test.run();

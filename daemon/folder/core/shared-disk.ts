@@ -1,0 +1,86 @@
+// Lets the store's folders share one disk: the archives of all groups make room for any group's current files. Each keeper plans alone, and
+// meets the others only here. It is pure.
+//
+//   a plan lacks room ──ask──▶ the oldest spare versions are chosen ──take──▶ their keepers evict them ──done──▶ it plans again
+
+/** An archived version that other groups' current files come before. */
+export interface Spare {
+  readonly retiredAtMs: number;
+  readonly bytes: number;
+}
+
+/** What a keeper's plan must know of the others. */
+export interface Neighbours {
+  /** How much of its own spare versions it is to evict for them. */
+  readonly owedBytes: number;
+  /** How much they could evict for it. */
+  readonly spareBytes: number;
+  /** One of them lacks current files. */
+  readonly areLacking: boolean;
+}
+
+/** What the others must know of a keeper's plan. */
+export interface Share {
+  readonly spare: readonly Spare[];
+  /** What they are to evict for it. */
+  readonly neededBytes: number;
+  /** Current files do not fit, or are still being fetched. */
+  readonly isLacking: boolean;
+}
+
+export interface Tenant {
+  canPlan(): boolean;
+  requestPlan(): void;
+}
+
+export class SharedDisk {
+  readonly #shares = new Map<Tenant, Share>();
+  #debts = new Map<Tenant, number>();
+  /** Those whose evictions for others are under way. */
+  readonly #paying = new Set<Tenant>();
+
+  /** Begins a plan, which `done` must end. A debt is told once, so that no two plans pay it. */
+  take(tenant: Tenant): Neighbours {
+    const owedBytes = this.#debts.get(tenant) ?? 0;
+    if (this.#debts.delete(tenant)) this.#paying.add(tenant);
+    const others = this.#othersThan(tenant).map(([, share]) => share);
+    const spareBytes = others.reduce((sum, { spare }) => spare.reduce((more, { bytes }) => more + bytes, sum), 0);
+    return { owedBytes, spareBytes, areLacking: others.some(({ isLacking }) => isLacking) };
+  }
+
+  /** Call it in the step in which the plan has measured the disk. While another keeper evicts, that measure is out of date. */
+  ask(tenant: Tenant, share: Share): void {
+    const had = this.#shares.get(tenant);
+    this.#shares.set(tenant, share);
+    if (share.spare.length > (had?.spare.length ?? 0)) this.#wakeLacking(tenant);
+    if (this.#paying.size > 0 || (share.neededBytes === 0 && !had?.neededBytes)) return;
+    const offers = this.#othersThan(tenant).flatMap(([other, { spare }]) => spare.map((one) => ({ ...one, other })));
+    this.#debts = new Map();
+    let left = share.neededBytes;
+    for (const { other, bytes } of offers.sort((a, b) => a.retiredAtMs - b.retiredAtMs)) {
+      if (left <= 0) break;
+      this.#debts.set(other, (this.#debts.get(other) ?? 0) + Math.min(bytes, left));
+      left -= bytes;
+    }
+    for (const other of this.#debts.keys()) other.requestPlan();
+  }
+
+  /** The plan's evictions have ended. */
+  done(tenant: Tenant): void {
+    if (this.#paying.delete(tenant)) this.#wakeLacking(tenant);
+  }
+
+  leave(tenant: Tenant): void {
+    this.#shares.delete(tenant);
+    this.#debts.delete(tenant);
+    this.done(tenant);
+  }
+
+  #wakeLacking(except: Tenant): void {
+    for (const [other, { isLacking }] of this.#othersThan(except)) if (isLacking) other.requestPlan();
+  }
+
+  #othersThan(tenant: Tenant): [Tenant, Share][] {
+    return [...this.#shares].filter(([other]) => other !== tenant && other.canPlan());
+  }
+}

@@ -1,0 +1,58 @@
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { SharedDisk } from '../../../../daemon/folder/core/shared-disk.ts';
+
+const test = suite('shared disk');
+
+/** Keepers whose spare versions, of 10 bytes each, were retired at these times. */
+function keepersWith(disk: SharedDisk, ...archives: number[][]) {
+  return archives.map((times) => {
+    const keeper = {
+      isRunning: true,
+      requestCount: 0,
+      canPlan: () => keeper.isRunning,
+      requestPlan: () => void keeper.requestCount++,
+      lack: (neededBytes: number) => disk.ask(keeper, { spare: [], neededBytes, isLacking: neededBytes > 0 }),
+    };
+    const spare = times.map((retiredAtMs) => ({ retiredAtMs, bytes: 10 }));
+    disk.ask(keeper, { spare, neededBytes: 0, isLacking: false });
+    return keeper;
+  });
+}
+
+test('the oldest versions of all other groups pay, and each debt is told once', () => {
+  const disk = new SharedDisk();
+  const [needy, a, b, c, stopped] = keepersWith(disk, [], [1, 3], [2, 8], [9], [0]);
+  stopped.isRunning = false;
+  assert.is(disk.take(needy).spareBytes, 50);
+  needy.lack(25);
+  assert.equal(
+    [a, b, c, stopped].map(({ requestCount }) => requestCount),
+    [1, 1, 0, 0],
+  );
+  assert.equal(
+    [a, b, c, a].map((one) => disk.take(one).owedBytes),
+    [15, 10, 0, 0],
+  );
+});
+
+test('a need that was measured during an eviction is not paid twice', () => {
+  const disk = new SharedDisk();
+  const [needy, giver] = keepersWith(disk, [], [1, 2]);
+  needy.lack(10);
+  assert.equal(disk.take(giver), { owedBytes: 10, spareBytes: 0, areLacking: true });
+  needy.lack(10);
+  disk.done(giver);
+  assert.is(needy.requestCount, 1);
+  assert.is(disk.take(giver).owedBytes, 0);
+});
+
+test('a debt ends with its need', () => {
+  const disk = new SharedDisk();
+  const [needy, giver] = keepersWith(disk, [], [1]);
+  needy.lack(10);
+  needy.lack(0);
+  assert.is(disk.take(giver).owedBytes, 0);
+});
+
+test.run();
