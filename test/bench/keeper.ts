@@ -2,12 +2,13 @@
 // member who shares tiny files, and a keeper that finds the same files in its directory, so that no hour goes by with fetching them. Then
 // the keeper is started again and measured, and the member is off.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { until } from '../harness/until.ts';
 import { type Daemon, World } from '../harness/world.ts';
+import { memoryOf, processorMsOf } from './process-costs.ts';
 
 const { values } = parseArgs({
   options: { files: { type: 'string', default: '100000' }, directories: { type: 'string', default: '1' } },
@@ -15,7 +16,6 @@ const { values } = parseArgs({
 const FILES = Number(values.files);
 /** Over which the files are spread; 1: all lie at the top. */
 const DIRECTORIES = Number(values.directories);
-const MIB = 1024 * 1024;
 /** What is promised for 100,000 files. */
 const PROMISES = { startMs: 10_000, memoryMib: 200, listMs: 1_000, idleMsPerMinute: 600 };
 /** To make the scene: 20 files a second at least. */
@@ -23,23 +23,7 @@ const PREPARE = { timeoutMs: 60_000 + FILES * 50, everyMs: 1_000 };
 /** The last look at the group after a start is over by then, and its garbage is given back. */
 const CALM_MS = 60_000;
 const MINUTE_MS = 60_000;
-/** Linux counts a process's time in hundredths of a second. */
-const MS_PER_TICK = 10;
 const ROUNDS = 5;
-
-/** In MiB: what the process takes now, and the most that it ever took. */
-function memoryOf(pid: number): { now: number; most: number } {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  const read = (name: string) => (Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)![1]) * 1024) / MIB;
-  return { now: read('VmRSS'), most: read('VmHWM') };
-}
-
-/** What the process has used of all processors so far. */
-function processorMsOf(pid: number): number {
-  // The name of the program, in brackets, may have blanks.
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * MS_PER_TICK;
-}
 
 async function keptBy(daemon: Daemon): Promise<{ files: number; state: string }> {
   return (await daemon.ok<{ kept: [{ files: number; state: string }] }>('show_kept')).kept[0];
