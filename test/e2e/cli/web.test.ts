@@ -96,6 +96,7 @@ testOrSkip(
           await page.getByLabel('Password').fill('a password');
           await isAccessible(page);
           await page.getByRole('button', { name: 'Create account' }).click();
+          await page.getByRole('button', { name: 'Continue without a folder' }).click();
           await page.getByLabel('whenever I log in').uncheck();
           await page.getByRole('button', { name: 'Continue' }).click();
           await page.getByText('After a restart, nothing syncs').waitFor();
