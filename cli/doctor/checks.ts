@@ -96,10 +96,9 @@ export function checkTracker({ tracker }: DaemonStatus): Finding {
   if (tracker.connected)
     return good('tracker', `connected to ${tracker.address}${tracker.tunnelled ? ', through the tunnel' : ''}`);
   const detail = tracker.error?.message ?? 'no tracker answers';
-  const told = tracker.error?.suggestion;
   // Other commands suggest `mt doctor` here, which would be circular.
-  const advice =
-    told && !told.includes('mt doctor') ? told : 'Ask the person who runs the trackers whether they are up.';
+  const told = tracker.error?.command === 'mt doctor' ? undefined : tracker.error?.suggestion;
+  const advice = told ?? 'Ask the person who runs the trackers whether they are up.';
   return bad('tracker', tracker.error?.code ?? 'TRACKER_UNREACHABLE', detail, advice);
 }
 

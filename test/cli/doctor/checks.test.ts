@@ -161,7 +161,12 @@ test('what no tracker could check is no ailment', async () => {
 });
 
 test('the doctor sends nobody to itself', async () => {
-  const error = { code: 'TRACKER_UNREACHABLE', message: 'none answers', suggestion: 'Look with mt doctor.' };
+  const error = {
+    code: 'TRACKER_UNREACHABLE',
+    message: 'none answers',
+    suggestion: 'Look with mt doctor.',
+    command: 'mt doctor',
+  };
   ailment = { tracker: { connected: false, error } };
   const found = (await problems()).bad.find(({ check }) => check === 'tracker');
   assert.match(found!.advice!, /^Ask the person who runs the trackers/);
