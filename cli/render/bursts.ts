@@ -99,6 +99,7 @@ export function describeBurst({ type, count, path, from, version }: Burst): stri
 const VERBS: Partial<Record<Burst['type'], string>> = {
   lost: 'left with the last copy of',
   owner_changed: 'owns the group now',
+  role_changed: 'got another role from an operator',
   linked: 'made a link to',
   unlinked: 'revoked a link to',
   received: 'received through a link',

@@ -13,6 +13,9 @@ import { storedOf } from '../state/queries/store-queries.ts';
 /** A restore of an earlier backup would return access that these withdraw, or lock out the people whom they admit. */
 const ACCESS_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'password_changed',
+  'operator_changed',
+  'user_suspended',
+  'user_resumed',
   'second_factor_changed',
   'recovery_code_used',
   'user_removed',

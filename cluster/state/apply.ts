@@ -19,6 +19,7 @@ import { invitationRules } from './rules/accounts/invitations.ts';
 import { loginCodeRules } from './rules/accounts/login-codes.ts';
 import { secondFactorRules } from './rules/accounts/second-factor.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
+import { consoleRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
 import { operatorRules } from './rules/cluster/operators.ts';
 import { commitRules } from './rules/files/commit.ts';
@@ -70,6 +71,7 @@ const RULES: Rules = {
   ...appEditRules,
   ...spoolRules,
   ...operatorRules,
+  ...consoleRules,
   ...clusterRules,
   register_client: registerClient,
   reports: applyReports,

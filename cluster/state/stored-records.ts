@@ -17,6 +17,7 @@ import {
 } from './model/gateway-records.ts';
 import { addJob, JOB_KINDS, Job } from './model/jobs.ts';
 import { addKeeper, Keeper } from './model/keepers.ts';
+import { Operator, SuspendedAccount } from './model/operators.ts';
 import { Policy } from './model/policy.ts';
 import {
   COUNTED,
@@ -187,11 +188,29 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.session,
-    ['text', 'text', 'text', 'count', 'text', 'count', 'flag', 'count', 'text', 'text', 'count', 'flag'],
-    (found, [, id, user, fingerprint, since, host, port, online, epoch, kind = '', name, endsAt, isInherited]) => {
+    [
+      'text',
+      'text',
+      'text',
+      'count',
+      'text',
+      'count',
+      'flag',
+      'count',
+      'text',
+      'text',
+      'count',
+      'flag',
+      'flag',
+      'count',
+      'count',
+    ],
+    (found, [, id, user, fingerprint, since, host, port, online, epoch, kind = '', ...more]) => {
+      const [name, endsAt, isInherited, isOfKey, appVersion, codeAt] = more;
       const daemon = found.daemon(user, fingerprint);
       if (daemon.session !== null) throw damaged('a daemon has two sessions');
       const session = Object.assign(new Session(id, daemon, since, host, port, epoch), { online });
+      if (isOfKey !== undefined) session.proof = { isOfKey, appVersion, codeAt };
       if (kind !== '')
         session.gateway = { kind: known(GATEWAY_SESSION_KINDS.find((one) => one === kind)), name, endsAt, isInherited };
       return added(session, (one) => found.state.addSession(one));
@@ -240,11 +259,28 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.loginCode,
-    ['text', 'text', 'text', 'count', 'text', 'count', 'count', 'flag'],
-    (found, [, id, user, secretHash, index, session, endsAt, expiresAt, isSpent]) => {
-      const code = new LoginCode({ id, user: found.user(user), secretHash, index, session, endsAt, expiresAt });
+    ['text', 'text', 'text', 'count', 'text', 'count', 'count', 'flag', 'flag'],
+    (found, [, id, user, secretHash, index, session, endsAt, expiresAt, isSpent, isOfKey]) => {
+      const code = new LoginCode({
+        id,
+        user: found.user(user),
+        secretHash,
+        index,
+        session,
+        endsAt,
+        expiresAt,
+        isOfKey,
+      });
       return added(Object.assign(code, { isSpent }), (one) => found.state.factors.addCode(one));
     },
+  ),
+  loader(TABLE.operator, ['text', 'count'], (found, [, user, appVersion]) =>
+    added(new Operator(found.user(user), appVersion), (one) => found.state.operators.addRole(one)),
+  ),
+  loader(TABLE.suspendedAccount, ['text', 'count', 'text'], (found, [, user, at, onlyCopies]) =>
+    added(new SuspendedAccount(found.user(user), at, JSON.parse(onlyCopies)), (one) =>
+      found.state.operators.addSuspension(one),
+    ),
   ),
   loader(TABLE.exclusion, ['text', 'text'], ({ state }, [, invitation, user]) =>
     added(new Exclusion(known(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),

@@ -7,6 +7,7 @@ import { invitationIdSchema } from '../auth/invitation.ts';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
 import { gatewayUrlSchema } from '../tracker/link-api.ts';
+import { removalPlanSchema, suspensionPlanSchema } from '../tracker/operator-rpc.ts';
 import { addingEntries, namingEntries, optionalName } from '../tracker/people-api.ts';
 import { storeCopiesSchema, storedSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
@@ -109,6 +110,9 @@ export const adminApi = {
         memberships: v.optional(countSchema),
         /** Since protocol 8: it has an authenticator app. */
         app: v.optional(v.boolean()),
+        operator: v.optional(v.boolean()),
+        /** Unix ms. */
+        suspended_at: v.optional(v.nullable(countSchema)),
         files: countSchema,
         metadata_bytes: countSchema,
         last_seen: v.nullable(countSchema),
@@ -129,7 +133,22 @@ export const adminApi = {
     ),
   }),
   add_user: { params: newPasswordSchema, result: admittedSchema },
-  remove_user: { params: v.strictObject({ user_id: idSchema }), result: storeCopiesSchema },
+  /** Since protocol 8: `successor` gets the groups that the user owns, `dry_run` changes nothing, and the answer has `groups`. */
+  remove_user: {
+    params: v.strictObject({
+      user_id: idSchema,
+      successor: v.optional(idSchema),
+      dry_run: v.optional(v.literal(true)),
+    }),
+    result: v.strictObject({ ...storeCopiesSchema.entries, groups: v.optional(removalPlanSchema.entries.groups) }),
+  },
+  /** `app`: the account's authenticator app counts for the role. A grant comes with a login code for setting one up. */
+  set_operator: {
+    params: v.strictObject({ user_id: idSchema, on: v.boolean() }),
+    result: v.strictObject({ app: v.boolean(), login_code: v.optional(issuedCodeSchema) }),
+  },
+  suspend_user: { params: v.strictObject({ user_id: idSchema }), result: suspensionPlanSchema },
+  resume_user: { params: v.strictObject({ user_id: idSchema }), result: admittedSchema },
   reset_password: {
     params: newPasswordSchema,
     /** Each is absent if there were none. */

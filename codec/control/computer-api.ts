@@ -5,12 +5,13 @@ import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { appPasswordRowSchema, newAppPasswordEntries } from '../tracker/app-rpc.ts';
 import { onlyCopySchema } from '../tracker/computer-rpc.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
+import { stillIn } from '../tracker/logged-commands.ts';
 import { isStoreSchema } from '../tracker/store-api.ts';
 import { change, read } from './control-method.ts';
 
 export const COMPUTER_ID_LENGTH = 12;
 
-const computerRowSchema = v.strictObject({
+export const computerRowSchema = v.strictObject({
   computer_id: v.string(),
   user_id: idSchema,
   /** Its host name; '' for a daemon of an older release that has no folder. */
@@ -49,7 +50,7 @@ export const computerApi = {
   /** The user's own computer is retired from every group and logged out, and another member's from this group. */
   forget_computer: change(
     ofComputer,
-    v.strictObject({ logged_out: v.boolean(), only_copies: onlyCopies, unnamed, ...stopped }),
+    v.strictObject({ logged_out: v.boolean(), only_copies: onlyCopies, unnamed, ...stopped, ...stillIn }),
   ),
   /** Without `only_copies`, the trackers or this daemon are of a release that does not retire the computer. */
   revoke_session: change({ session: tokenSchema }, v.strictObject({ only_copies: v.optional(onlyCopies), ...stopped })),

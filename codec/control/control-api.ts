@@ -3,20 +3,12 @@
 // user's working directory.
 
 import * as v from 'valibot';
-import { invitationIdSchema } from '../auth/invitation.ts';
 import { causeEntries, errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
-import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
-import { memberRoleSchema, roleSchema } from '../tracker/lock-api.ts';
+import { memberRoleSchema } from '../tracker/lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from '../tracker/logged-commands.ts';
-import {
-  additionSchema,
-  furtherGroupsSchema,
-  ofGroups,
-  openedInvitationSchema,
-  optionalName,
-} from '../tracker/people-api.ts';
+import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
 import { storedSchema } from '../tracker/store-api.ts';
 import {
@@ -33,9 +25,11 @@ import { change, pathSchema, rate, read, wait } from './control-method.ts';
 import { ofKind, versionMethods } from './control-versions.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
+import { invitationEntries, madeInvitationSchema } from './invitation-api.ts';
 import { keepApi } from './keep-api.ts';
 import { leavingApi } from './leaving-api.ts';
 import { linkControl } from './link-control.ts';
+import { operatorApi } from './operator-api.ts';
 import { peopleControl } from './people-control.ts';
 import { previewApi } from './preview-api.ts';
 import { proxyApi } from './proxy-api.ts';
@@ -106,29 +100,7 @@ export const controlApi = {
   ),
   password_status: read({}, passwordStatusSchema),
   /** The code contains the invitation's secret. It is returned once and stored nowhere. */
-  invite: change(
-    {
-      group_id: v.nullable(idSchema),
-      uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
-      life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
-      role: v.optional(roleSchema),
-      /** Since protocol 8. */
-      further_groups: v.optional(furtherGroupsSchema),
-    },
-    v.strictObject({
-      code: v.string(),
-      /** The gateway's page with the code; null without a gateway. A daemon before 0.5.0 leaves it out. */
-      url: v.optional(v.nullable(v.string())),
-      invitation_id: invitationIdSchema,
-      ...ofGroups,
-      uses: countSchema,
-      expires_at: countSchema,
-      /** The trackers are reachable only from this computer, so the code works only here. */
-      here_only: v.optional(v.boolean()),
-      /** The addresses in the code that others would dial, when none of them answers this daemon. */
-      unanswered: v.optional(v.array(v.string())),
-    }),
-  ),
+  invite: change(invitationEntries, madeInvitationSchema),
   /** The account of that name, and another that differs from it only in case. */
   find_user: read(
     { user_id: idSchema },
@@ -295,6 +267,7 @@ export const controlApi = {
   ),
   ...computerApi,
   ...factorApi,
+  ...operatorApi,
   ...appPasswordApi,
   ...leavingApi,
   ...peopleControl,

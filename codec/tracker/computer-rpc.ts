@@ -13,7 +13,7 @@ import { folderStateSchema } from './tree-rpc.ts';
 export const onlyCopySchema = v.strictObject({ group_id: idSchema, path: groupPathSchema, version: countSchema });
 export type OnlyCopy = v.InferOutput<typeof onlyCopySchema>;
 
-const computerSchema = v.strictObject({
+export const computerSchema = v.strictObject({
   user_id: idSchema,
   fingerprint: fingerprintSchema,
   /** '' if it has told none. */

@@ -67,6 +67,7 @@ const historyTypeSchema = v.picklist([
   'joined',
   'left',
   'owner_changed',
+  'role_changed',
   'publisher_changed',
   'linked',
   'unlinked',

@@ -38,6 +38,9 @@ import { ignoreChangeEntries } from './tree-rpc.ts';
  */
 export const RULES_VERSION = 7;
 
+/** The log rules that brought the operator's role and suspended accounts. */
+export const OPERATORS_SINCE = 7;
+
 export const ofGroup = { group_id: idSchema };
 export const ofMember = { group_id: idSchema, user_id: idSchema };
 export const ofFile = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
@@ -46,7 +49,11 @@ const ofContent = { ...ofFile, manifest_hash: sha256Schema };
 const lastCopies = { last_copies: since(5, v.optional(lastCopiesSchema)) };
 
 /** Since rules 6: the removed member's account is in no group now. */
-export const lastGroup = { was_last_group: v.optional(v.boolean()) };
+const lastGroup = { was_last_group: v.optional(v.boolean()) };
+/** Since rules 7: the person's other groups that the caller manages, where nothing has changed. Absent if there are none. */
+export const stillIn = { still_in: v.optional(v.array(idSchema)) };
+/** `ended_links`: since rules 7, and absent if there were none. */
+export const removedEntries = { ...lastGroup, ...stillIn, ended_links: v.optional(countSchema) };
 
 /** The empty result. */
 export const nothing = v.strictObject({});
@@ -55,6 +62,7 @@ export const nothing = v.strictObject({});
 const retiredSchema = v.strictObject({
   suspended_links: suspendedLinksSchema,
   ended_app_passwords: v.optional(countSchema),
+  ...stillIn,
 });
 
 interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends Schema = Schema> {
@@ -72,6 +80,19 @@ function command<const E extends v.ObjectEntries, R extends Schema = typeof noth
   const payload = v.strictObject(entries);
   return { payload: rules > 1 ? since(rules, payload) : payload, result: (result ?? nothing) as R, since: rules };
 }
+
+const invitationEntries = {
+  invitation_id: invitationIdSchema,
+  secret_hash: sha256Schema,
+  /** Null: it creates an account and joins no group. */
+  group_id: v.nullable(idSchema),
+  uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
+  life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
+  /** Whoever joins by it is a reader. */
+  reader: since(3, v.optional(v.literal(true))),
+  further_groups: since(NAMES_SINCE, v.optional(furtherGroupsSchema)),
+};
+const invitedSchema = v.strictObject({ expires_at: countSchema });
 
 /** The commands that users issue with `mt`. */
 export const userCommands = {
@@ -119,7 +140,7 @@ export const userCommands = {
 /** The commands that a daemon issues itself, or whose parameters it computes. */
 const daemonCommands = {
   leave_group: command({ ...ofGroup, ...lastCopies }),
-  remove_member: command({ ...ofMember, ...lastCopies }, { result: v.strictObject(lastGroup) }),
+  remove_member: command({ ...ofMember, ...lastCopies }, { result: v.strictObject(removedEntries) }),
   create_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
   /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
   edit_tree: command({ ...ofGroup, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
@@ -143,20 +164,7 @@ const daemonCommands = {
   ),
   name_computer: command({ name: v.pipe(v.string(), v.maxLength(64)) }, { since: 4 }),
   /** The daemon generates the secret, so that no tracker sees it before it is used. */
-  invite: command(
-    {
-      invitation_id: invitationIdSchema,
-      secret_hash: sha256Schema,
-      /** Null: it creates an account and joins no group. */
-      group_id: v.nullable(idSchema),
-      uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
-      life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
-      /** Whoever joins by it is a reader. */
-      reader: since(3, v.optional(v.literal(true))),
-      further_groups: since(NAMES_SINCE, v.optional(furtherGroupsSchema)),
-    },
-    { since: 2, result: v.strictObject({ expires_at: countSchema }) },
-  ),
+  invite: command(invitationEntries, { since: 2, result: invitedSchema }),
   /** For the caller's own account. As for an invitation, the daemon generates the secret. */
   create_login_code: command(hashedCodeSchema.entries, {
     since: FACTOR_SINCE,
@@ -187,7 +195,30 @@ const daemonCommands = {
   unlock: command({ ...ofPath, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
 };
 
-export const loggedCommands = { ...userCommands, ...daemonCommands };
+export const grantedRoleSchema = v.picklist(['reader', 'member', 'admin', 'owner']);
+const ofUser = { user_id: idSchema };
+const ofOperator = { since: OPERATORS_SINCE };
+
+/** The commands of an operator's session (operator-rpc.ts). `yes`: although a group ends, or files are lost. */
+const operatorCommands = {
+  operator_suspend: command(ofUser, ofOperator),
+  operator_forget: command({ ...ofUser, fingerprint: fingerprintSchema, stolen: v.boolean() }, ofOperator),
+  operator_revoke_link: command({ link_id: linkIdSchema }, ofOperator),
+  operator_remove_member: command({ ...ofMember, yes: v.boolean() }, ofOperator),
+  /** With `role` null it adds a member, and refuses one who is in the group already. */
+  operator_add_member: command({ ...ofMember, role: v.nullable(grantedRoleSchema) }, ofOperator),
+  operator_invite: command(invitationEntries, { ...ofOperator, result: invitedSchema }),
+  operator_store: command(ofGroup, { ...ofOperator, result: v.strictObject({ stored: storedSchema }) }),
+  /** `has_code`: the account needs the login code, which was therefore recorded. */
+  operator_resume: command(
+    { ...ofUser, login_code: hashedCodeSchema },
+    { ...ofOperator, result: v.strictObject({ has_code: v.boolean() }) },
+  ),
+  operator_remove: command({ ...ofUser, successor: v.nullable(idSchema), yes: v.boolean() }, ofOperator),
+  operator_reset_second_factor: command({ ...ofUser, login_code: hashedCodeSchema }, ofOperator),
+};
+
+export const loggedCommands = { ...userCommands, ...daemonCommands, ...operatorCommands };
 
 type Commands = Readonly<Record<string, LoggedCommand>>;
 type EntriesOf<C> = C extends LoggedCommand<infer E> ? E : never;

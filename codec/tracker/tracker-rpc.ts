@@ -33,6 +33,7 @@ import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import { gatewayMethods } from './gateway-rpc.ts';
 import { lockRowSchema } from './lock-api.ts';
 import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
+import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
 import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from './people-api.ts';
 import { peopleReads } from './people-rpc.ts';
@@ -200,6 +201,7 @@ export const trackerApi = {
   /** Since protocol 8. */
   password_status: { params: v.strictObject({ session: tokenSchema }), result: passwordStatusSchema },
   ...factorMethods(requestIdSchema),
+  ...operatorMethods(requestIdSchema),
   ...methodsOf(loggedCommands, ofSession),
 
   /** Makes this daemon a seeder. `new_file` is false when the group had this very content under this name already. */

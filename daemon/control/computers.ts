@@ -36,23 +36,9 @@ export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof
   };
   return {
     list_computers: async ({ group_id, ...rest }, { signal }) => {
-      const rows = (await listComputers(client, group_id, waitOf(rest, signal))).map((computer): ComputerRow => {
-        const { user_id, name, online, last_seen, state, logged_in, fingerprint, app_password } = computer;
-        const status = state === 'unpublished' ? 'attention' : state;
-        const this_computer = user_id === session.userId && fingerprint === client.identity.fingerprint;
-        return {
-          computer_id: computerIdOf(computer),
-          user_id,
-          name,
-          online,
-          last_seen,
-          status,
-          logged_in,
-          this_computer,
-          ...(app_password && { app_password }),
-          ...(computer.store && { store: true }),
-        };
-      });
+      const rows = (await listComputers(client, group_id, waitOf(rest, signal))).map((computer) =>
+        computerRowOf(parts, computer),
+      );
       return { computers: rows.sort((a, b) => a.user_id.localeCompare(b.user_id) || b.last_seen - a.last_seen) };
     },
     list_only_copies: async (params, { signal }) => {
@@ -82,6 +68,24 @@ export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof
       const retired = await client.command('revoke_session', { target }, wait);
       return { ...(only_copies && { only_copies }), ...retired, ...(await withLinkPaths(client, retired, wait)) };
     },
+  };
+}
+
+export function computerRowOf({ client, session }: Parts, computer: TrackedComputer): ComputerRow {
+  const { user_id, name, online, last_seen, state, logged_in, fingerprint, app_password } = computer;
+  const status = state === 'unpublished' ? 'attention' : state;
+  const this_computer = user_id === session.userId && fingerprint === client.identity.fingerprint;
+  return {
+    computer_id: computerIdOf(computer),
+    user_id,
+    name,
+    online,
+    last_seen,
+    status,
+    logged_in,
+    this_computer,
+    ...(app_password && { app_password }),
+    ...(computer.store && { store: true }),
   };
 }
 

@@ -18,7 +18,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
-import type { Handlers, Result } from '../../codec/wire/rpc.ts';
+import type { Handlers, Params, Result } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { probeTracker } from '../trackers/dial-tracker.ts';
 import { readGatewayUrl } from '../trackers/gateway-url.ts';
@@ -84,40 +84,7 @@ export function invitingHandlers(
   gatewayUrl: () => Promise<string | null>,
 ): Pick<Handlers<ControlApi>, 'invite' | 'list_invitations'> {
   return {
-    invite: async ({ group_id, uses, life_ms, role, further_groups = [], ...rest }) => {
-      const group_ids = [...new Set(group_id === null ? further_groups : [group_id, ...further_groups])];
-      const isSeveral = group_ids.length > 1;
-      // An older tracker would drop the unknown field and invite a member, and it refuses this read.
-      if (role === 'reader' && group_id !== null) await client.read('list_devices', { group_id }, waitOf(rest));
-      const { id, secret } = generateInvitation();
-      const secret_hash = hashSecret({ id, secret });
-      const payload = {
-        invitation_id: id,
-        secret_hash,
-        group_id: group_ids[0] ?? null,
-        ...(isSeveral && { further_groups: group_ids.slice(1) }),
-        uses,
-        life_ms,
-        ...(role === 'reader' && { reader: true as const }),
-      };
-      const { expires_at } = await client.command('invite', payload, waitOf(rest));
-      const own = ownCluster(client);
-      const outer = own.trackers.filter(({ host }) => !isLoopback(host));
-      const [gateway, isAnswering] = await Promise.all([gatewayUrl(), isAnyAnswering(client, outer)]);
-      const code = encodeInvitation({ ...own, id, secret });
-      const url = gateway && invitationUrlOf(gateway, code);
-      const made = {
-        code,
-        url,
-        invitation_id: id,
-        group_id: payload.group_id,
-        ...(isSeveral && { group_ids }),
-        uses,
-        expires_at,
-      };
-      if (outer.length === 0) return { ...made, here_only: true };
-      return { ...made, ...(!isAnswering && { unanswered: outer.map(formatAddress) }) };
-    },
+    invite: (params) => makeInvitation(client, 'invite', params, gatewayUrl),
     list_invitations: async ({ group_id, ...rest }, { signal }) => {
       const invitations = [];
       let removals_hold = false;
@@ -126,6 +93,55 @@ export function invitingHandlers(
         removals_hold = page.removals_hold ?? false;
       }
       return { invitations, removals_hold };
+    },
+  };
+}
+
+export async function makeInvitation(
+  client: TrackerClient,
+  method: 'invite' | 'operator_invite',
+  { group_id, uses, life_ms, role, further_groups = [], ...rest }: Params<ControlApi, 'invite'>,
+  gatewayUrl: () => Promise<string | null>,
+): Promise<Result<ControlApi, 'invite'>> {
+  const group_ids = [...new Set(group_id === null ? further_groups : [group_id, ...further_groups])];
+  const isSeveral = group_ids.length > 1;
+  // An older tracker would drop the unknown field and invite a member, and it refuses this read.
+  if (role === 'reader' && group_id !== null && method === 'invite')
+    await client.read('list_devices', { group_id }, waitOf(rest));
+  const drawn = drawCode(client);
+  const { id, secret_hash } = drawn.hashed;
+  const payload = {
+    invitation_id: id,
+    secret_hash,
+    group_id: group_ids[0] ?? null,
+    ...(isSeveral && { further_groups: group_ids.slice(1) }),
+    uses,
+    life_ms,
+    ...(role === 'reader' && { reader: true as const }),
+  };
+  const { expires_at } = await client.command(method, payload, waitOf(rest));
+  const outer = ownCluster(client).trackers.filter(({ host }) => !isLoopback(host));
+  const [gateway, isAnswering] = await Promise.all([gatewayUrl(), isAnyAnswering(client, outer)]);
+  const made = {
+    ...drawn.written(gateway),
+    invitation_id: id,
+    group_id: payload.group_id,
+    ...(isSeveral && { group_ids }),
+    uses,
+    expires_at,
+  };
+  if (outer.length === 0) return { ...made, here_only: true };
+  return { ...made, ...(!isAnswering && { unanswered: outer.map(formatAddress) }) };
+}
+
+/** A new invitation or login code: its form for the trackers, and its forms for people. */
+export function drawCode(client: TrackerClient) {
+  const drawn = generateInvitation();
+  return {
+    hashed: { id: drawn.id, secret_hash: hashSecret(drawn) },
+    written: (gatewayUrl: string | null) => {
+      const code = encodeInvitation({ ...ownCluster(client), ...drawn });
+      return { code, url: gatewayUrl && invitationUrlOf(gatewayUrl, code) };
     },
   };
 }

@@ -1,6 +1,5 @@
 // Control methods about the second factor and login codes, which a gateway offers too. Secrets and codes are drawn here,
 // so that no reply of the trackers contains one.
-import { encodeInvitation, generateInvitation, hashSecret, invitationUrlOf } from '../../codec/auth/invitation.ts';
 import {
   generateAppSecret,
   generateRecoveryCode,
@@ -14,7 +13,7 @@ import { APP_SECRET_SIZE, RECOVERY_CODE_COUNT } from '../../codec/tracker/factor
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { waitOf } from './context.ts';
-import { findGateway, ownCluster } from './invitations.ts';
+import { drawCode, findGateway } from './invitations.ts';
 
 interface Parts {
   readonly client: TrackerClient;
@@ -45,12 +44,9 @@ export function secondFactorHandlers(
     second_factor_off: ({ password, otp, ...rest }) =>
       client.command('second_factor_off', { password, otp }, waitOf(rest)),
     login_code: async (params) => {
-      const drawn = generateInvitation();
-      const hashed = { id: drawn.id, secret_hash: hashSecret(drawn) };
-      const { expires_at } = await client.command('create_login_code', hashed, waitOf(params));
-      const code = encodeInvitation({ ...ownCluster(client), ...drawn });
-      const url = await gatewayUrl();
-      return { code, url: url && invitationUrlOf(url, code), expires_at };
+      const drawn = drawCode(client);
+      const { expires_at } = await client.command('create_login_code', drawn.hashed, waitOf(params));
+      return { ...drawn.written(await gatewayUrl()), expires_at };
     },
   };
 }

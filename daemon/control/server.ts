@@ -27,6 +27,7 @@ import { leavingHandlers } from './leaving.ts';
 import { linkHandlers } from './links.ts';
 import { listenPrivately } from './listen.ts';
 import { lockHandlers } from './locks.ts';
+import { operatorHandlers } from './operator.ts';
 import { previewHandlers } from './previews.ts';
 import { proxyHandlers } from './proxy.ts';
 import { purgeHandlers } from './purge.ts';
@@ -68,6 +69,7 @@ export class ControlServer {
     this.#handlers = reportingDiskFull({
       ...accountHandlers(context),
       ...secondFactorHandlers(context),
+      ...operatorHandlers(context),
       ...commandHandlers(context),
       ...computerHandlers(context),
       ...appPasswordHandlers(context),

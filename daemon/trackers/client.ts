@@ -234,6 +234,16 @@ export class TrackerClient {
     }
   }
 
+  /** One page of a listing, for a caller that passes the cursor on. */
+  readPage<M extends ListMethod>(
+    method: M,
+    params: Omit<Params<TrackerApi, M>, 'session'>,
+    settings: CallSettings = {},
+  ): Promise<Result<TrackerApi, M>> {
+    const full = { session: this.#requireSession(settings), ...params } as unknown as Params<TrackerApi, M>;
+    return this.#read(method, full, this.#begin(method, settings));
+  }
+
   /** A whole listing. @param from the key behind which it begins; null: at its start. */
   async listAll<M extends ListMethod>(
     method: M,

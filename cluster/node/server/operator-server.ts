@@ -4,20 +4,25 @@
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
 import { FACTOR_SINCE } from '../../../codec/tracker/factor-rpc.ts';
 import { GATEWAY_KEYS_SINCE, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
+import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
 import { NAMES_SINCE } from '../../../codec/tracker/people-api.ts';
 import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
 import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
-import { isProtected } from '../../state/access/second-factor.ts';
+import { hasCountingApp } from '../../state/access/operator.ts';
+import { needsLoginCode } from '../../state/access/second-factor.ts';
 import { BOUNDED_SINCE, CLOSED_SINCE, hasOldRules, RESETS_SINCE } from '../../state/base/limits.ts';
 import type { CommandType, Payloads, ResultOf } from '../../state/log/types.ts';
 import type { Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
 import { TREE_SINCE } from '../../state/model/tree-records.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
+import { planRemoval, planSuspension, requireSuccessor } from '../../state/queries/departures.ts';
 import { everyGroup, everyUser } from '../../state/queries/operator-queries.ts';
 import { storedOf } from '../../state/queries/store-queries.ts';
+import { requireUser } from '../../state/rules/cluster/operators.ts';
 import { requireRules, resultOf } from './commands.ts';
+import { isServerIn } from './console.ts';
 import type { ServerContext } from './context.ts';
 import { drawLoginCode } from './login-codes.ts';
 
@@ -35,6 +40,9 @@ type Method =
   | 'reset_password'
   | 'reset_second_factor'
   | 'login_code'
+  | 'set_operator'
+  | 'suspend_user'
+  | 'resume_user'
   | 'remove_group';
 type ClusterCommand =
   | 'set_limits'
@@ -80,11 +88,31 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
   const admit = async (user_id: string, call: Call) => {
     const needsCode = await read(call, ({ state }) => {
       const user = state().users.get(user_id);
-      return user !== undefined && isProtected(state(), user) && state().factors.appOf(user) === undefined;
+      return user !== undefined && needsLoginCode(state(), user);
     });
     return needsCode ? { login_code: await withNewCode('issue_login_code', user_id, call) } : {};
   };
+  const changeAccount = async <T extends CommandType>(type: T, payload: Payloads[T], { timeoutMs }: Call) => {
+    await requireRules(context(), OPERATORS_SINCE, 'This command', timeoutMs);
+    return proposeForCluster(context(), type, payload, timeoutMs);
+  };
+  /** The key sees every path. */
+  const viewer = () => ({ seesPaths: () => true, isServer: isServerIn(context()) });
   return {
+    set_operator: async ({ user_id, on }, call) => {
+      await changeAccount('set_operator', { user_id, on }, call);
+      const app = await read(call, ({ state }) => hasCountingApp(state(), requireUser(state(), user_id)));
+      return { app, ...(on && { login_code: await withNewCode('issue_login_code', user_id, call) }) };
+    },
+    suspend_user: async ({ user_id }, call) => {
+      const plan = await read(call, ({ state }) => planSuspension(state(), requireUser(state(), user_id), viewer()));
+      await changeAccount('suspend_user', { user_id }, call);
+      return plan;
+    },
+    resume_user: async ({ user_id }, call) => {
+      await changeAccount('resume_user', { user_id }, call);
+      return admit(user_id, call);
+    },
     reset_second_factor: ({ user_id }, call) => withNewCode('reset_second_factor', user_id, call),
     login_code: ({ user_id }, call) => withNewCode('issue_login_code', user_id, call),
     users: (page, call) => read(call, ({ state }) => everyUser(state(), page, Date.now())),
@@ -94,11 +122,18 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
       await proposeForCluster(context(), 'add_user', await withHash(context(), params), call.timeoutMs);
       return admit(params.user_id, call);
     },
-    remove_user: async (payload, call) => {
+    remove_user: async ({ dry_run, ...payload }, call) => {
+      const { groups } = await read(call, ({ state }) => {
+        const user = requireUser(state(), payload.user_id);
+        return planRemoval(state(), user, requireSuccessor(state(), user, payload.successor), viewer());
+      });
       const copies = await storeCopies(call, ({ users }) =>
-        [...(users.get(payload.user_id)?.groups ?? [])].filter(({ members }) => members.size === 1),
+        [...(users.get(payload.user_id)?.groups ?? [])].filter(
+          ({ members }) => members.size === 1 && !payload.successor,
+        ),
       );
-      return { ...(await change('remove_user', payload, call)), ...copies };
+      if (!dry_run) await (payload.successor ? changeAccount : change)('remove_user', payload, call);
+      return { ...copies, groups };
     },
     remove_group: async (payload, call) => {
       const copies = await storeCopies(call, ({ groups }) => [groups.get(payload.group_id) ?? []].flat());

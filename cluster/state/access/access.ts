@@ -35,6 +35,11 @@ const PASSIVE: Passive = {
   replace_file: isListedContent,
   create_app_password: ({ write, add }) => !write && !add,
   commit: ({ steps }) => steps.length === 0,
+  // An operator's role in the group does not limit the operator's own.
+  operator_add_member: always,
+  operator_remove_member: always,
+  operator_invite: always,
+  operator_store: always,
 };
 
 /**

@@ -1,11 +1,16 @@
 // Which invitations lead into a group, and whether one still admits anybody.
 
+import { compareText } from '../base/ordered.ts';
 import { isPastDate } from '../model/clock.ts';
 import type { Group, Invitation } from '../model/records.ts';
+import type { State } from '../model/state.ts';
 
-export function invitationsInto(group: Group): Invitation[] {
+/** Only the group's owner, its admins and the operators make one. */
+export function invitationsInto(state: State, group: Group): Invitation[] {
   const managers = group.members.items().filter(({ user, role }) => user === group.owner || role === 'admin');
-  return managers.flatMap(({ user }) => [...user.invitations.values()].filter((one) => one.groups.includes(group)));
+  const operators = state.operators.all().sort((a, b) => compareText(a.user.id, b.user.id));
+  const makers = new Set([...managers, ...operators].map(({ user }) => user));
+  return [...makers].flatMap((user) => [...user.invitations.values()].filter((one) => one.groups.includes(group)));
 }
 
 export function isOver(invitation: Invitation, elapsedMs: number, nowMs = 0): boolean {

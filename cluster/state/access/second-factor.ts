@@ -13,6 +13,11 @@ export function isProtected(state: State, user: User): boolean {
   return (state.policy.requiresSecondFactor && !user.isStore) || state.factors.appOf(user) !== undefined;
 }
 
+/** Whether the password would not let the account in anywhere, after a reset has made its computers strangers. */
+export function needsLoginCode(state: State, user: User): boolean {
+  return isProtected(state, user) && state.factors.appOf(user) === undefined;
+}
+
 /** The wrong codes in a row since the password last changed. */
 export function wrongCountOf({ user, wrongCount, wrongUnder }: Authenticator): number {
   return wrongUnder === user.password.version ? wrongCount : 0;

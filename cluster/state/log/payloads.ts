@@ -31,7 +31,7 @@ import {
   visitorSchema,
 } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
-import { loggedCommands, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
+import { loggedCommands, OPERATORS_SINCE, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
 import { addingEntries, NAMES_SINCE, namingEntries } from '../../../codec/tracker/people-api.ts';
 import { since } from '../../../codec/tracker/since.ts';
 import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
@@ -179,6 +179,12 @@ export const payloads = {
   ),
   second_factor_off: since(FACTOR_SINCE, v.strictObject({ password_version: countSchema, ...withCode })),
   ...payloadsOf(loggedCommands),
+  /** From an operator's session: codec/tracker/operator-rpc.ts. */
+  operator_confirm: since(OPERATORS_SINCE, v.strictObject(withCode)),
+  operator_reset_password: since(
+    OPERATORS_SINCE,
+    v.strictObject({ ...operatorsPasswordSchema.entries, ...ofIssuedCode }),
+  ),
 
   share_file: v.strictObject(ofManifest),
   /** `replaces`: the content that it takes the place of; null: whatever is there. */
@@ -241,7 +247,10 @@ export const payloads = {
   }),
   /** From an operator, who holds the cluster key. */
   add_user: since(6, operatorsPasswordSchema),
-  remove_user: since(2, v.strictObject({ user_id: idSchema })),
+  remove_user: since(2, v.strictObject({ user_id: idSchema, successor: since(OPERATORS_SINCE, v.optional(idSchema)) })),
+  set_operator: since(OPERATORS_SINCE, v.strictObject({ user_id: idSchema, on: v.boolean() })),
+  suspend_user: since(OPERATORS_SINCE, v.strictObject({ user_id: idSchema })),
+  resume_user: since(OPERATORS_SINCE, v.strictObject({ user_id: idSchema })),
   reset_password: since(2, operatorsPasswordSchema),
   reset_second_factor: since(FACTOR_SINCE, v.strictObject(ofIssuedCode)),
   issue_login_code: since(FACTOR_SINCE, v.strictObject(ofIssuedCode)),

@@ -135,6 +135,9 @@ export type StateEvent =
   /** `on` also replaces an app. `reset` is an operator's. */
   | ({ readonly type: 'second_factor_changed'; readonly change: 'on' | 'off' | 'reset' } & OfUser)
   | ({ readonly type: 'recovery_code_used' | 'login_code_made' } & OfUser)
+  | ({ readonly type: 'operator_changed'; readonly is_operator: boolean } & OfUser)
+  /** What the suspension ends follows, with events of its own. */
+  | ({ readonly type: 'user_suspended' | 'user_resumed' } & OfUser)
   /** A wrong code came with the right password. */
   | ({ readonly type: 'code_refused'; readonly in_a_row: number } & OfUser)
   /** Its shares can be had at this address. Also when an online daemon's address changed. */

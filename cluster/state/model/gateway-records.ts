@@ -259,6 +259,19 @@ export class GatewayRecords {
     link.terms = { ...link.terms, computer };
   }
 
+  /** @param computer the new maker's; '' if it may be any. */
+  setMaker(link: Link, maker: User, computer: string): void {
+    this.#records.update(link);
+    this.#countLink(link.terms.maker, -1);
+    this.#countLink(maker, 1);
+    link.terms = { ...link.terms, maker, computer };
+  }
+
+  #countLink(maker: User, by: 1 | -1): void {
+    this.#linkCounts.set(maker, this.linkCountOf(maker) + by);
+    if (this.linkCountOf(maker) === 0) this.#linkCounts.delete(maker);
+  }
+
   setSuspension(link: Link, change: Partial<Pick<Link, 'loss' | 'doubt'>>): void {
     this.#records.update(link);
     Object.assign(link, change);
@@ -282,7 +295,7 @@ export class GatewayRecords {
     ofGroup.insert(id, link);
     this.links.set(id, link);
     this.linksByEnd.insert(link, link);
-    this.#linkCounts.set(maker, this.linkCountOf(maker) + 1);
+    this.#countLink(maker, 1);
     this.#records.insert(link);
   }
 
@@ -294,8 +307,7 @@ export class GatewayRecords {
     if (ofGroup.size === 0) this.#linksByGroup.delete(group.id);
     this.links.delete(id);
     this.linksByEnd.delete(link);
-    this.#linkCounts.set(maker, this.linkCountOf(maker) - 1);
-    if (this.linkCountOf(maker) === 0) this.#linkCounts.delete(maker);
+    this.#countLink(maker, -1);
   }
 
   /** By user. */

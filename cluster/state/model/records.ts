@@ -53,6 +53,8 @@ export const TABLE = {
   displayName: 70,
   authenticator: 90,
   loginCode: 91,
+  operator: 92,
+  suspendedAccount: 93,
 } as const;
 
 /** scrypt's result as it is kept: salt and hash in hex. */
@@ -453,6 +455,17 @@ export class Device extends StateRecord {
   }
 }
 
+/** Since rules 7: what a session has shown beside the password. It decides what an operator may do there. */
+export interface SessionProof {
+  /** It began with a login code that the cluster key made. */
+  readonly isOfKey: boolean;
+  /** The version of the app whose code or recovery code was typed in it last, or 0; and `State.elapsed` then. */
+  readonly appVersion: number;
+  readonly codeAt: number;
+}
+
+const NO_PROOF: SessionProof = { isOfKey: false, appVersion: 0, codeAt: 0 };
+
 export class Session extends StateRecord {
   readonly id: string;
   readonly daemon: Daemon;
@@ -465,6 +478,7 @@ export class Session extends StateRecord {
   epoch: number;
   /** Since rules 4; null for a computer's. Set before it is added to the state. */
   gateway: GatewaySession | null = null;
+  proof = NO_PROOF;
 
   constructor(id: string, daemon: Daemon, since: number, host: string, port: number, epoch: number) {
     super();
@@ -480,7 +494,10 @@ export class Session extends StateRecord {
   row(): Row {
     const { id, daemon, since, host, port, online, epoch, gateway } = this;
     const row = [TABLE.session, id, daemon.user.id, daemon.fingerprint, since, host, port, online, epoch];
-    return gateway ? [...row, gateway.kind, gateway.name, gateway.endsAt, gateway.isInherited] : row;
+    const ofGateway = gateway ? [gateway.kind, gateway.name, gateway.endsAt, gateway.isInherited] : ['', '', 0, false];
+    const { isOfKey, appVersion, codeAt } = this.proof;
+    if (isOfKey || appVersion > 0) return [...row, ...ofGateway, isOfKey, appVersion, codeAt];
+    return gateway ? [...row, ...ofGateway] : row;
   }
 }
 

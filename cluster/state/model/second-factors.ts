@@ -43,6 +43,8 @@ export interface LoginCodeTerms {
   /** `State.elapsed` at its end, and the same in Unix ms. */
   readonly endsAt: number;
   readonly expiresAt: number;
+  /** The cluster key made it. */
+  readonly isOfKey: boolean;
 }
 
 /** One that is over stays until room is needed, so that a repeated command cannot bring it back. */
@@ -57,8 +59,8 @@ export class LoginCode extends StateRecord {
   }
 
   row(): Row {
-    const { id, user, secretHash, index, session, endsAt, expiresAt } = this.terms;
-    return [TABLE.loginCode, id, user.id, secretHash, index, session, endsAt, expiresAt, this.isSpent];
+    const { id, user, secretHash, index, session, endsAt, expiresAt, isOfKey } = this.terms;
+    return [TABLE.loginCode, id, user.id, secretHash, index, session, endsAt, expiresAt, this.isSpent, isOfKey];
   }
 }
 

@@ -30,6 +30,7 @@ import { Jobs } from './jobs.ts';
 import { Keepers } from './keepers.ts';
 import type { ManifestSource } from './manifests.ts';
 import { Manifests, noManifests } from './manifests.ts';
+import { Operators } from './operators.ts';
 import { DEFAULT_POLICY, type Policy } from './policy.ts';
 import { Purges } from './purges.ts';
 import type { Counted } from './records.ts';
@@ -79,6 +80,7 @@ export class State extends Callers {
   readonly appPasswords: AppPasswords;
   readonly purges: Purges;
   readonly factors: SecondFactors;
+  readonly operators: Operators;
   readonly displayNames: DisplayNames;
 
   limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_AT_FIRST, filesPerUser: FILES_PER_USER_DEFAULT };
@@ -133,6 +135,7 @@ export class State extends Callers {
     this.appPasswords = new AppPasswords(this.records);
     this.purges = new Purges(this);
     this.factors = new SecondFactors(this.records);
+    this.operators = new Operators(this.records);
     this.displayNames = new DisplayNames(this.records);
   }
 
@@ -378,6 +381,11 @@ export class State extends Callers {
     else daemon.user.sessionCount++;
     if (session.online && isPersonal(session)) daemon.user.onlineCount++;
     this.records.insert(session);
+  }
+
+  addProof(session: Session, proof: Partial<Session['proof']>): void {
+    this.records.update(session);
+    session.proof = { ...session.proof, ...proof };
   }
 
   setOnline(session: Session, host: string, port: number, epoch: number): void {

@@ -38,6 +38,14 @@ interface Scope extends PageParams {
 export function listComputers(state: State, actor: Actor, { group_id, after, limit }: Scope, nowMs = state.now) {
   const { user } = requireSession(state, actor).daemon;
   const group = group_id === null ? null : membersGroup(state, actor, group_id);
+  const sorted = computerRowsOf(state, user, group, nowMs).filter(({ key }) => key > (after ?? ''));
+  const size = sorted.some(({ key }) => key.endsWith('/app')) ? Math.min(limit, ROWS_WITH_PATHS_MAX) : limit;
+  const page = sorted.slice(0, size);
+  return { computers: page.map(({ row }) => row()), next: nextOf(page, size, ({ key }) => key) };
+}
+
+/** The user's computers and app passwords, or those that the user sees in a group, sorted by their keys in a listing. */
+export function computerRowsOf(state: State, user: User, group: Group | null, nowMs: number) {
   const all = group
     ? computersIn(state, group, manages(group, user))
     : user.daemons
@@ -46,17 +54,12 @@ export function listComputers(state: State, actor: Actor, { group_id, after, lim
   const apps = group
     ? state.appPasswords.in(group.id).filter(({ terms }) => terms.user === user || manages(group, user))
     : state.appPasswords.of(user.id);
-  const sorted = [
+  return [
     ...all.map((daemon) => ({ key: keyOfDaemon(daemon), row: () => rowOf(state, daemon, group, nowMs) })),
     ...apps
       .filter(({ terms }) => !isPastDate(terms, nowMs))
       .map((app) => ({ key: `${keyOfDaemon(app.terms)}/app`, row: () => appRowOf(state, app) })),
-  ]
-    .filter(({ key }) => key > (after ?? ''))
-    .sort((a, b) => compareText(a.key, b.key));
-  const size = apps.length > 0 ? Math.min(limit, ROWS_WITH_PATHS_MAX) : limit;
-  const page = sorted.slice(0, size);
-  return { computers: page.map(({ row }) => row()), next: nextOf(page, size, ({ key }) => key) };
+  ].sort((a, b) => compareText(a.key, b.key));
 }
 
 /** A known computer logs in with the password alone, so its user must be able to find and retire it. */
@@ -191,6 +194,17 @@ export function lastCopiesOf(
   const own = [user, ...(isLast && group.seat ? [group.seat.user] : [])]
     .flatMap(({ daemons }) => daemons.items())
     .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
+  return aloneOn(state, group, own, shortfallOf, damagedIn);
+}
+
+/** The current files that only these daemons have. A keeper whose folder is missing has no copy. */
+export function aloneOn(
+  state: State,
+  group: Group,
+  own: readonly Daemon[],
+  shortfallOf = noShortfall,
+  damagedIn: DamagedIn = () => [],
+): Alone {
   const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
   const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
   return aloneIn(state, group, { own, absent }, shortfallOf, damagedIn);
@@ -222,6 +236,6 @@ function withReleased(state: State, damagedIn: DamagedIn): DamagedIn {
   };
 }
 
-function onlyCopyOf({ group, path, version }: File): OnlyCopy {
+export function onlyCopyOf({ group, path, version }: File): OnlyCopy {
   return { group_id: group.id, path, version };
 }

@@ -41,7 +41,7 @@ export function listLinks(
     if (links.length === PAGE_LINKS_MAX || readCount >= PATHS_READ_MAX) break;
     const checked =
       params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(shortfallOf)) : null;
-    links.push({ ...rowOf(link), ...checked?.fields });
+    links.push({ ...rowOf(link), ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });
     readCount += checked?.readCount ?? 0;
   }
   return {

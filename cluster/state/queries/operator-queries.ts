@@ -14,13 +14,20 @@ export function everyUser(state: State, { after, limit }: PageParams, nowMs: num
       groups: user.ownedGroups,
       memberships: user.groups.size,
       app: state.factors.appOf(user) !== undefined,
+      operator: state.operators.roleOf(user) !== undefined,
+      suspended_at: state.operators.suspensionOf(user)?.at ?? null,
       files: user.shareCount,
       metadata_bytes: user.metadataBytes,
-      last_seen: user.onlineCount > 0 ? Math.max(state.now, nowMs) : user.seenAt || null,
+      last_seen: lastSeenOf(state, user, nowMs),
       ...state.displayNames.field('user', user.id),
     })),
     next: nextOf(users, limit, ({ id }) => id),
   };
+}
+
+/** Unix ms; null if it never was online. */
+export function lastSeenOf(state: State, user: User, nowMs: number): number | null {
+  return user.onlineCount > 0 ? Math.max(state.now, nowMs) : user.seenAt || null;
 }
 
 /** For operators: every group, by name. */

@@ -155,7 +155,7 @@ export function listInvitations(
   const limit = Math.min(asked, INVITATION_ROWS_MAX);
   const { user } = requireSession(state, actor).daemon;
   const into = group_id === null ? null : managersGroup(state, actor, group_id);
-  const usable = (into === null ? [...user.invitations.values()] : invitationsInto(into)).filter(
+  const usable = (into === null ? [...user.invitations.values()] : invitationsInto(state, into)).filter(
     (invitation) => !isOver(invitation, elapsedMs, nowMs) && (after === null || invitation.id > after),
   );
   const rows = usable.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit);

@@ -72,6 +72,6 @@ export function copiesIn(state: State, { sharers }: Tally): number {
   return computersWith(state.store, state.sharerSets.get(sharers));
 }
 
-function sumOf(tallies: readonly Tally[]): { files: number; size: number } {
+export function sumOf(tallies: readonly Tally[]): { files: number; size: number } {
   return { files: tallies.reduce((sum, { count }) => sum + count, 0), size: sizeOf(tallies) };
 }

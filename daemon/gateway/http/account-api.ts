@@ -2,6 +2,7 @@
 // daemon's own handlers under the browser's session, so the trackers decide who may use each.
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { operatorApi } from '../../../codec/control/operator-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { appPasswordHandlers } from '../../control/app-passwords.ts';
@@ -10,6 +11,7 @@ import { computerHandlers } from '../../control/computers.ts';
 import { groupHandlers } from '../../control/groups.ts';
 import { invitingHandlers } from '../../control/invitations.ts';
 import { membershipHandlers } from '../../control/leaving.ts';
+import { operatorHandlers } from '../../control/operator.ts';
 import { secondFactorHandlers } from '../../control/second-factor.ts';
 import type { Browser } from '../access/browser.ts';
 import { TIMES } from './limits.ts';
@@ -26,6 +28,7 @@ const METHODS = [
   ...(['create_group', 'add_member', 'list_colleagues', 'find_display_name', 'set_display_name'] as const),
   ...(['list_last_copies', 'remove_member', 'leave_group'] as const),
   ...(['second_factor_status', 'new_second_factor', 'login_code'] as const),
+  ...(Object.keys(operatorApi) as (keyof typeof operatorApi)[]),
 ] as const;
 
 type AccountHandlers = Pick<Handlers<ControlApi>, (typeof METHODS)[number]>;
@@ -43,6 +46,7 @@ export function accountHandlers({ client, userId }: Browser, url: string): Accou
     ...{ ...membershipHandlers(parts), ...invitingHandlers(client, async () => url) },
     password_status: () => client.read('password_status', {}, { timeoutMs: TIMES.trackersMs }),
     ...secondFactorHandlers(parts, async () => url),
+    ...operatorHandlers(parts, async () => url),
     create_app_password: async (...call: Parameters<typeof create_app_password>) => {
       try {
         return await create_app_password(...call);

@@ -1,6 +1,5 @@
 // The routes of the members' page that take a password or an invitation code, and the session's cookie. Each is throttled.
 
-import { encodeInvitation, generateInvitation, hashSecret } from '../../../codec/auth/invitation.ts';
 import { controlApi } from '../../../codec/control/control-api.ts';
 import { pageInvitationSchema, pageLoginSchema } from '../../../codec/control/page-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -8,7 +7,7 @@ import { requireId } from '../../../codec/ids.ts';
 import { BROWSER_LIFE_MS } from '../../../codec/limits.ts';
 import { readOwnFile } from '../../../codec/system/base/own-files.ts';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new-password.ts';
-import { ownCluster } from '../../control/invitations.ts';
+import { drawCode } from '../../control/invitations.ts';
 import { secondFactorHandlers } from '../../control/second-factor.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Credential, Login } from '../access/browsers.ts';
@@ -75,21 +74,18 @@ export class Logins {
 
   /**
    * The trackers end all of the user's browser and WebDAV sessions, and with them whatever the gateway remembers of the old password.
-   * This browser then logs in with the new one. A protected account also needs the login code that the change has made for it.
+   * This browser then logs in with the new one. If the session had a second proof, the change has made a login code to carry it over.
    */
   async changePassword(exchange: Exchange, browser: Browser): Promise<object> {
     const { old_password, new_password } = await readJson(exchange, controlApi.change_password.params);
-    const drawn = generateInvitation();
-    const login_code = { id: drawn.id, secret_hash: hashSecret(drawn) };
+    const drawn = drawCode(browser.client);
+    const login_code = drawn.hashed;
     const login = { userId: browser.userId, password: new_password };
     const renew = () =>
-      this.#begin(exchange, login)
+      this.#begin(exchange, { ...login, code: drawn.written(null).code })
         .catch((error: unknown) => {
-          if (!isMtError(error, 'SECOND_FACTOR_NEEDED')) throw error;
-          return this.#begin(exchange, {
-            ...login,
-            code: encodeInvitation({ ...ownCluster(browser.client), ...drawn }),
-          });
+          if (!isMtError(error, 'INVALID_INVITATION')) throw error;
+          return this.#begin(exchange, login);
         })
         .then(
           () => true,

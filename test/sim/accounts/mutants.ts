@@ -23,7 +23,7 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   // Each code works once.
   ["an app's code works twice", PROOFS, 'match > app.lastStep', 'match >= app.lastStep'],
   ['a recovery code works at two trackers', PROOFS, 'Boolean(app.recoveryHashes[match])', 'true'],
-  ['a login code works twice', PROOFS, '() => state.factors.spendCode(loginCode)', 'NOTHING_TO_SPEND'],
+  ['a login code works twice', PROOFS, 'state.factors.spendCode(loginCode);', ''],
   // Ten wrong codes block the app.
   ['the right code passes a block', PROOFS, ' && !isBlocked(app) :', ' :'],
   ['a recovery code lifts a block', PROOFS, 'if (!isBlocked(app)) app.wrongCount = 0', 'app.wrongCount = 0'],
@@ -31,7 +31,7 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ['WebDAV takes a code', PROOFS, "browser?.kind === 'webdav' &&", 'false &&'],
   // Changing the app needs the app.
   ['a second `on` needs no code', APP, 'if (replaced) requireCode', 'if (false) requireCode'],
-  ['`off` needs no code', APP, '    requireCode(tx, app, code)();\n', ''],
+  ['`off` needs no code', APP, '    requireCode(tx, app, code)(tx.session());\n', ''],
   ['a reset of the password removes the app', OPERATORS, 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);', 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);\n    tx.state.factors.removeAppOf(user);'],
   ['a reset of the password keeps known computers', OPERATORS, 'tx.state.version >= FACTOR_SINCE', 'false'],
   // What ends when protection starts.

@@ -96,6 +96,7 @@ export class Trackers {
         verify: async (password: string, stored: PasswordHash | null) =>
           stored !== null && isEqual(passwordOf(password), stored),
       },
+      reaches: { of: () => undefined },
       budgets: { accounts: { take: () => {} } },
       members: () => [{ number: 1, address: ADDRESS }],
       key: KEY,

@@ -4,6 +4,7 @@
 import { worded } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { countFailure, forgive, requireNoWait } from '../../access/attempts.ts';
+import { isSuspended } from '../../access/operator.ts';
 import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -81,13 +82,17 @@ export const accountRules = {
   /** Computers' sessions go on: they are bound to their daemons' keys, and revoke_session ends those that should not. Browsers' end, and app passwords. */
   change_password(tx, payload) {
     const { user } = tx.session().daemon;
-    const isBrowser = tx.session().gateway !== null;
+    const { gateway, proof } = tx.session();
     if (user.password.version !== payload.password_version) throw badCredentials();
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     tx.emit({ type: 'password_changed', user_id: user.id });
-    if (payload.login_code && isBrowser && isProtected(tx.state, user)) {
-      addLoginCode(tx, user, payload.login_code, { session: '', lifeMs: LOGIN_CODE_LIFE_MS.renewal });
+    if (payload.login_code && gateway !== null && (isProtected(tx.state, user) || proof.isOfKey)) {
+      addLoginCode(tx, user, payload.login_code, {
+        session: '',
+        lifeMs: LOGIN_CODE_LIFE_MS.renewal,
+        isOfKey: proof.isOfKey,
+      });
     }
     const { length } = tx.state.appPasswords.of(user.id);
     return length > 0 ? { ended_app_passwords: length } : {};
@@ -111,14 +116,16 @@ export function logIn(
   requireNoWait(state, attempt);
   const user = state.users.get(payload.user_id);
   if (user === undefined || user.password.version !== payload.password_version) throw badCredentials();
+  if (isSuspended(state, user))
+    throw new MtError('FORBIDDEN', `The account ${user.id} is suspended`, 'Ask whoever runs the server.');
   if (state.sessions.has(payload.session)) throw new MtError('PROTOCOL', 'This session id is in use');
   const spendProof = isNew ? null : requireProof(tx, user, payload);
   if (browser) {
-    const { id, epoch } = logInBrowser(tx, user, payload, browser);
+    const session = logInBrowser(tx, user, payload, browser);
     tx.by = user.id;
-    spendProof?.();
+    spendProof?.(session);
     forgive(state, attempt);
-    return { session: id, epoch };
+    return { session: session.id, epoch: session.epoch };
   }
   const { fingerprint } = attempt;
   const previous = state.sessionsByFingerprint.get(fingerprint);
@@ -126,7 +133,6 @@ export function logIn(
   const evicted = renewed ? null : sessionToEvict(user);
 
   tx.by = user.id;
-  spendProof?.();
   if (previous) endSession(tx, previous, renewed ? 'renewed' : 'replaced');
   if (evicted) endSession(tx, evicted, 'revoked');
   // Another of the user's sessions has named this key as the holder of an upload.
@@ -136,6 +142,7 @@ export function logIn(
   const { host, port } = payload.address;
   const session = new Session(payload.session, state.daemonOf(user, fingerprint), tx.now, host, port, tx.index);
   state.addSession(session);
+  spendProof?.(session);
   if (state.version >= 2) rememberDevice(state, session.daemon);
   tx.emit({ type: 'logged_in', user_id: user.id, fingerprint });
   tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address: { host, port } });

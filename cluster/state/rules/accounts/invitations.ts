@@ -2,7 +2,7 @@
 // tracker that received a secret has hashed it. Uses and time are counted here, so that no failover counts them twice.
 //
 //   usable ──last use, its time is over──▶ over ──room is needed──▶ gone
-//      └──revoked; its maker no longer manages one of its groups───▲
+//      └──revoked; its maker loses the right to make it────────────▲
 //
 // One that is over still tells who came in by it before: joining twice ends as joining once.
 
@@ -21,6 +21,8 @@ import { groupFieldsOf, invitationsInto, isOver } from '../../access/open-invita
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { CLOSED_SINCE, INVITATIONS_PER_USER_MAX, PEOPLE_SINCE } from '../../base/limits.ts';
+import { compareText } from '../../base/ordered.ts';
+import type { Payloads, ResultOf } from '../../log/types.ts';
 import { Exclusion, type Group, Invitation, Member, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
@@ -28,42 +30,28 @@ import { requireUnusedKey } from './browser-sessions.ts';
 import { appPasswordNeeded } from './proofs.ts';
 
 export const invitationRules = {
-  invite(tx, { invitation_id, group_id, secret_hash, uses, life_ms, reader, further_groups = [] }) {
-    const { state } = tx;
-    if (reader) requireTreeRules(state, 'A role');
+  invite(tx, payload) {
+    if (payload.reader) requireTreeRules(tx.state, 'A role');
     const { daemon } = tx.session();
-    const { user } = daemon;
-    const groupIds = new Set(group_id === null ? further_groups : [group_id, ...further_groups]);
-    const groups = [...groupIds].map((id) => requireGroup(state, id));
-    for (const one of groups) {
-      requireManager(one, user);
-      requireNotBarred(one, daemon);
+    for (const group of groupsOfInvitation(tx.state, payload)) {
+      requireManager(group, daemon.user);
+      requireNotBarred(group, daemon);
     }
-    const [group = null, ...furtherGroups] = groups;
-    if (state.invitations.has(invitation_id)) throw new MtError('PROTOCOL', 'This invitation id is in use');
-    const forgotten = invitationToForget(tx, user);
-    if (forgotten !== null) state.removeInvitation(forgotten);
-    const invitation = new Invitation(invitation_id, user, group, toHex(secret_hash), uses, tx.elapsed + life_ms);
-    invitation.isForReader = reader === true;
-    invitation.furtherGroups = furtherGroups;
-    if (state.version >= CLOSED_SINCE) invitation.expiresAt = tx.now + life_ms;
-    state.addInvitation(invitation);
-    tx.emit({ type: 'invitation_made', invitation_id, ...groupFieldsOf(invitation), user_id: user.id });
-    return { expires_at: tx.now + life_ms };
+    return addInvitation(tx, daemon.user, payload);
   },
 
   revoke_invitation(tx, { invitation_id }) {
     const { daemon } = tx.session();
     const invitation = tx.state.invitations.get(invitation_id);
     const managed = invitation?.groups.filter((group) => manages(group, daemon.user)) ?? [];
-    if (invitation === undefined || !(invitation.group ? managed.length > 0 : invitation.maker === daemon.user)) {
+    if (invitation === undefined || (managed.length === 0 && invitation.maker !== daemon.user)) {
       throw new MtError(
         'INVALID_INVITATION',
         `You have made no invitation ${invitation_id}, or it has ended`,
         withCommand('See which you have made: ', 'mt invitations'),
       );
     }
-    if (invitation.group && managed.every((group) => isBarred(group, daemon))) requireNotBarred(managed[0]!, daemon);
+    if (managed.length > 0 && managed.every((group) => isBarred(group, daemon))) requireNotBarred(managed[0]!, daemon);
     endInvitation(tx, invitation);
     return {};
   },
@@ -97,6 +85,29 @@ export const invitationRules = {
     return { ...session, ...groupFieldsOf(invitation) };
   },
 } satisfies Partial<Rules>;
+
+/** @throws MtError NO_SUCH_GROUP */
+export function groupsOfInvitation(state: State, { group_id, further_groups = [] }: Payloads['invite']): Group[] {
+  const groupIds = new Set(group_id === null ? further_groups : [group_id, ...further_groups]);
+  return [...groupIds].map((id) => requireGroup(state, id));
+}
+
+/** The caller has checked the user's right. @throws MtError before any change. */
+export function addInvitation(tx: Transaction, user: User, payload: Payloads['invite']): ResultOf<'invite'> {
+  const { state } = tx;
+  const { invitation_id, secret_hash, uses, life_ms, reader } = payload;
+  const [group = null, ...furtherGroups] = groupsOfInvitation(state, payload);
+  if (state.invitations.has(invitation_id)) throw new MtError('PROTOCOL', 'This invitation id is in use');
+  const forgotten = invitationToForget(tx, user);
+  if (forgotten !== null) state.removeInvitation(forgotten);
+  const invitation = new Invitation(invitation_id, user, group, toHex(secret_hash), uses, tx.elapsed + life_ms);
+  invitation.isForReader = reader === true;
+  invitation.furtherGroups = furtherGroups;
+  if (state.version >= CLOSED_SINCE) invitation.expiresAt = tx.now + life_ms;
+  state.addInvitation(invitation);
+  tx.emit({ type: 'invitation_made', invitation_id, ...groupFieldsOf(invitation), user_id: user.id });
+  return { expires_at: tx.now + life_ms };
+}
 
 /**
  * The invitation, if that is its secret. The bearer of the secret may know the rest.
@@ -162,7 +173,7 @@ export function dateInvitations(state: State): void {
 /** Makes a removal or a role last: the user cannot undo it by joining with a code that exists now. */
 export function excludeFromInvitations(state: State, group: Group, { id }: User): void {
   if (state.version < PEOPLE_SINCE) return;
-  for (const invitation of invitationsInto(group)) {
+  for (const invitation of invitationsInto(state, group)) {
     if (!isOver(invitation, state.elapsed) && !invitation.exclusions.has(id))
       state.addExclusion(new Exclusion(invitation, id));
   }
@@ -173,6 +184,16 @@ export function endInvitationsInto(tx: Transaction, group: Group, maker: User): 
   for (const invitation of [...maker.invitations.values()]) {
     if (invitation.groups.includes(group)) endInvitation(tx, invitation);
   }
+}
+
+/** @param isMeant without it, all of them end. */
+export function endInvitationsOf(
+  tx: Transaction,
+  maker: User,
+  isMeant: (one: Invitation) => boolean = () => true,
+): void {
+  const invitations = [...maker.invitations.values()].filter(isMeant).sort((a, b) => compareText(a.id, b.id));
+  for (const invitation of invitations) endInvitation(tx, invitation);
 }
 
 export function endInvitation(tx: Transaction, invitation: Invitation): void {

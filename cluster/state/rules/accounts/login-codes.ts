@@ -8,14 +8,14 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { LOGIN_CODE_LIFE_MS, LOGIN_CODES_PER_USER_MAX } from '../../base/limits.ts';
 import type { User } from '../../model/records.ts';
-import { LoginCode } from '../../model/second-factors.ts';
+import { LoginCode, type LoginCodeTerms } from '../../model/second-factors.ts';
 import type { State } from '../../model/state.ts';
 
 export const loginCodeRules = {
   create_login_code(tx, code) {
     const { id: session, daemon } = tx.session();
     if (tx.state.factors.code(code.id)) throw new MtError('PROTOCOL', 'This login code id is in use');
-    addLoginCode(tx, daemon.user, code, { session, lifeMs: LOGIN_CODE_LIFE_MS.own });
+    addLoginCode(tx, daemon.user, code, { session, lifeMs: LOGIN_CODE_LIFE_MS.own, isOfKey: false });
     return { expires_at: tx.now + LOGIN_CODE_LIFE_MS.own };
   },
 } satisfies Partial<Rules>;
@@ -25,7 +25,7 @@ export function addLoginCode(
   tx: Transaction,
   user: User,
   { id, secret_hash }: HashedCode,
-  { session, lifeMs }: { readonly session: string; readonly lifeMs: number },
+  { session, lifeMs, isOfKey }: Pick<LoginCodeTerms, 'session' | 'isOfKey'> & { readonly lifeMs: number },
 ): void {
   const { state } = tx;
   if (state.factors.code(id)) return;
@@ -41,6 +41,7 @@ export function addLoginCode(
     session,
     endsAt: tx.elapsed + lifeMs,
     expiresAt: tx.now + lifeMs,
+    isOfKey,
   };
   state.factors.addCode(new LoginCode(terms));
   tx.emit({ type: 'login_code_made', user_id: user.id });

@@ -11,11 +11,11 @@ import { toHex } from '../../base/bytes.ts';
 import { WRONG_CODES_MAX } from '../../base/limits.ts';
 import type { CodeVerdict } from '../../log/payloads.ts';
 import type { Payloads } from '../../log/types.ts';
-import type { User } from '../../model/records.ts';
+import type { Session, User } from '../../model/records.ts';
 import type { Authenticator } from '../../model/second-factors.ts';
 
-/** Uses a proof up. A rule calls it once nothing can fail any more. */
-export type Spend = () => void;
+/** Uses a proof up, and notes it in the session that showed it. A rule calls it once nothing can fail any more. */
+export type Spend = (session: Session) => void;
 
 const NOTHING_TO_SPEND: Spend = () => {};
 const BLOCKED = `After ${WRONG_CODES_MAX} wrong codes, your app's codes are blocked. Somebody else probably has your password. Use a recovery code, then change the password`;
@@ -32,7 +32,10 @@ export function requireProof(tx: Transaction, user: User, login: Payloads['login
   if (shown) {
     const found = findLoginCode(state, shown.id, toHex(shown.secret_hash));
     const loginCode = requireLoginCode(state, found, user.id, tx.elapsed);
-    return () => state.factors.spendCode(loginCode);
+    return (session) => {
+      state.factors.spendCode(loginCode);
+      if (loginCode.terms.isOfKey) state.addProof(session, { isOfKey: true });
+    };
   }
   if (!isProtected(state, user)) return NOTHING_TO_SPEND;
   const app = state.factors.appOf(user);
@@ -64,7 +67,8 @@ function spendingOf(tx: Transaction, app: Authenticator, code: CodeVerdict | und
   const { kind, match } = code;
   const isFresh = kind === 'app' ? match > app.lastStep && !isBlocked(app) : Boolean(app.recoveryHashes[match]);
   if (!isFresh) return null;
-  return () => {
+  return (session) => {
+    tx.state.addProof(session, { appVersion: app.version, codeAt: tx.elapsed });
     tx.state.records.update(app);
     if (!isBlocked(app)) app.wrongCount = 0;
     if (kind === 'app') app.lastStep = match;

@@ -1,5 +1,6 @@
 // Turning an account's authenticator app on and off, and what ends when an account becomes protected.
 
+import { hasCountingApp } from '../../access/operator.ts';
 import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -21,11 +22,14 @@ export const secondFactorRules = {
     const { user } = own.daemon;
     if (user.password.version !== password_version) throw badCredentials();
     const replaced = state.factors.appOf(user);
-    if (replaced) requireCode(tx, replaced, code)();
+    if (replaced) requireCode(tx, replaced, code)(own);
+    const role = state.operators.roleOf(user);
+    if (role && (own.proof.isOfKey || hasCountingApp(state, user))) state.operators.setAppVersion(role, tx.index);
     const app = new Authenticator(user, toHex(secret), tx.index);
     app.lastStep = replaced?.secret === app.secret ? Math.max(step, replaced.lastStep) : step;
     app.recoveryHashes = recovery_hashes.map(toHex);
     state.factors.setApp(app);
+    state.addProof(own, { appVersion: app.version, codeAt: tx.elapsed });
     for (const browser of browsersOf(user)) {
       if (browser !== own || browser.gateway!.kind === 'webdav') endSession(tx, browser, 'revoked');
     }
@@ -41,7 +45,7 @@ export const secondFactorRules = {
     if (user.password.version !== password_version) throw badCredentials();
     const app = tx.state.factors.appOf(user);
     if (app === undefined) return {};
-    requireCode(tx, app, code)();
+    requireCode(tx, app, code)(tx.session());
     tx.state.factors.removeAppOf(user);
     tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'off' });
     return {};

@@ -1,26 +1,32 @@
-// Commands of the operators of the cluster, who hold its key: they add an account, reset a user's password or second factor, and remove accounts and groups.
+// Commands of whoever holds the cluster key: accounts, their resets and suspensions, the operator's role, and the removal of groups.
+// console.ts offers most of them to an operator's session.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { FACTOR_SINCE } from '../../../../codec/tracker/factor-rpc.ts';
+import { OPERATORS_SINCE } from '../../../../codec/tracker/logged-commands.ts';
 import { forgiveUser } from '../../access/attempts.ts';
-import { requireGroup } from '../../access/guards.ts';
+import { findSession, manages, notAPerson, requireGroup } from '../../access/guards.ts';
 import { isOver } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_LIFE_MS, RESETS_SINCE } from '../../base/limits.ts';
-import { compareText } from '../../base/ordered.ts';
-import type { ResultOf } from '../../log/types.ts';
-import type { User } from '../../model/records.ts';
+import type { Payloads, ResultOf } from '../../log/types.ts';
+import type { Link } from '../../model/gateway-records.ts';
+import { Operator } from '../../model/operators.ts';
+import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
+import { groupsOf, linksOf, requireSuccessor } from '../../queries/departures.ts';
 import { addUser, requireRoomForUser, storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
-import { endInvitation } from '../accounts/invitations.ts';
+import { endInvitation, endInvitationsOf } from '../accounts/invitations.ts';
 import { addLoginCode, withdrawLoginCodes } from '../accounts/login-codes.ts';
 import { forgetLoggedOutComputers } from '../accounts/second-factor.ts';
-import { suspendLinksOfUser } from '../gateway/links.ts';
-import { endMembership } from '../groups/groups.ts';
+import { suspendLink, suspendLinksOfUser } from '../gateway/links.ts';
+import { addMember } from '../groups/additions.ts';
+import { endMembership, handOver } from '../groups/groups.ts';
 import { closeAccount, isClosing } from '../groups/leaving.ts';
+import { resume, suspend } from './suspensions.ts';
 
-const OF_OPERATOR = { session: '', lifeMs: LOGIN_CODE_LIFE_MS.operator } as const;
+const OF_KEY = { session: '', lifeMs: LOGIN_CODE_LIFE_MS.operator, isOfKey: true } as const;
 
 export const operatorRules = {
   /** Needs no invitation, so a closed cluster gets its first account this way. Again with the same salted hash: nothing changes. */
@@ -38,59 +44,49 @@ export const operatorRules = {
     return {};
   },
 
-  /** Groups and files pass on as if the user had left; the name is free again, and inherits nothing. */
-  remove_user(tx, { user_id }) {
-    const { state } = tx;
-    const user = requireUser(state, user_id);
-    endSessions(tx, user, 'spool');
-    for (const invitation of [...user.invitations.values()]) endInvitation(tx, invitation);
-    const memberships = [...user.groups].map(({ members }) => members.get(user.id)!);
-    for (const member of memberships.sort((a, b) => a.joined - b.joined)) endMembership(tx, member, true);
-    // The spools have handed their uploads over.
-    endSessions(tx, user);
-    // Only a scan of all groups finds those that the user is not a member of. This is rare.
-    for (const group of state.groupsInOrder.items()) {
-      const request = group.requests.get(user.id);
-      if (request === undefined) continue;
-      state.removeRequest(request);
-      tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
-    }
-    forgiveUser(state, user);
-    for (const { device } of [...user.daemons.values()]) if (device !== null) state.removeDevice(device);
-    state.factors.removeAllOf(user);
-    closeAccount(tx, user);
+  remove_user(tx, { user_id, successor }) {
+    const user = requireUser(tx.state, user_id);
+    removeUser(tx, user, requireSuccessor(tx.state, user, successor));
     return {};
   },
 
-  /** Locks out anybody who had the old password: the sessions end, and so does what such a person could have left behind. */
-  reset_password(tx, { user_id, password, is_drawn }) {
+  reset_password: (tx, { user_id, ...password }) => resetPassword(tx, requireUser(tx.state, user_id), password),
+
+  /** Again with the same code: nothing changes. */
+  reset_second_factor(tx, { user_id, login_code }) {
     const user = requireUser(tx.state, user_id);
-    // A spool has no rights, and may hold the only copy of an upload.
-    endSessions(tx, user, 'spool');
-    forgiveUser(tx.state, user);
-    if (tx.state.version >= FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);
-    tx.state.setPassword(user, storedPassword(password, tx.index), { isDrawn: is_drawn === true });
-    tx.emit({ type: 'password_changed', user_id });
-    return tx.state.version >= RESETS_SINCE ? endInvitationsAndLinks(tx, user) : {};
+    if (tx.state.factors.code(login_code.id)) return {};
+    resetSecondFactor(tx, user);
+    addLoginCode(tx, user, login_code, OF_KEY);
+    return {};
   },
 
-  /** For a lost phone. Whoever has it may be logged in, so the user starts afresh with the login code. Again with the same code: nothing changes. */
-  reset_second_factor(tx, { user_id, login_code }) {
-    const { state } = tx;
-    const user = requireUser(state, user_id);
-    if (state.factors.code(login_code.id)) return {};
-    endSessions(tx, user, 'spool');
-    forgiveUser(state, user);
-    forgetLoggedOutComputers(state, user);
-    state.factors.removeAppOf(user);
-    withdrawLoginCodes(state, state.factors.codesOf(user));
-    tx.emit({ type: 'second_factor_changed', user_id, change: 'reset' });
-    addLoginCode(tx, user, login_code, OF_OPERATOR);
+  /** The app that the account has now counts for the role. Again: nothing changes, so a later app never counts by this. */
+  set_operator(tx, { user_id, on }) {
+    const { operators, factors } = tx.state;
+    const user = requireUser(tx.state, user_id);
+    if (on === (operators.roleOf(user) !== undefined)) return {};
+    if (on) operators.addRole(new Operator(user, factors.appOf(user)?.version ?? 0));
+    else {
+      operators.removeRoleOf(user);
+      endInvitationsOf(tx, user, ({ groups }) => groups.some((group) => !manages(group, user)));
+    }
+    tx.emit({ type: 'operator_changed', user_id, is_operator: on });
+    return {};
+  },
+
+  suspend_user(tx, { user_id }) {
+    suspend(tx, requireUser(tx.state, user_id));
+    return {};
+  },
+
+  resume_user(tx, { user_id }) {
+    resume(tx, requireUser(tx.state, user_id));
     return {};
   },
 
   issue_login_code(tx, { user_id, login_code }) {
-    addLoginCode(tx, requireUser(tx.state, user_id), login_code, OF_OPERATOR);
+    addLoginCode(tx, requireUser(tx.state, user_id), login_code, OF_KEY);
     return {};
   },
 
@@ -104,11 +100,79 @@ export const operatorRules = {
   },
 } satisfies Partial<Rules>;
 
+/** Groups and files pass on as if the user had left; the name is free again, and inherits nothing. @param successor gets the user's own groups. */
+export function removeUser(tx: Transaction, user: User, successor: User | null): void {
+  const { state } = tx;
+  endSessions(tx, user, 'spool');
+  for (const invitation of [...user.invitations.values()]) endInvitation(tx, invitation);
+  if (successor) for (const group of groupsOf(user)) if (group.owner === user) handOverTo(tx, group, successor);
+  const links = state.version >= OPERATORS_SINCE ? linksOf(state, user) : [];
+  const memberships = [...user.groups].map(({ members }) => members.get(user.id)!);
+  for (const member of memberships.sort((a, b) => a.joined - b.joined)) endMembership(tx, member, true);
+  for (const link of links) passToOwner(tx, link);
+  // The spools have handed their uploads over.
+  endSessions(tx, user);
+  // Only a scan of all groups finds those that the user is not a member of. This is rare.
+  for (const group of state.groupsInOrder.items()) {
+    const request = group.requests.get(user.id);
+    if (request === undefined) continue;
+    state.removeRequest(request);
+    tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
+  }
+  forgiveUser(state, user);
+  for (const { device } of [...user.daemons.values()]) if (device !== null) state.removeDevice(device);
+  state.factors.removeAllOf(user);
+  state.operators.removeRoleOf(user);
+  state.operators.removeSuspensionOf(user);
+  closeAccount(tx, user);
+}
+
+function handOverTo(tx: Transaction, group: Group, user: User): void {
+  const author = findSession(tx.state, tx.actor)?.daemon.user ?? null;
+  if (!group.members.has(user.id)) addMember(tx, { group, user, role: 'member' }, { author, isTrusted: true });
+  handOver(tx, group.members.get(user.id)!);
+}
+
+/** Clients may rely on a leaver's link, so the group's owner decides. One whose group has ended is forfeited after the command. */
+function passToOwner(tx: Transaction, link: Link): void {
+  const { group } = link.terms;
+  if (group.members.size === 0) return;
+  suspendLink(tx, link, { doubt: 'retired' });
+  tx.state.gateway.setMaker(link, group.owner, '');
+}
+
+/** Locks out anybody who had the old password: the sessions end, and so does what such a person could have left behind. */
+export function resetPassword(
+  tx: Transaction,
+  user: User,
+  { password, is_drawn }: Omit<Payloads['reset_password'], 'user_id'>,
+): ResultOf<'reset_password'> {
+  // A spool has no rights, and may hold the only copy of an upload.
+  endSessions(tx, user, 'spool');
+  forgiveUser(tx.state, user);
+  if (tx.state.version >= FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);
+  tx.state.setPassword(user, storedPassword(password, tx.index), { isDrawn: is_drawn === true });
+  tx.emit({ type: 'password_changed', user_id: user.id });
+  return tx.state.version >= RESETS_SINCE ? endInvitationsAndLinks(tx, user) : {};
+}
+
+/** For a lost phone. Whoever has it may be logged in, so the user starts afresh. */
+export function resetSecondFactor(tx: Transaction, user: User): void {
+  const { state } = tx;
+  endSessions(tx, user, 'spool');
+  forgiveUser(state, user);
+  forgetLoggedOutComputers(state, user);
+  state.factors.removeAppOf(user);
+  withdrawLoginCodes(state, state.factors.codesOf(user));
+  tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'reset' });
+}
+
 /** A fixed link stays: it shows only what its maker could read when it was made. */
 function endInvitationsAndLinks(tx: Transaction, user: User): ResultOf<'reset_password'> {
-  const invitations = [...user.invitations.values()].sort((a, b) => compareText(a.id, b.id));
-  const ended_invitations = invitations.filter((invitation) => !isOver(invitation, tx.elapsed)).length;
-  for (const invitation of invitations) endInvitation(tx, invitation);
+  const ended_invitations = [...user.invitations.values()].filter(
+    (invitation) => !isOver(invitation, tx.elapsed),
+  ).length;
+  endInvitationsOf(tx, user);
   const suspended_links = suspendLinksOfUser(tx, user);
   return { ...(ended_invitations > 0 && { ended_invitations }), ...(suspended_links > 0 && { suspended_links }) };
 }
@@ -119,8 +183,10 @@ function endSessions(tx: Transaction, user: User, except?: 'spool'): void {
   }
 }
 
-function requireUser(state: State, userId: string): User {
+/** @throws MtError NO_SUCH_MEMBER; FORBIDDEN for the store. */
+export function requireUser(state: State, userId: string): User {
   const user = state.users.get(userId);
+  if (user?.isStore) throw notAPerson(userId);
   if (user !== undefined && !isClosing(state, user)) return user;
   throw new MtError(
     'NO_SUCH_MEMBER',

@@ -6,7 +6,8 @@
 //    └──────────▶ suspended ────────────────────────────the same───────────────────────────────────────┘
 //
 // A link that shows later content or takes uploads is suspended when its computer is retired, when its maker's password is reset, and in a
-// recovery. link-targets.ts has what happens to it when its entry is deleted, moved or replaced.
+// recovery. Any link is when its maker is suspended or removed, or its computer is reported as stolen.
+// link-targets.ts has what happens to it when its entry is deleted, moved or replaced.
 
 import { worded } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
@@ -21,6 +22,7 @@ import {
 } from '../../../../codec/tracker/link-api.ts';
 import { countFailure, requireNoWait } from '../../access/attempts.ts';
 import { manages, mayLink, requireManager } from '../../access/guards.ts';
+import { isSuspended } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { EXPIRED_PER_COMMAND_MAX } from '../../base/limits.ts';
@@ -90,25 +92,21 @@ export const linkRules = {
     return {};
   },
 
-  /** Binds the link to what is at its last path. */
+  /** Binds the link to what is at its last path. A fixed link keeps its version. */
   resume_link(tx, { group_id, link_id, entry }) {
     const { state } = tx;
     const link = requireManagedLink(tx, group_id, link_id, 'resume');
     if (link.suspension === null) return {};
-    const { group, path, mode } = link.terms;
-    const isDirectory = requireLinkable(tx, group, path, mode);
-    if (path !== '' && state.entries.at(group, path)!.id !== entry) {
-      throw new MtError(
-        'VERSION_CONFLICT',
-        `Something else is at "${path}" now`,
-        'Look at it, and resume the link again.',
-      );
-    }
-    // The link now rests on this computer's word too, and on that alone if its first one was retired.
+    const { group, path, mode, maker } = link.terms;
     const { user, fingerprint } = tx.session().daemon;
-    if (user === link.terms.maker && ![fingerprint, ''].includes(link.terms.computer))
+    // Its visitors read as its maker, and nothing may act as a suspended account.
+    const isTakenOver = isSuspended(state, maker);
+    if (isTakenOver) requireRightToLink(state, group, user, 0);
+    if (mode !== 'fixed') state.gateway.bind(link, { path, isDirectory: requireSeen(tx, link, entry) });
+    if (isTakenOver) state.gateway.setMaker(link, user, fingerprint);
+    // The link now rests on this computer's word too, and on that alone if its first one was retired.
+    else if (user === maker && ![fingerprint, ''].includes(link.terms.computer))
       state.gateway.setComputer(link, link.doubt === 'retired' ? fingerprint : '');
-    state.gateway.bind(link, { path, isDirectory });
     state.gateway.setSuspension(link, { loss: null, doubt: null });
     tx.emit({ type: 'link_made', link_id, group_id, user_id: tx.by!, file_name: fileNameOfPath(path) });
     return {};
@@ -271,7 +269,15 @@ function requireManagedLink(tx: Transaction, groupId: string, linkId: string, ve
   throw new MtError('FORBIDDEN', message, `Ask ${maker.id} or ${group.owner.id}.`);
 }
 
-function requireRightToLink(state: State, group: Group, user: User): void {
+/** @returns whether visitors will see a directory. @throws MtError VERSION_CONFLICT unless the caller has seen what is there. */
+function requireSeen(tx: Transaction, { terms: { group, path, mode } }: Link, entry: number): boolean {
+  const isDirectory = requireLinkable(tx, group, path, mode);
+  if (path === '' || tx.state.entries.at(group, path)!.id === entry) return isDirectory;
+  throw new MtError('VERSION_CONFLICT', `Something else is at "${path}" now`, 'Look at it, and resume the link again.');
+}
+
+/** @param addedCount how many more links the group will have. */
+function requireRightToLink(state: State, group: Group, user: User, addedCount = 1): void {
   const { gateway } = state;
   if (!mayLink(state, group, user)) {
     const who = gateway.makersIn(group.id) === 'nobody' ? 'Nobody may' : 'Only the owner and admins may';
@@ -281,7 +287,11 @@ function requireRightToLink(state: State, group: Group, user: User): void {
     );
     throw new MtError('FORBIDDEN', `${who} make links in ${group.id}`, advice);
   }
-  if (gateway.linksIn(group.id).length < LINKS_PER_GROUP_MAX && gateway.linkCountOf(user) < LINKS_PER_USER_MAX) return;
+  if (
+    gateway.linksIn(group.id).length + addedCount <= LINKS_PER_GROUP_MAX &&
+    gateway.linkCountOf(user) < LINKS_PER_USER_MAX
+  )
+    return;
   throw new MtError(
     'FORBIDDEN',
     `A group may have ${LINKS_PER_GROUP_MAX} links, and a user ${LINKS_PER_USER_MAX}`,

@@ -27,7 +27,7 @@ export const additionRules = {
         ),
       );
     }
-    add(tx, { group, user, role }, author);
+    addMember(tx, { group, user, role }, { author, isTrusted: group.requests.has(user.id) || editsWith(author, user) });
     return {};
   },
 
@@ -37,26 +37,25 @@ export const additionRules = {
     const user = requirePerson(tx.state, user_id);
     if (group.members.get(user.id)?.role === role) return {};
     requireOutside(group, user);
-    add(tx, { group, user, role }, null);
+    addMember(tx, { group, user, role }, { author: null, isTrusted: true });
     return {};
   },
 } satisfies Partial<Rules>;
 
-function requireOutside(group: Group, user: User): void {
+export function requireOutside(group: Group, user: User): void {
   if (!group.members.has(user.id)) return;
   throw new MtError('ALREADY_MEMBER', `${user.id} is already a member of ${group.id}`);
 }
 
-/** @param author null for an operator. */
-function add(
+/** @param author null for the cluster key. */
+export function addMember(
   tx: Transaction,
   { group, user, role }: { group: Group; user: User; role: Role },
-  author: User | null,
+  { author, isTrusted }: { author: User | null; isTrusted: boolean },
 ): void {
   const { state } = tx;
   const request = group.requests.get(user.id);
   if (request !== undefined) state.removeRequest(request);
-  const isTrusted = author === null || request !== undefined || editsWith(author, user);
   const member = new Member(group, user, tx.index, role);
   member.added = { by: author?.id ?? '', at: tx.now, isTrusted };
   state.addMember(member);

@@ -17,6 +17,7 @@ import type { ResultOf } from '../../log/types.ts';
 import { removeKeeper } from '../../model/keepers.ts';
 import { type Daemon, type Group, keyOfDaemon, Retirement, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
+import { otherManagedGroups } from '../../queries/departures.ts';
 import { removeFolder } from '../../tree/folders.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { endAppPasswordsOf } from '../gateway/app-passwords.ts';
@@ -49,7 +50,10 @@ export const computerRules = {
     retire(tx, group, daemon);
     // A new login lifts the bar, so the computer's key must not be the proof for it.
     if (daemon.device !== null && isProtected(tx.state, member)) tx.state.removeDevice(daemon.device);
-    return withdrawGrantsOf(tx, daemon, group);
+    return {
+      ...withdrawGrantsOf(tx, daemon, group),
+      ...otherManagedGroups(tx.state, { manager: user, user: member, group }),
+    };
   },
 
   /** Every user who has used that computer, or whose uploads that gateway holds. It scans all users, once in a restore. */
@@ -87,7 +91,7 @@ export function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_com
 }
 
 /** The maker names an app password's key, so a computer may have it too. That computer must still be retired. */
-function endsOnlyAppPassword(tx: Transaction, user: User, fingerprint: string, group: Group | null): boolean {
+export function endsOnlyAppPassword(tx: Transaction, user: User, fingerprint: string, group: Group | null): boolean {
   return endAppPasswordsOf(tx, user, { fingerprint }, group) > 0 && user.daemons.get(fingerprint) === undefined;
 }
 

@@ -3,6 +3,7 @@
 import { worded } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type LastCopies, pathChecksum } from '../../../../codec/tracker/last-copies.ts';
+import { OPERATORS_SINCE } from '../../../../codec/tracker/logged-commands.ts';
 import {
   requireGroup,
   requireManaged,
@@ -12,17 +13,20 @@ import {
   requireOwner,
   requireTreeRules,
 } from '../../access/guards.ts';
+import { heirOf } from '../../access/heirs.ts';
+import { invitationsInto } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
 import { CLOSED_SINCE, hasOldRules } from '../../base/limits.ts';
 import { oldGroupNumber } from '../../model/directories.ts';
-import { Group, Member, Request, type User } from '../../model/records.ts';
+import { Group, Member, Request } from '../../model/records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
 import { lastCopiesOf } from '../../queries/computer-queries.ts';
 import type { Alone } from '../../queries/copy-queries.ts';
+import { linksOf, otherManagedGroups } from '../../queries/departures.ts';
 import { changeTree, raiseRevision, treeOf } from '../../tree/tree.ts';
 import { requireFreeName, setDisplayName } from '../accounts/display-names.ts';
-import { endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
+import { endInvitation, endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
 import { endKeeping } from '../files/keeping.ts';
 import { endLocksOf } from '../files/locks.ts';
 import { handOverSpools } from '../gateway/spools.ts';
@@ -130,9 +134,13 @@ export const groupRules = {
       );
     }
     requireLastCopiesKnown(tx, member, last_copies);
-    endMembership(tx, member, true);
-    excludeFromInvitations(tx.state, group, member.user);
-    return tx.state.version >= CLOSED_SINCE && member.user.groups.size === 0 ? { was_last_group: true } : {};
+    const ended_links = tx.state.version >= OPERATORS_SINCE ? linksOf(tx.state, member.user, [group]).length : 0;
+    removeMember(tx, member);
+    return {
+      ...(tx.state.version >= CLOSED_SINCE && member.user.groups.size === 0 && { was_last_group: true }),
+      ...otherManagedGroups(tx.state, { manager: user, user: member.user, group }),
+      ...(ended_links > 0 && { ended_links }),
+    };
   },
 
   /** Again: nothing changes. */
@@ -166,11 +174,7 @@ export const groupRules = {
         `${member.user.id} already owns ${groupsPerUser} groups, and more are not allowed`,
       );
     }
-    endInvitationsInto(tx, group, previous);
-    setRole(tx, member, 'member');
-    tx.state.setOwner(group, member.user);
-    raiseRevision(tx.state, group);
-    tx.emit({ type: 'owner_changed', group_id: group.id, user_id: member.user.id, previous: previous.id });
+    handOver(tx, member);
     return {};
   },
 } satisfies Partial<Rules>;
@@ -211,6 +215,23 @@ function isCovered(alone: Alone, known: LastCopies): boolean {
   return alone.count <= known.length && [...alone.files('')].every(({ path }) => checksums.has(pathChecksum(path)));
 }
 
+/** Makes another member the group's owner. */
+export function handOver(tx: Transaction, member: Member): void {
+  const { group } = member;
+  const previous = group.owner;
+  endInvitationsInto(tx, group, previous);
+  setRole(tx, member, 'member');
+  tx.state.setOwner(group, member.user);
+  raiseRevision(tx.state, group);
+  tx.emit({ type: 'owner_changed', group_id: group.id, user_id: member.user.id, previous: previous.id });
+}
+
+/** For a member who is not the owner. No invitation that exists now undoes it. */
+export function removeMember(tx: Transaction, member: Member): void {
+  endMembership(tx, member, true);
+  excludeFromInvitations(tx.state, member.group, member.user);
+}
+
 export function endMembership(tx: Transaction, member: Member, removed: boolean): void {
   const { state } = tx;
   const { group, user } = member;
@@ -221,12 +242,13 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
   tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
-  const heir = group.owner === user && group.members.size > 0 ? longestStanding(group) : group.owner;
+  const heir = (group.owner === user && heirOf(state, group)) || group.owner;
   if (heir !== user) handOverSpools(tx, group, { from: user, to: heir });
   if (hasOldRules(state)) endSharesSingly(tx, group, user);
   else endShares(tx, group, user);
   if (group.members.size === 0) {
     for (const request of [...group.requests.values()]) state.removeRequest(request);
+    for (const invitation of invitationsInto(state, group)) endInvitation(tx, invitation);
     if (hasOldRules(state)) dropAllFiles(tx, group);
     dissolve(state, group);
     tx.emit({ type: 'group_ended', group_id: group.id });
@@ -236,13 +258,4 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
     raiseRevision(state, group);
     tx.emit({ type: 'owner_changed', group_id: group.id, user_id: heir.id, previous: user.id });
   }
-}
-
-/** Scans every member, but only when an owner leaves. 100,000 members take about a millisecond. */
-function longestStanding(group: Group): User {
-  let heir: Member | undefined;
-  // A reader inherits only a group of readers.
-  const isBefore = (a: Member, b: Member): boolean => (a.isReader === b.isReader ? a.joined < b.joined : b.isReader);
-  for (const member of group.members.values()) if (heir === undefined || isBefore(member, heir)) heir = member;
-  return heir!.user;
 }

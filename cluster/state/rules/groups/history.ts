@@ -27,6 +27,7 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
   member_joined: 'joined',
   member_left: 'left',
   owner_changed: 'owner_changed',
+  role_changed: 'role_changed',
   publisher_changed: 'publisher_changed',
   link_made: 'linked',
   link_ended: 'unlinked',
@@ -43,6 +44,8 @@ export function rememberEvents({ state, events, by, causes }: Transaction, comma
     if ((event.type === 'member_joined' || event.type === 'member_left') && event.user_id === state.store?.user.id)
       continue;
     if (event.type === 'link_ended' && event.reason !== 'revoked') continue;
+    // The group's own managers know of their changes. An operator's must not go unseen.
+    if (event.type === 'role_changed' && command.type !== 'operator_add_member') continue;
     if (type === undefined || (event.type.startsWith('share_') && command.type !== 'record_share')) continue;
     const fetched = command.type === 'record_share' ? contentOf(state, command.payload) : undefined;
     // A copy that stays beside a newer version is told anew: nothing was fetched. Whoever fetches one begins in part.

@@ -1,5 +1,5 @@
 // The commands that set a member's role. access.ts enforces the reader's, and guards.ts the admin's.
-// Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its owner or one of its admins.
+// Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its owner, an admin or an operator.
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireGroup, requireManaged, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -34,6 +34,12 @@ function assignRole(tx: Transaction, { group_id, user_id }: Payloads['make_admin
       withCommand('Hand the group over first: ', `mt transfer_ownership ${group.id} <user_id>`),
     );
   }
+  giveRole(tx, member, role);
+}
+
+/** For a member who is not the owner. No invitation that exists now undoes it. */
+export function giveRole(tx: Transaction, member: Member, role: Role): void {
+  const { group } = member;
   if (role !== 'admin') endInvitationsInto(tx, group, member.user);
   excludeFromInvitations(tx.state, group, member.user);
   setRole(tx, member, role);

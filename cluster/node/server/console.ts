@@ -1,0 +1,114 @@
+// The methods of an operator's session that are no plain command of the log: listings, plans, and those with a code or a password.
+
+import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
+import { requireGroup } from '../../state/access/guards.ts';
+import { requireNoOperator, requireOperator, seesPaths } from '../../state/access/operator.ts';
+import type { Actor } from '../../state/log/types.ts';
+import type { Session } from '../../state/model/records.ts';
+import {
+  listAllComputers,
+  listAllGroups,
+  listAllLinks,
+  listPeople,
+  roleOf,
+} from '../../state/queries/console-queries.ts';
+import {
+  planForgetting,
+  planLeaving,
+  planRemoval,
+  planSuspension,
+  requireSuccessor,
+  type Viewer,
+} from '../../state/queries/departures.ts';
+import type { IsServer } from '../../state/queries/receivers.ts';
+import { isAnswered, proposeAs, requireRules } from './commands.ts';
+import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
+import { verdictOn } from './one-time-codes.ts';
+
+export function isServerIn({ reaches }: ServerContext): IsServer {
+  return (session) => reaches.of(session)?.is_server === true;
+}
+
+function reading<P extends { readonly session: string }, R>(
+  query: (context: ServerContext, actor: Actor, params: P) => R,
+) {
+  return async (context: ServerContext, { fingerprint }: Caller, params: P, { timeoutMs }: { timeoutMs: number }) => {
+    await context.engine.readBarrier(timeoutMs);
+    return query(context, { fingerprint, session: params.session }, params);
+  };
+}
+
+function planning<P extends { readonly session: string }, R>(
+  plan: (state: ReturnType<ServerContext['state']>, params: P, viewer: Viewer, own: Session) => R,
+) {
+  return reading((context, actor, params: P) => {
+    const own = requireOperator(context.state(), actor);
+    return plan(
+      context.state(),
+      params,
+      { seesPaths: (group) => seesPaths(own, group), isServer: isServerIn(context) },
+      own,
+    );
+  });
+}
+
+const confirm: Handler<'operator_confirm'> = async (
+  context,
+  { fingerprint },
+  { request, session, otp },
+  { timeoutMs },
+) => {
+  await requireRules(context, OPERATORS_SINCE, 'An operator', timeoutMs);
+  await context.engine.readBarrier(timeoutMs);
+  const speaker = { request, session, fingerprint };
+  const { user } = requireOperator(context.state(), speaker).daemon;
+  return proposeAs(context.engine, speaker, 'operator_confirm', verdictOn(context, user.id, otp), { timeoutMs });
+};
+
+const resetPassword: Handler<'operator_reset_password'> = async (context, caller, params, { timeoutMs }) => {
+  const { request, session, user_id, login_code } = params;
+  await requireRules(context, OPERATORS_SINCE, 'An operator', timeoutMs);
+  await context.engine.readBarrier(timeoutMs);
+  const speaker = { request, session, fingerprint: caller.fingerprint };
+  // Nobody else may make the tracker hash a password.
+  if (!isAnswered(context, request)) requireOperator(context.state(), speaker);
+  const password = await context.passwords.hash(params.password, { asker: caller.fingerprint, subject: user_id });
+  const payload = { user_id, password, login_code, ...(params.is_drawn && { is_drawn: true as const }) };
+  return proposeAs(context.engine, speaker, 'operator_reset_password', payload, { timeoutMs });
+};
+
+type Method =
+  | `operator_${'role' | 'people' | 'groups' | 'computers' | 'links' | 'confirm' | 'reset_password'}`
+  | `plan_${'suspension' | 'forgetting' | 'leaving' | 'removal'}`;
+
+export const consoleHandlers: HandlerTable<Method> = {
+  operator_role: reading(({ state }, actor) => roleOf(state(), actor)),
+  operator_people: reading(({ state, medianClock }, actor, params) =>
+    listPeople(state(), actor, params, medianClock.nowMs()),
+  ),
+  operator_groups: reading((context, actor, params) =>
+    listAllGroups(context.state(), actor, params, context.server && isServerIn(context)),
+  ),
+  operator_computers: reading(({ state, medianClock }, actor, params) =>
+    listAllComputers(state(), actor, params, medianClock.nowMs()),
+  ),
+  operator_links: reading(({ state, medianClock }, actor, params) =>
+    listAllLinks(state(), actor, params, medianClock.nowMs()),
+  ),
+  plan_suspension: planning((state, { user_id }, viewer) =>
+    planSuspension(state, requireNoOperator(state, user_id), viewer),
+  ),
+  plan_forgetting: planning((state, params, viewer, { daemon }) => {
+    const user = params.user_id === daemon.user.id ? daemon.user : requireNoOperator(state, params.user_id);
+    return planForgetting(state, user, params, viewer);
+  }),
+  plan_leaving: planning((state, { group_id, user_id }, viewer) =>
+    planLeaving(state, requireGroup(state, group_id), user_id, viewer),
+  ),
+  plan_removal: planning((state, { user_id, successor }, viewer) => {
+    const user = requireNoOperator(state, user_id);
+    return planRemoval(state, user, requireSuccessor(state, user, successor), viewer);
+  }),
+  operator_confirm: confirm,
+  operator_reset_password: resetPassword,
+};

@@ -1,0 +1,97 @@
+// The records of the operator's role and of suspended accounts. access/operator.ts says what the role allows.
+
+import type { Row } from '../storage/content-hash.ts';
+import { type RecordStore, StateRecord } from '../storage/record-store.ts';
+import { TABLE, type User } from './records.ts';
+
+export class Operator extends StateRecord {
+  readonly user: User;
+  /** The version of the authenticator app that counts for the role; 0 for none. */
+  appVersion: number;
+
+  constructor(user: User, appVersion: number) {
+    super();
+    this.user = user;
+    this.appVersion = appVersion;
+  }
+
+  row(): Row {
+    return [TABLE.operator, this.user.id, this.appVersion];
+  }
+}
+
+/** The current files of one group that only the account's computers had: their number, and the first ones. */
+export type RecordedCopies = readonly [
+  groupNumber: number,
+  count: number,
+  named: readonly (readonly [name: string, version: number])[],
+];
+
+export class SuspendedAccount extends StateRecord {
+  readonly user: User;
+  /** Unix ms. */
+  readonly at: number;
+  /** Retiring its computers has made the trackers forget who had these. */
+  readonly onlyCopies: readonly RecordedCopies[];
+
+  constructor(user: User, at: number, onlyCopies: readonly RecordedCopies[]) {
+    super();
+    this.user = user;
+    this.at = at;
+    this.onlyCopies = onlyCopies;
+  }
+
+  row(): Row {
+    return [TABLE.suspendedAccount, this.user.id, this.at, JSON.stringify(this.onlyCopies)];
+  }
+}
+
+export class Operators {
+  readonly #records: RecordStore;
+  readonly #roles = new Map<User, Operator>();
+  readonly #suspensions = new Map<User, SuspendedAccount>();
+
+  constructor(records: RecordStore) {
+    this.#records = records;
+  }
+
+  /** In no order that anybody may rely on. */
+  all(): Operator[] {
+    return [...this.#roles.values()];
+  }
+
+  roleOf(user: User): Operator | undefined {
+    return this.#roles.get(user);
+  }
+
+  addRole(role: Operator): void {
+    this.#roles.set(role.user, role);
+    this.#records.insert(role);
+  }
+
+  setAppVersion(role: Operator, version: number): void {
+    this.#records.update(role);
+    role.appVersion = version;
+  }
+
+  removeRoleOf(user: User): void {
+    const role = this.#roles.get(user);
+    if (role !== undefined) this.#records.delete(role);
+    this.#roles.delete(user);
+  }
+
+  suspensionOf(user: User): SuspendedAccount | undefined {
+    return this.#suspensions.get(user);
+  }
+
+  addSuspension(suspension: SuspendedAccount): void {
+    this.#suspensions.set(suspension.user, suspension);
+    this.#records.insert(suspension);
+  }
+
+  removeSuspensionOf(user: User): void {
+    const suspension = this.#suspensions.get(user);
+    if (suspension !== undefined) this.#records.delete(suspension);
+    this.#suspensions.delete(user);
+  }
+}

@@ -1,0 +1,165 @@
+// The listings of an operator's session, across the whole server (codec/tracker/operator-rpc.ts). Each checks the role,
+// and shows no path outside the operator's own groups.
+
+import type { TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
+import type { OperatorGroup, OperatorLink, Person } from '../../../codec/tracker/operator-rpc.ts';
+import { requireSession } from '../access/guards.ts';
+import { hasCountingApp, requireOperator, seesPaths } from '../access/operator.ts';
+import { requirePerson } from '../access/people.ts';
+import type { Actor } from '../log/types.ts';
+import { isPastDate } from '../model/clock.ts';
+import type { Link } from '../model/gateway-records.ts';
+import type { Group, Session, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { computerRowsOf } from './computer-queries.ts';
+import { groupsOf, isOnServer } from './departures.ts';
+import { lastSeenOf } from './operator-queries.ts';
+import type { PageParams } from './queries.ts';
+import type { IsServer } from './receivers.ts';
+import { storedOf } from './store-queries.ts';
+import { fileTallies, sumOf } from './totals.ts';
+
+/** With the longest names and paths, a page fits a frame. A person's groups count as a fiftieth of a row each. */
+const ROWS_MAX = 100;
+const GROUPS_PER_ROW = 50;
+/** Stands for the directory of an app password outside the operator's groups. */
+const HIDDEN_PATH = '…';
+
+type OfPart = PageParams & { readonly part?: string | undefined };
+type OfUser = PageParams & { readonly user_id: string | null };
+
+export function roleOf(state: State, actor: Actor): { operator: boolean; app: boolean } {
+  const { user } = requireSession(state, actor).daemon;
+  return { operator: state.operators.roleOf(user) !== undefined, app: hasCountingApp(state, user) };
+}
+
+export function listPeople(state: State, actor: Actor, { part, ...params }: OfPart, nowMs: number) {
+  requireOperator(state, actor);
+  const nameOf = ({ id }: User) => state.displayNames.get({ kind: 'user', id });
+  const users = usersFrom(state, params.after ?? '').filter(
+    (user) => !user.isStore && user.id !== params.after && hasPart(part, user.id, nameOf(user)),
+  );
+  const { page, next } = pageOf(
+    users,
+    params,
+    ({ id }) => id,
+    ({ groups }) => 1 + groups.size / GROUPS_PER_ROW,
+  );
+  const people = page.map(
+    (user): Person => ({
+      user_id: user.id,
+      display_name: nameOf(user),
+      operator: state.operators.roleOf(user) !== undefined,
+      app: state.factors.appOf(user) !== undefined,
+      suspended_at: state.operators.suspensionOf(user)?.at ?? null,
+      groups: groupsOf(user).map(({ id }) => id),
+      last_seen: lastSeenOf(state, user, nowMs),
+    }),
+  );
+  return { people, next };
+}
+
+/** @param isServer null without `mt server`. */
+export function listAllGroups(state: State, actor: Actor, { part, ...params }: OfPart, isServer: IsServer | null) {
+  requireOperator(state, actor);
+  const nameOf = ({ id }: Group) => state.displayNames.get({ kind: 'group', id });
+  function* matching(): Generator<Group> {
+    for (const group of state.groupsInOrder.values(params.after ?? undefined)) {
+      if (group.id !== params.after && hasPart(part, group.id, nameOf(group))) yield group;
+    }
+  }
+  const { page, next } = pageOf(matching(), params, ({ id }) => id);
+  const groups = page.map((group): OperatorGroup => {
+    const tallies = fileTallies(state, { id: group.number });
+    const stored = storedOf(state, group) ?? null;
+    const isThere = (sharers: number): boolean =>
+      state.sharerSets
+        .get(sharers)
+        .values()
+        .some(({ daemon, complete }) => complete && isOnServer(state, daemon, isServer ?? (() => false)));
+    const there = tallies.filter(({ sharers }) => isThere(sharers)).length;
+    // The server has all of an empty group if it would receive the first file.
+    const isAll = there === tallies.length && (there > 0 || stored === 'on');
+    return {
+      group_id: group.id,
+      display_name: nameOf(group),
+      owner: group.owner.id,
+      members: group.members.size,
+      ...sumOf(tallies),
+      stored,
+      on_server: isServer === null && state.store === null ? null : isAll ? 'all' : there > 0 ? 'part' : 'none',
+    };
+  });
+  return { groups, next };
+}
+
+export function listAllComputers(state: State, actor: Actor, { user_id, ...params }: OfUser, nowMs: number) {
+  const session = requireOperator(state, actor);
+  const [afterUser = ''] = params.after?.split('/') ?? [];
+  const users = user_id === null ? usersFrom(state, afterUser) : [requirePerson(state, user_id)];
+  function* rows() {
+    for (const user of users) {
+      yield* computerRowsOf(state, user, null, nowMs).filter(({ key }) => user.id !== afterUser || key > params.after!);
+    }
+  }
+  const { page, next } = pageOf(rows(), params, ({ key }) => key);
+  return { computers: page.map(({ row }) => withoutForeignPath(state, session, row())), next };
+}
+
+export function listAllLinks(state: State, actor: Actor, { user_id, ...params }: OfUser, nowMs: number) {
+  const session = requireOperator(state, actor);
+  const [afterGroup = '', afterId = ''] = params.after?.split('/') ?? [];
+  const maker = user_id === null ? null : requirePerson(state, user_id);
+  function* links(): Generator<Link> {
+    for (const { id } of maker ? groupsOf(maker) : state.groupsInOrder.values(afterGroup)) {
+      if (id < afterGroup || !state.gateway.hasLinksIn(id)) continue;
+      for (const link of state.gateway.linksIn(id)) {
+        const isMeant = (maker ?? link.terms.maker) === link.terms.maker && !isPastDate(link.terms, nowMs);
+        if (isMeant && (id > afterGroup || link.terms.id > afterId)) yield link;
+      }
+    }
+  }
+  const { page, next } = pageOf(links(), params, ({ terms }) => `${terms.group.id}/${terms.id}`);
+  return { links: page.map((link) => linkRowOf(session, link)), next };
+}
+
+function linkRowOf(session: Session, { terms, suspension }: Link): OperatorLink {
+  const { id, group, maker, mode, isLive, path, expiresAt } = terms;
+  return {
+    link_id: id,
+    group_id: group.id,
+    user_id: maker.id,
+    kind: mode === 'newest' && isLive ? 'live' : mode,
+    path: seesPaths(session, group) ? path : null,
+    expires_at: expiresAt,
+    suspended: suspension !== null,
+  };
+}
+
+function withoutForeignPath(state: State, session: Session, row: TrackedComputer): TrackedComputer {
+  const app = row.app_password;
+  if (app === undefined || app.path === '' || seesPaths(session, state.groups.get(app.group_id)!)) return row;
+  return { ...row, app_password: { ...app, path: HIDDEN_PATH } };
+}
+
+/** By name, from that one on. */
+function usersFrom({ users }: State, id: string): User[] {
+  const ids = [...users.keys()].filter((other) => other >= id).sort();
+  return ids.map((one) => users.get(one)!);
+}
+
+function hasPart(part: string | undefined, id: string, name: string | null): boolean {
+  return part === undefined || `${id}\n${name ?? ''}`.toLowerCase().includes(part.normalize().toLowerCase());
+}
+
+/** `next` is null unless a further item exists. */
+function pageOf<T>(items: Iterable<T>, { limit }: PageParams, keyOf: (item: T) => string, rowsOf = (_: T) => 1) {
+  const page: T[] = [];
+  let rowCount = 0;
+  for (const item of items) {
+    if (rowCount >= Math.min(limit, ROWS_MAX)) return { page, next: keyOf(page.at(-1)!) };
+    page.push(item);
+    rowCount += rowsOf(item);
+  }
+  return { page, next: null };
+}

@@ -1,0 +1,228 @@
+// What would happen if an account were suspended or removed, left a group, or lost a computer. Operators see it first, and
+// the rules act on the same selections. Nothing here checks who asks.
+
+import { MtError } from '../../../codec/errors.ts';
+import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
+import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
+import type { ForgettingPlan, LeavingPlan, RemovalPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
+import { manages, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
+import { heirOf } from '../access/heirs.ts';
+import { isOver } from '../access/open-invitations.ts';
+import { isSuspended } from '../access/operator.ts';
+import { requirePerson } from '../access/people.ts';
+import { compareText } from '../base/ordered.ts';
+import type { File } from '../model/entry.ts';
+import type { Link } from '../model/gateway-records.ts';
+import type { RecordedCopies } from '../model/operators.ts';
+import type { Daemon, Group, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { aloneOn, lastCopiesOf, onlyCopyOf } from './computer-queries.ts';
+import type { Alone } from './copy-queries.ts';
+import type { IsServer } from './receivers.ts';
+import { fileTallies } from './totals.ts';
+
+/** With the longest paths, an answer still fits a frame. */
+const NAMED_MAX = 100;
+
+/** Who looks at a plan. */
+export interface Viewer {
+  readonly seesPaths: (group: Group) => boolean;
+  readonly isServer: IsServer;
+}
+
+/** For a rule, which needs only the numbers. */
+export const NO_VIEWER: Viewer = { seesPaths: () => false, isServer: () => false };
+
+type Lost = Pick<Alone, 'count' | 'files'>;
+type Copies = Pick<LeavingPlan, 'only_copies' | 'unnamed'>;
+
+export function groupsOf({ groups }: User): Group[] {
+  return [...groups].sort((a, b) => compareText(a.id, b.id));
+}
+
+/** All but the spools, which have no rights, and may hold the only copy of an upload. */
+export function computersOf({ daemons }: User): Daemon[] {
+  return daemons.items().filter(({ session }) => session?.gateway?.kind !== 'spool');
+}
+
+export function linksOf(state: State, user: User, groups: readonly Group[] = groupsOf(user)): Link[] {
+  if (state.gateway.linkCountOf(user) === 0) return [];
+  return groups.flatMap(({ id }) => state.gateway.linksIn(id)).filter(({ terms }) => terms.maker === user);
+}
+
+/** Those that this computer has made, or may have made. */
+export function linksMadeOn(state: State, { user, fingerprint }: Daemon): Link[] {
+  return linksOf(state, user).filter(({ terms }) => [fingerprint, ''].includes(terms.computer));
+}
+
+export function planSuspension(state: State, user: User, viewer: Viewer): SuspensionPlan {
+  const computers = computersOf(user);
+  return {
+    user_id: user.id,
+    computers: computers.filter(({ session }) => session !== null).length,
+    suspended_links: linksOf(state, user).filter(({ doubt }) => doubt === null).length,
+    only_copies: sum(
+      groupsOf(user).map((group) => withRecorded(state, group, user, aloneOn(state, group, computers)).count),
+    ),
+    owned_groups: user.ownedGroups,
+    app_passwords: state.appPasswords.of(user.id).length,
+    invitations: openInvitationCount(state, user),
+    logs_out_server: hasServer(state, computers, viewer),
+  };
+}
+
+/** Call it before the computers are retired. */
+export function recordOnlyCopies(state: State, user: User): RecordedCopies[] {
+  const computers = computersOf(user);
+  let room = NAMED_MAX;
+  return groupsOf(user).flatMap((group) => {
+    const alone = aloneOn(state, group, computers);
+    const named = first(alone, room).map(({ name, version }) => [name, version] as const);
+    room -= named.length;
+    return alone.count === 0 ? [] : [[group.number, alone.count, named] as const];
+  });
+}
+
+/** The key may be an app password's. @throws MtError NO_SUCH_COMPUTER */
+export function planForgetting(
+  state: State,
+  user: User,
+  { fingerprint, stolen }: { readonly fingerprint: string; readonly stolen: boolean },
+  viewer: Viewer,
+): ForgettingPlan {
+  const daemon = user.daemons.get(fingerprint);
+  const apps = state.appPasswords
+    .of(user.id)
+    .filter(({ terms }) => terms.fingerprint === fingerprint || (daemon && terms.computer === fingerprint));
+  if (daemon === undefined && apps.length === 0) throw noSuchComputer(null);
+  const name = makeNamer(viewer);
+  const all = daemon ? groupsOf(user).map((group) => name(group, aloneOn(state, group, [daemon]))) : [];
+  const links = daemon ? linksMadeOn(state, daemon) : [];
+  const browsers = computersOf(user).filter((one) => one !== daemon && one.session?.gateway);
+  const unnamed = sum(all.map((copies) => copies.unnamed ?? 0));
+  return {
+    only_copies: all.flatMap(({ only_copies }) => only_copies),
+    ...(unnamed > 0 && { unnamed }),
+    suspended_links: links.filter(({ terms, doubt }) => doubt === null && (stolen || terms.mode !== 'fixed')).length,
+    ended_app_passwords: apps.length,
+    ended_browsers: stolen ? browsers.length : 0,
+    ended_invitations: stolen ? openInvitationCount(state, user) : 0,
+    logs_out_server: hasServer(state, daemon ? [daemon] : [], viewer),
+  };
+}
+
+/** @throws MtError NO_SUCH_MEMBER, INVALID_ARGUMENT */
+export function planLeaving(state: State, group: Group, userId: string, viewer: Viewer): LeavingPlan {
+  const { user } = requireMemberNamed(group, userId);
+  if (user === group.owner) {
+    throw new MtError('INVALID_ARGUMENT', `${user.id} owns ${group.id}`, 'Give the group another owner first.');
+  }
+  const lost = withRecorded(state, group, user, lastCopiesOf(state, group, { user, fingerprint: null }));
+  return {
+    ...makeNamer(viewer)(group, lost),
+    ended_links: linksOf(state, user, [group]).length,
+    still_in: groupsOf(user).flatMap((other) => (other === group ? [] : other.id)),
+  };
+}
+
+export function planRemoval(state: State, user: User, successor: User | null, viewer: Viewer): RemovalPlan {
+  const name = makeNamer(viewer);
+  const groups = groupsOf(user).map((group) => {
+    const heir = group.owner === user ? (successor ?? heirOf(state, group)) : null;
+    const ends = group.owner === user && heir === null;
+    // The spools and the store's seat end only with the group.
+    const alone = ends
+      ? lastCopiesOf(state, group, { user, fingerprint: null })
+      : aloneOn(state, group, computersOf(user));
+    return {
+      group_id: group.id,
+      new_owner: heir?.id ?? null,
+      ends,
+      ...name(group, withRecorded(state, group, user, alone)),
+      links: linksOf(state, user, [group]).length,
+    };
+  });
+  return { groups, logs_out_server: hasServer(state, computersOf(user), viewer) };
+}
+
+/** The field `still_in`: where else the manager would have to shut the user out. */
+export function otherManagedGroups(
+  state: State,
+  { manager, user, group }: { readonly manager: User; readonly user: User; readonly group: Group },
+): { still_in?: string[] } {
+  if (state.version < OPERATORS_SINCE) return {};
+  const still_in = groupsOf(user).flatMap((other) => (other !== group && manages(other, manager) ? other.id : []));
+  return still_in.length > 0 ? { still_in } : {};
+}
+
+/** @throws MtError NO_SUCH_MEMBER, FORBIDDEN, INVALID_ARGUMENT */
+export function requireSuccessor(state: State, leaver: User, id: string | null | undefined): User | null {
+  if (id === null || id === undefined) return null;
+  const successor = requirePerson(state, id);
+  if (successor !== leaver && !isSuspended(state, successor)) return successor;
+  const why = successor === leaver ? 'is the account that is removed' : 'is suspended';
+  throw new MtError('INVALID_ARGUMENT', `The successor ${id} ${why}`, 'Choose somebody else.');
+}
+
+/** Adds the files that only the account had when it was suspended, and that nobody has fetched or replaced since. */
+function withRecorded(state: State, group: Group, user: User, alone: Lost): Lost {
+  const recorded = state.operators.suspensionOf(user)?.onlyCopies.find(([number]) => number === group.number);
+  if (recorded === undefined) return alone;
+  const [, count, named] = recorded;
+  const isUnheld = ({ sharers }: { readonly sharers: number }) => state.sharerSets.get(sharers).completeCount === 0;
+  const unheldCount = sum(
+    fileTallies(state, { id: group.number })
+      .filter(isUnheld)
+      .map((tally) => tally.count),
+  );
+  const files = named.flatMap(([name, version]) => {
+    const file = state.entries.file(group, name);
+    return file?.version === version && file.completeCount === 0 ? file : [];
+  });
+  return {
+    // A file that was renamed since is counted, but not named.
+    count: alone.count + Math.min(count, unheldCount),
+    *files(from) {
+      yield* files;
+      yield* alone.files(from);
+    },
+  };
+}
+
+/** Names up to NAMED_MAX files over all of its calls, and counts the others. */
+function makeNamer({ seesPaths }: Viewer): (group: Group, lost: Lost) => Copies {
+  let room = NAMED_MAX;
+  return (group, lost) => {
+    const only_copies: OnlyCopy[] = first(lost, seesPaths(group) ? room : 0).map(onlyCopyOf);
+    room -= only_copies.length;
+    return { only_copies, ...(lost.count > only_copies.length && { unnamed: lost.count - only_copies.length }) };
+  };
+}
+
+function first(lost: Lost, count: number): File[] {
+  const files: File[] = [];
+  if (count === 0 || lost.count === 0) return files;
+  for (const file of lost.files('')) if (files.push(file) === count) break;
+  return files;
+}
+
+/** Whether the daemon runs on the server's own computer. */
+export function isOnServer({ store }: State, { user, fingerprint, session }: Daemon, isServer: IsServer): boolean {
+  return (
+    user.isStore || fingerprint === store?.beside || (session !== null && !session.gateway && isServer(session.id))
+  );
+}
+
+function hasServer(state: State, daemons: readonly Daemon[], { isServer }: Viewer): boolean {
+  return daemons.some(
+    (one) => one.session !== null && isOnServer(state, one, isServer) && one.folders.some(({ mode }) => mode !== 'off'),
+  );
+}
+
+function openInvitationCount({ elapsed }: State, { invitations }: User): number {
+  return [...invitations.values()].filter((invitation) => !isOver(invitation, elapsed)).length;
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
+}

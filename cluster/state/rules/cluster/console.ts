@@ -1,0 +1,169 @@
+// The commands of an operator's session. Each checks the level that it needs (access/operator.ts), and then does what the
+// cluster key's or a group owner's command does.
+
+import { MtError, withCommand } from '../../../../codec/errors.ts';
+import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
+import { requireComputer, requireGroup, requireNotBarred } from '../../access/guards.ts';
+import { requireNoOperator, requireOperator, requireRecentCode } from '../../access/operator.ts';
+import { requirePerson } from '../../access/people.ts';
+import { needsLoginCode } from '../../access/second-factor.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { LOGIN_CODE_LIFE_MS } from '../../base/limits.ts';
+import type { Session, User } from '../../model/records.ts';
+import { linksMadeOn, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/departures.ts';
+import { storedOf } from '../../queries/store-queries.ts';
+import { browsersOf } from '../accounts/browser-sessions.ts';
+import { endSession } from '../accounts/end-session.ts';
+import { addInvitation, endInvitationsOf, groupsOfInvitation } from '../accounts/invitations.ts';
+import { addLoginCode } from '../accounts/login-codes.ts';
+import { requireCode } from '../accounts/proofs.ts';
+import { endLink, suspendLink } from '../gateway/links.ts';
+import { addMember, requireOutside } from '../groups/additions.ts';
+import { endsOnlyAppPassword, retireOwn } from '../groups/computers.ts';
+import { handOver, removeMember } from '../groups/groups.ts';
+import { giveRole } from '../groups/roles.ts';
+import { storeRules } from '../groups/store.ts';
+import { removeUser, resetPassword, resetSecondFactor } from './operators.ts';
+import { resume, suspend } from './suspensions.ts';
+
+const OF_CONSOLE = { session: '', lifeMs: LOGIN_CODE_LIFE_MS.operator, isOfKey: false } as const;
+
+export const consoleRules = {
+  operator_confirm(tx, { code }) {
+    const session = operatorIn(tx);
+    requireCode(tx, tx.state.factors.appOf(session.daemon.user)!, code)(session);
+    return {};
+  },
+
+  operator_suspend(tx, { user_id }) {
+    operatorIn(tx);
+    suspend(tx, requireNoOperator(tx.state, user_id));
+    return {};
+  },
+
+  /** A thief may have logged a browser in, invited somebody, or linked to any file. */
+  operator_forget(tx, { user_id, fingerprint, stolen }) {
+    const { state } = tx;
+    const own = operatorIn(tx).daemon.user;
+    const user = user_id === own.id ? own : requireNoOperator(state, user_id);
+    if (!endsOnlyAppPassword(tx, user, fingerprint, null)) {
+      const daemon = requireComputer(user, fingerprint, null);
+      retireOwn(tx, daemon);
+      if (stolen) for (const link of linksMadeOn(state, daemon)) suspendLink(tx, link, { doubt: 'retired' });
+    }
+    if (!stolen) return {};
+    for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
+    endInvitationsOf(tx, user);
+    return {};
+  },
+
+  operator_revoke_link(tx, { link_id }) {
+    operatorIn(tx);
+    const link = tx.state.gateway.links.get(link_id);
+    if (link === undefined) {
+      throw new MtError(
+        'NO_SUCH_LINK',
+        `There is no link ${link_id}`,
+        withCommand('List them with: ', 'mt operator links'),
+      );
+    }
+    endLink(tx, link, 'revoked');
+    return {};
+  },
+
+  operator_remove_member(tx, { group_id, user_id, yes }) {
+    const session = operatorIn(tx);
+    const group = requireGroup(tx.state, group_id);
+    if (planLeaving(tx.state, group, user_id, NO_VIEWER).unnamed !== undefined) {
+      requireRecentCode(tx.state, session);
+      if (!yes) throw lossNotAccepted(user_id);
+    }
+    removeMember(tx, group.members.get(user_id)!);
+    return {};
+  },
+
+  operator_add_member(tx, { group_id, user_id, role }) {
+    const author = confirmedIn(tx).daemon.user;
+    const group = requireGroup(tx.state, group_id);
+    const user = requirePerson(tx.state, user_id);
+    if (role === null) requireOutside(group, user);
+    if (user === group.owner && role !== 'owner') {
+      throw new MtError('INVALID_ARGUMENT', `${user.id} owns ${group.id}`, 'Give the group another owner first.');
+    }
+    const asMember = role === null || role === 'owner' ? 'member' : role;
+    const member = group.members.get(user.id);
+    if (member === undefined) addMember(tx, { group, user, role: asMember }, { author, isTrusted: true });
+    else if (role !== 'owner') giveRole(tx, member, asMember);
+    if (role === 'owner' && user !== group.owner) handOver(tx, group.members.get(user.id)!);
+    return {};
+  },
+
+  operator_invite(tx, payload) {
+    const { daemon } = confirmedIn(tx);
+    for (const group of groupsOfInvitation(tx.state, payload)) requireNotBarred(group, daemon);
+    return addInvitation(tx, daemon.user, payload);
+  },
+
+  operator_store(tx, payload) {
+    confirmedIn(tx);
+    storeRules.admit_group(tx, payload);
+    return { stored: storedOf(tx.state, requireGroup(tx.state, payload.group_id))! };
+  },
+
+  operator_resume(tx, { user_id, login_code }) {
+    const user = confirmedTarget(tx, user_id);
+    resume(tx, user);
+    return addCodeIfNeeded(tx, user, login_code);
+  },
+
+  operator_remove(tx, { user_id, successor: successorId, yes }) {
+    const user = confirmedTarget(tx, user_id);
+    const successor = requireSuccessor(tx.state, user, successorId);
+    const { groups } = planRemoval(tx.state, user, successor, NO_VIEWER);
+    if (!yes && groups.some(({ ends, unnamed }) => ends || unnamed !== undefined)) throw lossNotAccepted(user_id);
+    removeUser(tx, user, successor);
+    return {};
+  },
+
+  operator_reset_password(tx, { user_id, login_code, ...password }) {
+    const user = confirmedTarget(tx, user_id);
+    return { ...resetPassword(tx, user, password), ...addCodeIfNeeded(tx, user, login_code) };
+  },
+
+  operator_reset_second_factor(tx, { user_id, login_code }) {
+    const user = confirmedTarget(tx, user_id);
+    resetSecondFactor(tx, user);
+    addLoginCode(tx, user, login_code, OF_CONSOLE);
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+function operatorIn(tx: Transaction): Session {
+  tx.session();
+  return requireOperator(tx.state, tx.actor);
+}
+
+function confirmedIn(tx: Transaction): Session {
+  const session = operatorIn(tx);
+  requireRecentCode(tx.state, session);
+  return session;
+}
+
+/** The account is checked first, so that nobody types a code for a command that would be refused. */
+function confirmedTarget(tx: Transaction, userId: string): User {
+  const session = operatorIn(tx);
+  const user = requireNoOperator(tx.state, userId);
+  requireRecentCode(tx.state, session);
+  return user;
+}
+
+function addCodeIfNeeded(tx: Transaction, user: User, code: HashedCode): { has_code: boolean } {
+  const has_code = needsLoginCode(tx.state, user);
+  if (has_code) addLoginCode(tx, user, code, OF_CONSOLE);
+  return { has_code };
+}
+
+/** Another computer may have given up its copy since the caller looked at the plan. */
+function lossNotAccepted(userId: string): MtError {
+  return new MtError('NEEDS_ATTENTION', `Removing ${userId} would now end a group or lose files`, 'Try it again.');
+}

@@ -1,0 +1,35 @@
+// Suspending an account: one entry stops everything that acts as it, and deletes no file. `logIn` refuses it until it is
+// resumed. Its spools go on serving, and it stays a member of its groups.
+
+import { isSuspended } from '../../access/operator.ts';
+import type { Transaction } from '../../access/transaction.ts';
+import { SuspendedAccount } from '../../model/operators.ts';
+import type { User } from '../../model/records.ts';
+import { computersOf, groupsOf, linksOf, recordOnlyCopies } from '../../queries/departures.ts';
+import { endAppPasswords } from '../accounts/end-app-passwords.ts';
+import { endInvitationsOf } from '../accounts/invitations.ts';
+import { withdrawLoginCodes } from '../accounts/login-codes.ts';
+import { endLocksOf } from '../files/locks.ts';
+import { suspendLink } from '../gateway/links.ts';
+import { retireOwn } from '../groups/computers.ts';
+
+/** Again: nothing changes. */
+export function suspend(tx: Transaction, user: User): void {
+  const { state } = tx;
+  if (isSuspended(state, user)) return;
+  state.operators.addSuspension(new SuspendedAccount(user, tx.now, recordOnlyCopies(state, user)));
+  tx.emit({ type: 'user_suspended', user_id: user.id });
+  for (const computer of computersOf(user)) retireOwn(tx, computer);
+  endAppPasswords(tx, state.appPasswords.of(user.id));
+  endInvitationsOf(tx, user);
+  withdrawLoginCodes(state, state.factors.codesOf(user));
+  for (const group of groupsOf(user)) endLocksOf(tx, group, user);
+  for (const link of linksOf(state, user)) suspendLink(tx, link, { doubt: 'retired' });
+}
+
+/** Its user logs in again, and resumes the links. Again: nothing changes. */
+export function resume(tx: Transaction, user: User): void {
+  if (!isSuspended(tx.state, user)) return;
+  tx.state.operators.removeSuspensionOf(user);
+  tx.emit({ type: 'user_resumed', user_id: user.id });
+}

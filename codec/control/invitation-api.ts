@@ -1,0 +1,30 @@
+// What `invite` and `operator_invite` take and answer. Part of control-api.ts.
+import * as v from 'valibot';
+import { invitationIdSchema } from '../auth/invitation.ts';
+import { countSchema, idSchema } from '../ids.ts';
+import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
+import { roleSchema } from '../tracker/lock-api.ts';
+import { furtherGroupsSchema, ofGroups } from '../tracker/people-api.ts';
+
+export const invitationEntries = {
+  group_id: v.nullable(idSchema),
+  uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
+  life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
+  role: v.optional(roleSchema),
+  /** Since protocol 8. */
+  further_groups: v.optional(furtherGroupsSchema),
+};
+
+export const madeInvitationSchema = v.strictObject({
+  code: v.string(),
+  /** The gateway's page with the code; null without a gateway. A daemon before 0.5.0 leaves it out. */
+  url: v.optional(v.nullable(v.string())),
+  invitation_id: invitationIdSchema,
+  ...ofGroups,
+  uses: countSchema,
+  expires_at: countSchema,
+  /** The trackers are reachable only from this computer, so the code works only here. */
+  here_only: v.optional(v.boolean()),
+  /** The addresses in the code that others would dial, when none of them answers this daemon. */
+  unanswered: v.optional(v.array(v.string())),
+});

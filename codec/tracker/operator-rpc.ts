@@ -1,0 +1,150 @@
+// The trackers' methods for operators: accounts with a role in the log, who run the server under their own session.
+// Part of tracker-rpc.ts. logged-commands.ts has the commands that go into the log as they came.
+import * as v from 'valibot';
+import { pathTextSchema } from '../entry-order.ts';
+import { countSchema, fingerprintSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+import { computerSchema, onlyCopySchema } from './computer-rpc.ts';
+import { hashedCodeSchema, otpSchema } from './factor-rpc.ts';
+import { listing } from './file-reads.ts';
+import { linkIdSchema } from './link-api.ts';
+
+import { ofDisplayName } from './people-api.ts';
+import { storedSchema } from './store-api.ts';
+
+/** `app`: it has an authenticator app that counts. Without one, the role shows only the server's health. */
+export const roleSchema = v.strictObject({ operator: v.boolean(), app: v.boolean() });
+
+export const personSchema = v.strictObject({
+  user_id: idSchema,
+  ...ofDisplayName,
+  operator: v.boolean(),
+  app: v.boolean(),
+  /** Unix ms, like `last_seen`. */
+  suspended_at: v.nullable(countSchema),
+  groups: v.array(idSchema),
+  last_seen: v.nullable(countSchema),
+});
+export type Person = v.InferOutput<typeof personSchema>;
+
+export const groupRowSchema = v.strictObject({
+  group_id: idSchema,
+  ...ofDisplayName,
+  owner: idSchema,
+  members: countSchema,
+  files: countSchema,
+  /** Bytes of its current files. */
+  size: countSchema,
+  /** Null for a group that is no team. */
+  stored: v.nullable(storedSchema),
+  /** How many of its current files the server has. Null without `mt server` and without a store. */
+  on_server: v.nullable(v.picklist(['all', 'part', 'none'])),
+});
+export type OperatorGroup = v.InferOutput<typeof groupRowSchema>;
+
+export const linkRowSchema = v.strictObject({
+  link_id: linkIdSchema,
+  group_id: idSchema,
+  user_id: idSchema,
+  kind: v.picklist(['fixed', 'newest', 'live', 'upload']),
+  /** Null outside the operator's own groups. */
+  path: v.nullable(pathTextSchema),
+  expires_at: countSchema,
+  suspended: v.boolean(),
+});
+export type OperatorLink = v.InferOutput<typeof linkRowSchema>;
+
+/** A listing's filter by a part of the id or the display name, in any case. */
+export const ofPart = { part: v.optional(v.pipe(v.string(), v.maxLength(256))) };
+
+/** The files that no other computer has. Only the first ones of the caller's own groups are named. */
+const onlyCopies = { only_copies: v.array(onlyCopySchema), unnamed: v.optional(countSchema) };
+/** The change logs out the server's personal daemon, which has folders. */
+const ofServer = { logs_out_server: v.boolean() };
+
+/** What a suspension stops, as counts. */
+export const suspensionPlanSchema = v.strictObject({
+  user_id: idSchema,
+  computers: countSchema,
+  suspended_links: countSchema,
+  only_copies: countSchema,
+  owned_groups: countSchema,
+  app_passwords: countSchema,
+  invitations: countSchema,
+  ...ofServer,
+});
+export type SuspensionPlan = v.InferOutput<typeof suspensionPlanSchema>;
+
+export const forgettingPlanSchema = v.strictObject({
+  ...onlyCopies,
+  suspended_links: countSchema,
+  ended_app_passwords: countSchema,
+  ended_browsers: countSchema,
+  ended_invitations: countSchema,
+  ...ofServer,
+});
+export type ForgettingPlan = v.InferOutput<typeof forgettingPlanSchema>;
+
+/** `still_in`: the person's other groups. */
+export const leavingPlanSchema = v.strictObject({
+  ...onlyCopies,
+  ended_links: countSchema,
+  still_in: v.array(idSchema),
+});
+export type LeavingPlan = v.InferOutput<typeof leavingPlanSchema>;
+
+export const removalPlanSchema = v.strictObject({
+  groups: v.array(
+    v.strictObject({
+      group_id: idSchema,
+      /** Null if the owner stays, or the group ends. */
+      new_owner: v.nullable(idSchema),
+      ends: v.boolean(),
+      ...onlyCopies,
+      /** The leaver's, which pass to the group's owner or end with the group. */
+      links: countSchema,
+    }),
+  ),
+  ...ofServer,
+});
+export type RemovalPlan = v.InferOutput<typeof removalPlanSchema>;
+
+/** Each is absent if there were none. */
+export const resetEntries = { ended_invitations: v.optional(countSchema), suspended_links: v.optional(countSchema) };
+
+/** @param request the schema of a request id. */
+export function operatorMethods<R extends v.GenericSchema>(request: R) {
+  const session = tokenSchema;
+  const ofUser = { session, user_id: idSchema };
+  return {
+    /** For every account. */
+    operator_role: { params: v.strictObject({ session }), result: roleSchema },
+    operator_people: listing(ofPart, { people: v.array(personSchema) }),
+    operator_groups: listing(ofPart, { groups: v.array(groupRowSchema) }),
+    operator_computers: listing({ user_id: v.nullable(idSchema) }, { computers: v.array(computerSchema) }),
+    operator_links: listing({ user_id: v.nullable(idSchema) }, { links: v.array(linkRowSchema) }),
+
+    // What a command would do now. Each is refused where its command would be, but needs no code.
+    plan_suspension: { params: v.strictObject(ofUser), result: suspensionPlanSchema },
+    plan_forgetting: {
+      params: v.strictObject({ ...ofUser, fingerprint: fingerprintSchema, stolen: v.boolean() }),
+      result: forgettingPlanSchema,
+    },
+    plan_leaving: { params: v.strictObject({ ...ofUser, group_id: idSchema }), result: leavingPlanSchema },
+    plan_removal: { params: v.strictObject({ ...ofUser, successor: v.nullable(idSchema) }), result: removalPlanSchema },
+
+    /** Uses the app's code or a recovery code up. For ten minutes, this session may then give access and destroy. */
+    operator_confirm: { params: v.strictObject({ request, session, otp: otpSchema }), result: v.strictObject({}) },
+    /** `has_code`: the account needs the login code, which was therefore recorded. */
+    operator_reset_password: {
+      params: v.strictObject({
+        request,
+        ...ofUser,
+        password: passwordSchema,
+        is_drawn: v.boolean(),
+        login_code: hashedCodeSchema,
+      }),
+      result: v.strictObject({ ...resetEntries, has_code: v.boolean() }),
+    },
+  } as const satisfies Api;
+}
