@@ -98,6 +98,7 @@ const LONG = files(
   'sim/folder/restore',
   'sim/folder/rule-histories',
   'sim/folder/seeds',
+  'sim/folder/unknown-errors',
   'sim/folder/whole-move',
   'sim/keeper/keepers',
   'soak/cluster/plant',

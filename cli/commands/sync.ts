@@ -5,6 +5,7 @@ import type { FirstSync } from '../../codec/control/preview-api.ts';
 import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
 import { copiesOf, ignoredUploadsOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
 import { unanswered } from '../client/unanswered.ts';
@@ -169,6 +170,8 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (sizes && mayAsk) this.note(sizes);
     const first = mayAsk ? await this.#offerGitignore(group_id, path, preview.first) : preview.first;
     await this.#warnOfOuterGitignore(group_id, path);
+    const otherSync = otherSyncAt(path);
+    if (otherSync) this.warning(describeOtherSync(otherSync));
     const warnings = isConfirmed ? [] : firstSyncWarnings(group_id, path, first);
     await this.confirm(warnings.map(escapeForTerminal), 'Sync it?');
     return { selection, sizes: mayAsk ? null : sizes };

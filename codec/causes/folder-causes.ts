@@ -88,6 +88,8 @@ export const FOLDER_CAUSES = {
   changing: problem(null, 'It has kept changing for 30 s, and syncs when it stays unchanged for 2 s'),
   too_large: problem('reveal', (_, say) => `It is larger than 8 TiB, the limit for a file. Move it away, or ignore it${say(' with mt ignore')}`),
   unreadable: problem('reveal', (_, say) => `${say('The daemon', 'mini-torrent')} is not allowed to read it. Check its permissions`),
+  disk_error: problem<'path' | 'code'>(null, ({ path, code }) => `The system reports an error for "${path}" (${code})`),
+  macos_privacy: { ...problem(null, 'macOS refuses access to it. Allow mini-torrent (or node) in System Settings > Privacy & Security > Files & Folders. If only one file is refused, unlock that in Finder'), notice: ['macOS refuses access to the folder', 'Allow it in System Settings > Privacy & Security > Files & Folders.'] },
   bad_name: problem<'why'>('reveal', ({ why }) => `${why}. Rename it`),
   refused_name: problem('rename-at-gateway', 'This disk does not allow its name. Rename it on another computer'),
   windows_name: problem('rename-at-gateway', 'Windows does not allow its name. Rename it on another computer'),

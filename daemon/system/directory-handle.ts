@@ -6,7 +6,7 @@ import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { AS_PLACE, CAN_HOLD, pathOf, rootOf } from '../../codec/system/files/open-files.ts';
-import { findOpenDirectory, followOwnSymlinks, mayOthersWrite, othersMayWrite } from './other-users.ts';
+import { findOpenDirectory, followOwnSymlinks, isOutOfReach, mayOthersWrite, othersMayWrite } from './other-users.ts';
 
 /** Identifies a directory across restarts. */
 export interface DirectoryIdentity {
@@ -202,7 +202,7 @@ export class Descent {
     const path = `${this.#way.at(-1)?.root ?? this.#root}/${name}`;
     const fd = openSync(path, AS_PLACE | constants.O_NOFOLLOW);
     this.#way.push({ name, fd, root: rootOf(fd, path) });
-    if (!CAN_HOLD && mayOthersWrite(fstatSync(fd, { bigint: true }))) throw othersMayWrite(path);
+    if (!CAN_HOLD && mayOthersWrite(fstatSync(fd, { bigint: true })) && !isOutOfReach(path)) throw othersMayWrite(path);
   }
 
   #leave(depth: number): void {

@@ -1,8 +1,8 @@
 // Converts file system errors into messages, for users' files and for the daemon's own data.
 
-import { worded } from '../../codec/causes/causes.ts';
+import { because, worded } from '../../codec/causes/causes.ts';
 import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
-import { errnoOf, isOutOfSpace } from '../../codec/system/base/errno.ts';
+import { errnoOf, isOutOfSpace, isPrivacyRefusal } from '../../codec/system/base/errno.ts';
 import { CAN_UNLINK_OPEN } from '../../codec/system/files/open-files.ts';
 
 /** Windows reports the same error for a file that another program has open. */
@@ -24,6 +24,7 @@ export function fileError(cause: unknown, path: string): MtError {
       );
     case 'EACCES':
     case 'EPERM':
+      if (isPrivacyRefusal(cause)) return new MtError('PERMISSION', because('macos_privacy'), undefined, { cause });
       return new MtError(
         'PERMISSION',
         worded(`The daemon is not allowed to write "${path}"`, 'not_writable', { path }),
@@ -58,7 +59,9 @@ export function fileError(cause: unknown, path: string): MtError {
 
 /** The error for a transient read or write failure, which says nothing about the file; null for any other. */
 export function transientError(cause: unknown, path: string): MtError | null {
-  const { code = '' } = cause as { code?: string };
+  const code = errnoOf(cause);
+  if (isUnknownError(cause))
+    return new MtError('DISK_FAILED', because('disk_error', { path, code }), undefined, { cause });
   if (code === 'EMFILE' || code === 'ENFILE') {
     return new MtError(
       'OVERLOADED',
@@ -80,10 +83,24 @@ export function transientError(cause: unknown, path: string): MtError | null {
   );
 }
 
-/** Node reports UNKNOWN for Windows' errors about an unplugged drive. */
 const DISK_IS_AWAY: ReadonlySet<string> = new Set(
-  'EIO ENXIO ENODEV ESTALE ENOTCONN ESHUTDOWN EHOSTDOWN ETIMEDOUT EREMOTEIO UNKNOWN'.split(' '),
+  'EIO ENXIO ENODEV ESTALE ENOTCONN ESHUTDOWN EHOSTDOWN ETIMEDOUT EREMOTEIO'.split(' '),
 );
+
+/** The errors whose meaning is the same on every system. */
+const KNOWN: ReadonlySet<string> = new Set([
+  ...DISK_IS_AWAY,
+  ...'ENOENT ENOTDIR EISDIR ELOOP EEXIST ENOTEMPTY EINVAL EILSEQ ENAMETOOLONG EACCES EPERM EROFS'.split(' '),
+  ...'ENOSPC EDQUOT EFBIG EMFILE ENFILE EBUSY EXDEV EMLINK ENOTSUP ENOSYS'.split(' '),
+]);
+
+/**
+ * Whether it is a system error that tells nothing about the file, not even that it exists. Node reports UNKNOWN for most errors of Windows,
+ * from an unplugged drive to OneDrive's refusal of a link, and iCloud answers EDEADLK for a file that it has evicted.
+ */
+export function isUnknownError(cause: unknown): boolean {
+  return isErrno(cause) && !KNOWN.has(errnoOf(cause));
+}
 
 /** The error for a failure on the daemon's own data. `what` is the start of the message. */
 export function stateError(what: string, cause: unknown): MtError {

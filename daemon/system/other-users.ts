@@ -1,9 +1,9 @@
 // Checks whether other local users can replace this user's files. Members of a Unix group count as other users, unless
 // it is the user's private group. On Windows, modes carry no such information, and the check always passes.
 import type { BigIntStats } from 'node:fs';
-import { constants } from 'node:fs';
+import { constants, lstatSync } from 'node:fs';
 import { lstat, readlink, realpath } from 'node:fs/promises';
-import { isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { HAS_MODES, ownUid } from '../../codec/system/base/users.ts';
 import { CAN_HOLD } from '../../codec/system/files/open-files.ts';
@@ -20,7 +20,8 @@ const SYMLINKS_MAX = 40;
  * @param path absolute. @throws NodeJS.ErrnoException: ENOENT, ELOOP …
  */
 export async function findOpenDirectory(path: string): Promise<string | null> {
-  for await (const { at, directory, found } of stepsTo(path)) if (mayOthersReplace(found, directory)) return at;
+  for await (const { at, directory, found } of stepsTo(path))
+    if (mayOthersReplace(found, directory) && (CAN_HOLD || !isOutOfReach(at))) return at;
   return null;
 }
 
@@ -73,6 +74,16 @@ function mayOthersReplace(found: Access, directory: Access): boolean {
   return mayOthersWrite(directory) && !isKept;
 }
 
+/**
+ * Whether a directory above this one lets no other user pass, as a Mac's Documents does. Its own mode then gives them nothing.
+ * @param path absolute, without symlinks, and with no directory above that others may change.
+ */
+export function isOutOfReach(path: string): boolean {
+  if (path === dirname(path)) return false;
+  const above = lstatSync(dirname(path), { bigint: true });
+  return (isTrusted(above.uid) && !has(above, constants.S_IXGRP | constants.S_IXOTH)) || isOutOfReach(dirname(path));
+}
+
 /** Whether another user can create entries in this directory. */
 export function mayOthersWrite(directory: Access): boolean {
   if (!HAS_MODES) return false;
@@ -111,7 +122,7 @@ export function othersMayWrite(path: string): MtError {
   return new MtError(
     'PERMISSION',
     `Other users can write to ${path}, so they could redirect this daemon to other files`,
-    'Stop them from writing there (chmod go-w), or use another directory.',
+    'Stop them from writing there (chmod go-w), or close a directory above it to them (chmod go-rwx).',
   );
 }
 

@@ -1,8 +1,9 @@
 // A LibreOffice that has one document open, and saves it on request. A Basic macro in its own profile does the typing.
 import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { openFiles } from '../../codec/system/files/folders.ts';
 import { until } from './until.ts';
 
 export const NO_OFFICE = spawnSync('soffice', ['--version']).status === 0 ? null : 'LibreOffice is not installed';
@@ -10,11 +11,13 @@ export const NO_OFFICE = spawnSync('soffice', ['--version']).status === 0 ? null
 const LIBRARY = 'xmlns:library="http://openoffice.org/2000/library"';
 
 export class LibreOffice implements Disposable {
+  readonly #document: string;
   readonly #request: string;
   #pid: number | null;
 
   /** @param profile a directory that does not exist yet. */
   constructor(document: string, profile: string) {
+    this.#document = document;
     this.#request = join(profile, 'save');
     const macro = `Sub Main
       doc = StarDesktop.loadComponentFromURL("${pathToFileURL(document)}", "_blank", 0, Array())
@@ -47,13 +50,15 @@ export class LibreOffice implements Disposable {
     await until('LibreOffice has saved', () => !existsSync(this.#request), { everyMs: 5 });
   }
 
-  /** As a crash. */
-  kill(): void {
-    if (this.#pid !== null) process.kill(-this.#pid, 'SIGKILL');
-    this.#pid = null;
+  /** As a crash. It returns once no process has the document open. */
+  async kill(): Promise<void> {
+    this[Symbol.dispose]();
+    const file = statSync(this.#document, { bigint: true });
+    await until('LibreOffice has ended', () => !openFiles()?.find(file));
   }
 
   [Symbol.dispose](): void {
-    this.kill();
+    if (this.#pid !== null) process.kill(-this.#pid, 'SIGKILL');
+    this.#pid = null;
   }
 }

@@ -22,6 +22,7 @@ import { join } from '../../../codec/group-path.ts';
 import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
 import { ownUid } from '../../../codec/system/base/users.ts';
 import { Descent } from '../../system/directory-handle.ts';
+import { isUnknownError } from '../../system/disk-error.ts';
 import { mayBePlanted } from '../../system/other-users.ts';
 import { SYSTEM_FILES } from './system-files.ts';
 import { STATS_LENGTH, type TreeAnswer, type TreeJob } from './tree-thread.ts';
@@ -138,7 +139,7 @@ function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: E
       linkSync(basisFile, path);
       done[i] = 1;
     } catch (error) {
-      if (!NOT_LINKED.has((error as NodeJS.ErrnoException).code)) throw error;
+      if (!NOT_LINKED.has((error as NodeJS.ErrnoException).code) && !isUnknownError(error)) throw error;
     }
   });
   return { done };

@@ -32,6 +32,7 @@ import {
   openFiles,
 } from '../../../codec/system/files/folders.ts';
 import { AS_PLACE, CAN_HOLD, rootOf } from '../../../codec/system/files/open-files.ts';
+import { otherSyncAt } from '../../../codec/system/files/other-syncs.ts';
 import { portableTarget } from '../../../codec/system/files/symlinks.ts';
 import { serverRoomAt } from '../../../codec/system/network/own-server.ts';
 import { isLeaseRefused, listWriters, type WriterSearch } from '../../../codec/system/process/writers.ts';
@@ -39,7 +40,7 @@ import type { FileHasher } from '../../disk/hash.ts';
 import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { TreeSource } from '../../disk/tree/tree-source.ts';
 import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
-import { isDiskFull } from '../../system/disk-error.ts';
+import { isDiskFull, isUnknownError } from '../../system/disk-error.ts';
 import { isLocal, mayRenumberInodes } from '../../system/local-disks.ts';
 import { mayBePlanted, planted } from '../../system/other-users.ts';
 import type { Mode } from '../core/steps.ts';
@@ -96,6 +97,7 @@ export class RealDisk implements Disk {
   /** syncfs(2) reports a failure once and names no file, so afterwards only each file's own flush tells. */
   #hasFailedWhole = false;
   mayRenumber = false;
+  otherSync: string | null = null;
   /** A scan has met a mount point below the root. */
   hasMounts = false;
   readonly #identity: () => RootIdentity;
@@ -143,6 +145,7 @@ export class RealDisk implements Disk {
     try {
       const { dev } = await held.handle.stat({ bigint: true });
       this.#isLocal = await isLocal(held.root);
+      this.otherSync = otherSyncAt(held.path);
       this.mayRenumber = await mayRenumberInodes(held.root);
       this.release();
       if (this.#root) this.#watcher.onRootReplaced();
@@ -419,7 +422,7 @@ export class RealDisk implements Disk {
       if (isSilent && this.events === 'exact') this.#watcher.skipCreation(to);
       return true;
     } catch (error) {
-      if (NO_HARD_LINKS.has(errnoOf(error))) return false;
+      if (NO_HARD_LINKS.has(errnoOf(error)) || isUnknownError(error)) return false;
       throw error;
     }
   }
@@ -470,7 +473,10 @@ export class RealDisk implements Disk {
     const outcomes = await Promise.allSettled(paths.map((entry) => queue.push(entry)));
     this.release();
     for (const outcome of outcomes) {
-      if (outcome.status === 'rejected' && !NOT_FLUSHABLE.has(errnoOf(outcome.reason))) throw outcome.reason;
+      if (outcome.status === 'fulfilled' || NOT_FLUSHABLE.has(errnoOf(outcome.reason))) continue;
+      // Like one that is busy, a user's file that cannot be opened must not stop every checkpoint. A cloud's placeholder has nothing to flush.
+      const isUnopened = listener && isUnknownError(outcome.reason) && !isFailedFlush(outcome.reason);
+      if (!isUnopened) throw outcome.reason;
     }
   }
 

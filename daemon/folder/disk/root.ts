@@ -6,8 +6,10 @@ import { access, constants, mkdir, readdir } from 'node:fs/promises';
 import { basename, dirname, join as joinPath, relative, sep } from 'node:path';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { join } from '../../../codec/group-path.ts';
+import { isPrivacyRefusal } from '../../../codec/system/base/errno.ts';
+import { CAN_HOLD } from '../../../codec/system/files/open-files.ts';
 import { DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
-import { failAt, fileError } from '../../system/disk-error.ts';
+import { failAt, fileError, isUnknownError } from '../../system/disk-error.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { markerPath, PRIVATE_DIRECTORY, type Rules, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import type { FolderRecord } from '../rules/settings.ts';
@@ -20,6 +22,7 @@ export async function requireDirectory(typed: string): Promise<DirectoryIdentity
     return directory;
   } catch (error) {
     if (isMtError(error)) throw error;
+    if (isPrivacyRefusal(error) || isUnknownError(error)) throw fileError(error, typed);
     if (errnoOf(error) === 'EACCES') throw new MtError('PERMISSION', `You are not allowed to read ${typed}`);
     if (errnoOf(error) !== 'ENOTDIR') throw new MtError('PATH_NOT_FOUND', `The directory ${typed} does not exist`);
     throw new MtError(
@@ -34,7 +37,8 @@ export async function requireDirectory(typed: string): Promise<DirectoryIdentity
 export async function requireWritableDirectory(typed: string): Promise<DirectoryIdentity> {
   try {
     const parent = await DirectoryHandle.named(dirname(typed));
-    await mkdir(parent.at(basename(typed))).finally(() => parent.close());
+    // Without directory handles, only a closed root lets directories of any mode sync below it.
+    await mkdir(parent.at(basename(typed)), CAN_HOLD ? 0o777 : 0o700).finally(() => parent.close());
   } catch (error) {
     if (errnoOf(error) !== 'EEXIST') throw fileError(error, typed);
   }

@@ -61,6 +61,9 @@ export interface Disk {
   /** Its entries may have other inodes after a restart. */
   readonly mayRenumber: boolean;
 
+  /** The name of another product that seems to sync the root too. */
+  readonly otherSync?: string | null;
+
   /** Whether a directory above the root has a `.git`. */
   isBelowGitRoot?(): boolean;
   /** Opens the root. Later calls throw RootChanged if another directory takes its place. @throws MtError */

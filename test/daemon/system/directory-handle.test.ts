@@ -180,7 +180,7 @@ test('who may change names where, and which hard links others may have made', as
 
 testOrSkip(
   test as never,
-  'without /proc, a directory that others may lead elsewhere is refused with a sentence',
+  'without /proc, a directory that others may lead elsewhere is refused with a sentence, unless they cannot reach it',
   mountRefusal(),
   () => {
     const dir = mkdtempSync(join(tmpdir(), 'mt-held-'));
@@ -195,6 +195,8 @@ testOrSkip(
       console.log(held.root, await file.readFile('utf8'), readFileSync(new Descent(held.root).at('sub/file'), 'utf8'));
       await file.close();
       chmodSync('own/sub', 0o777);
+      console.log(readFileSync(new Descent(held.root).at('sub/file'), 'utf8'), (await DirectoryHandle.open('own/sub')).path);
+      chmodSync('.', 0o750);
       try { new Descent(held.root).at('sub/file') } catch (error) { console.log(error.message) }
       chmodSync('.', 0o777);
       await DirectoryHandle.open('own').catch((error) => console.log(error.message));`;
@@ -205,6 +207,7 @@ testOrSkip(
     const real = realpathSync(tmpdir()) + dir.slice(tmpdir().length);
     assert.equal(said.trim().split('\n'), [
       `${real}/own content content`,
+      `content ${real}/own/sub`,
       `Other users can write to ${real}/own/sub, so they could redirect this daemon to other files`,
       `Other users can write to ${real}, so they could redirect this daemon to other files`,
     ]);

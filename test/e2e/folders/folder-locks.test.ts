@@ -132,10 +132,12 @@ runSideBySide('folder locks', [
       await untilLocks(a, `notes.rtf ${b.member.name} automatic`);
       // A save renews the lock file. No search for the program must come between that and the crash.
       b.member.program.freeze();
-      await office.save().finally(() => {
-        office.kill();
+      try {
+        await office.save();
+        await office.kill();
+      } finally {
         b.member.program.thaw();
-      });
+      }
       await a.untilHas('notes.rtf', b.read('notes.rtf'));
       await untilLocks(a);
       await untilWritable(a, 'notes.rtf', true);

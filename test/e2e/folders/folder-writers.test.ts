@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readdirSync, writeSync } from 'node:fs';
 import { makeFile, sha1Of } from '../../harness/files.ts';
-import { type Folder, runSideBySide } from '../../harness/folders.ts';
+import { Folder, runSideBySide } from '../../harness/folders.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 
@@ -84,6 +84,16 @@ runSideBySide('files that are being written', [
       await rsync.ended;
       await expectVersions(a, b, 'scan.tif', 1);
       safety.not.match(JSON.stringify(await b.ok('history')), '.scan.tif.');
+    },
+  },
+  {
+    name: 'a folder inside OneDrive gets a warning',
+    async run(scene) {
+      const [{ member, group, root }] = await scene.join();
+      const folder = new Folder(member, group, `${root}/OneDrive/Team`);
+      folder.write({});
+      const { stderr } = await member.mt('sync', group, folder.root);
+      for (const said of [stderr, (await folder.status()).notes.join()]) safety.match(said, 'OneDrive seems to sync');
     },
   },
   {

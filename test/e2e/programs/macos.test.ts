@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../../harness/files.ts';
+import { Folder } from '../../harness/folders.ts';
 import { BINS } from '../../harness/program.ts';
 import { safety } from '../../harness/safety.ts';
 import { makeTree, pictureOf } from '../../harness/trees.ts';
@@ -56,7 +57,7 @@ test(
 );
 
 test(
-  'a directory that others can change is no destination, and a long path no socket',
+  'a directory that others can change is no destination outside a folder, and a long path no socket',
   inWorld(
     async (world) => {
       await world.startTracker(1);
@@ -65,8 +66,17 @@ test(
       await ann.ok('upload_file', BINS.mt, 'lab');
       mkdirSync(bob.path('open'));
       chmodSync(bob.path('open'), 0o777);
+      for (const above of [world.dir, bob.path('')]) chmodSync(above, 0o755);
       await bob.fails('PERMISSION', 'download_file', 'lab', 'mt.cjs', 'open');
       safety.equal(readdirSync(bob.path('open')), []);
+
+      // A folder's root is closed to others, so the modes below it do not matter.
+      const folder = await new Folder(ann, 'lab').sync();
+      folder.write({ 'open/file': 'text' });
+      chmodSync(ann.path(''), 0o755);
+      chmodSync(folder.path('open'), 0o777);
+      await folder.ok('wait');
+      assert.ok((await folder.listed()).includes('open/file'));
 
       const socket = join(world.dir, 's'.repeat(SOCKET_PATH_BYTES_MAX - world.dir.length));
       const args = [...ann.args, '--data-dir', join(world.dir, 'third'), '--socket', socket];

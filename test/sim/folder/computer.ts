@@ -12,6 +12,7 @@ import { FileSystem, type Node } from './file-system.ts';
 import { peersOf } from './peers.ts';
 import type { Sim } from './sim.ts';
 import { type Process, SimDisk } from './sim-disk.ts';
+import { type Fails, injectErrors, type Place } from './unknown-errors.ts';
 
 const TICK_MS = 2_000;
 /** The store's account, and the name of its computer. */
@@ -55,6 +56,8 @@ export class Computer {
   scanStepEntries: number | undefined;
   /** How many small files it has asked its peers for. */
   requestedCount = 0;
+  /** Chooses the disk calls that fail with an unknown error. */
+  fails: Fails | null = null;
   backup: Node | null = null;
   /** The folder's root while its disk is not mounted. */
   unplugged: Node | null = null;
@@ -141,8 +144,19 @@ export class Computer {
       },
     };
     const error = ({ err }: { err: Error }) => running.isDead || sim.fail(`${this.name} failed: ${err.stack}`);
-    const warn = (_: unknown, message: string) => sim.trace(`  ${this.name}: ${message}`);
+    const failedAt = new Set<Place>();
+    const warn = ({ code }: { code?: string }, message: string) => {
+      sim.trace(`  ${this.name}: ${message}`);
+      if (code === 'DISK_FAILED' && failedAt.size > 0 && !failedAt.has('folder') && !running.isDead)
+        sim.fail(`invariant 6: the error of one file has stopped ${this.name}'s folder`);
+    };
     running.disk = new SimDisk(this.fs, process);
+    injectErrors(running.disk, (call, place, path) => {
+      if (running.isDead || !this.fails?.(call, place, path)) return false;
+      sim.trace(`  ${this.name}: ${call} ${path} fails`);
+      failedAt.add(place);
+      return true;
+    });
     running.engine = new Engine(
       { record: this.record, nested: [] },
       {

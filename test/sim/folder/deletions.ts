@@ -13,6 +13,7 @@ import type { Node } from './file-system.ts';
 import { filesOn, hashOf, namedAsLost } from './ledger.ts';
 import { isInformed } from './people.ts';
 import { type Sim, Violation } from './sim.ts';
+import { SimDisk } from './sim-disk.ts';
 import { RULED_NAME, visibleEntries } from './users.ts';
 
 interface Pending {
@@ -222,6 +223,6 @@ export class Deletions {
     if (state !== 'synced' || base?.remote.began !== listed.entry.began) return false;
     return listed.entry.kind === 'bundle'
       ? running.engine.status(0).status === 'up_to_date' && running.events.length === 0
-      : hasStamp(base.local, running.disk.stat(diskPath));
+      : hasStamp(base.local, SimDisk.prototype.stat.call(running.disk, diskPath));
   }
 }

@@ -5,6 +5,7 @@ import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { isSelected } from '../../../daemon/folder/core/selection.ts';
 import { markerPath } from '../../../daemon/folder/rules/ignore.ts';
 import { DEFAULT_SETTINGS } from '../../../daemon/folder/rules/settings.ts';
+import { Prng } from '../cluster/prng.ts';
 import { isInBundle, uploadBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import { editStopped, freeFile, stopShare } from './entry-marks.ts';
@@ -200,6 +201,14 @@ export const FAULTS = {
     // A new mode changes the stamp of a bundle.
     if (node && isInBundle(sim, hashOf(node.text))) sim.onUserChange(computer);
     return path ?? false;
+  },
+  /** A few of the next calls about single files fail with an unknown error. */
+  failCalls: (sim, computer) => {
+    const prng = new Prng(sim.prng.uint32());
+    const share = prng.pick([0.02, 0.1, 0.5]);
+    let left = prng.int(1, 8);
+    computer.fails = (_, place) => place !== 'folder' && left > 0 && prng.chance(share) && left-- > 0;
+    return `${left} ${share}`;
   },
   forgetVersions: (sim) => !sim.scenario.isAlone && sim.trackers.forgetVersions(),
   limitEntries: (sim) => sim.trackers.limitEntries(sim.trackers.tree().length + 1),

@@ -184,9 +184,9 @@ function absenceScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `absences ${scenario.theme}`, isAlone: false, actions };
 }
 
-/** A million seeds from here on write files in stages. */
+/** A million seeds from here on write files in stages, and meet unknown errors of the disk. */
 const WRITERS_FROM_SEED = 13_000_000;
-const WRITERS = kinds('redirect redirect rest');
+const WRITERS = kinds('redirect redirect failCalls failCalls failCalls rest');
 
 function writerScenarioOf(seed: number): Scenario {
   const prng = new Prng(~seed >>> 0);

@@ -124,7 +124,7 @@ export class Sim {
     this.trackers.failureRate = 0;
     for (const computer of this.computers) {
       if (!computer.isOnline) computer.engine?.onGap();
-      Object.assign(computer, { isOnline: true, isFrozen: false, diesIn: 0 });
+      Object.assign(computer, { isOnline: true, isFrozen: false, diesIn: 0, fails: null });
       computer.start();
       // The safety scan.
       if (computer.hasLostEvents) computer.engine!.rescan().catch(() => {});

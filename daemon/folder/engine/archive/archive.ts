@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { MtError } from '../../../../codec/errors.ts';
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { orNull } from '../../../../codec/or-null.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
 import { assumedRemote, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
@@ -176,9 +177,9 @@ export class Archive {
     return files.length === VERIFIED_AT_ONCE && done > 0;
   }
 
-  /** Compares stamps, and marks the files that differ for `verify`. @returns whether all are unchanged. */
+  /** Compares stamps, and marks the files that differ or cannot be read for `verify`. @returns whether all are unchanged. */
   check(files: readonly Archived[]): boolean {
-    const changed = files.filter((file) => !this.#isUnchanged(file));
+    const changed = files.filter((file) => !orNull(() => this.#isUnchanged(file)));
     for (const file of changed) this.#space.archived.put({ ...file, isVerified: false });
     return changed.length === 0;
   }

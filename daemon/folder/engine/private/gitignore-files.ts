@@ -2,9 +2,9 @@
 // file is quiet, since an editor may empty it first; after any other change until a scan has found what they covered.
 
 import { isBelow, join, parentOf } from '../../../../codec/group-path.ts';
-import { isErrno } from '../../../system/disk-error.ts';
+import { isErrno, isUnknownError } from '../../../system/disk-error.ts';
 import { directoriesAbove } from '../../core/ancestors.ts';
-import { isSame } from '../../core/entries.ts';
+import { isSame, NO_LOCAL } from '../../core/entries.ts';
 import { errnoOf, hasStamp, type Stat } from '../../ports/disk.ts';
 import {
   flawOf,
@@ -26,6 +26,8 @@ interface GitignoreFile {
 }
 
 const NO_FILE: GitignoreFile = { stat: null, patterns: [] };
+/** Of a file that may exist. No file has this stamp. */
+const UNKNOWN_STAT: Stat = { ...NO_LOCAL, kind: 'file', mtime: '0', ctime: '0', mode: 0, linkCount: 1 };
 
 export class GitignoreFiles {
   readonly debounce: Debounce;
@@ -164,8 +166,10 @@ export class GitignoreFiles {
       this.#parsed.add(file.patterns);
       return file.patterns === known.patterns && stat && hasStamp(known.stat, stat) ? known : file;
     } catch (error) {
-      if (isErrno(error)) return known;
-      throw error;
+      if (!isErrno(error)) throw error;
+      // After any other error, the entries beside it cannot be read either.
+      if (!isUnknownError(error) || flawOf(known.patterns) === 'unreadable') return known;
+      return { stat: known.stat ?? UNKNOWN_STAT, patterns: withFlaw(known.patterns, 'unreadable') };
     }
   }
 

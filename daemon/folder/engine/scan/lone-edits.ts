@@ -3,6 +3,7 @@
 
 import { lastName } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { orNull } from '../../../../codec/or-null.ts';
 import type { Stat } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -18,5 +19,5 @@ export function isFinishedSave(space: Workspace, path: string, { size }: Stat): 
   if (space.record.mode !== 'two-way') return false;
   // A file that has lost half of its bytes is probably being written again.
   if (size > SMALL_FILE_BYTES_MAX || 2 * size <= base.local.size) return false;
-  return !space.inUse.mayBeUnfinished(space.diskPath(path), size);
+  return orNull(() => space.inUse.mayBeUnfinished(space.diskPath(path), size)) === false;
 }

@@ -2,6 +2,7 @@
 // old names must not be removed from the group.
 
 import { parentOf } from '../../../../codec/group-path.ts';
+import { orNull } from '../../../../codec/or-null.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
@@ -11,7 +12,7 @@ export class Strays {
   readonly #space: Workspace;
   /** By inode and, where inodes may change, by birth time. Read when it is first needed. */
   #stats: Map<string, Stat[]> | null = null;
-  /** One of those places has left its path since the scan, so any missing entry may have gone with it. */
+  /** One of those places has left its path since the scan, or cannot be reached, so any missing entry may have gone with it. */
   #hasMoved = false;
 
   constructor(space: Workspace) {
@@ -45,8 +46,8 @@ export class Strays {
     const space = this.#space;
     // A row below such an ancestor only has its last known state.
     if (ancestorsOf(path, space.trees).some(({ local }) => local?.kind === 'problem')) return [];
-    const isParentThere = space.disk.stat(space.diskPath(parentOf(path)))?.kind === 'directory';
-    const stats = isParentThere ? space.disk.statsBelow(space.diskPath(path)) : [];
+    const isParentThere = (): boolean => space.disk.stat(space.diskPath(parentOf(path)))?.kind === 'directory';
+    const stats = orNull(() => (isParentThere() ? space.disk.statsBelow(space.diskPath(path)) : null)) ?? [];
     this.#hasMoved ||= stats.length === 0;
     return stats;
   }

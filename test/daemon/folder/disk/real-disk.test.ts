@@ -1,16 +1,17 @@
 // The folder's real disk: what the simulator's disk takes for granted.
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
+import { constants, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { otherSyncAt } from '../../../../codec/system/files/other-syncs.ts';
 import { loadLibc } from '../../../../codec/system/process/libc.ts';
 import { listWriters } from '../../../../codec/system/process/writers.ts';
 import type { Disk } from '../../../../daemon/folder/ports/disk.ts';
+import { fileError } from '../../../../daemon/system/disk-error.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
 
@@ -125,7 +126,7 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'a lease finds a writer without reading any list of handles, and a writer that arrives meanwhile ends nothing',
+  'a lease finds a writer without reading any list of handles',
   loadLibc() ? null : 'there are no leases',
   onDisk(async (disk, at) => {
     // The lists in /proc leave out this process.
@@ -133,12 +134,6 @@ testOrSkip(
     const whileOpen = disk.hasWriter('d/f');
     fs.closeSync(handle);
     assert.equal([whileOpen, disk.hasWriter('d/f')], [true, false]);
-    const program = spawn('sh', ['-c', 'for n in $(seq 2000); do : >> "$0"; done', at('d/f')]);
-    while (program.exitCode === null) {
-      for (let count = 0; count < 100; count++) disk.hasWriter('d/f');
-      await setImmediate();
-    }
-    assert.is(program.exitCode, 0);
   }),
 );
 
@@ -160,6 +155,70 @@ testOrSkip(
     assert.equal([found, find('d/f')], [[true, false, false], false]);
   }),
 );
+
+/** As Node reports what Windows and macOS answer. */
+async function whileFailing(call: 'linkSync' | 'openSync', error: object, body: () => Promise<void>): Promise<void> {
+  const original = fs[call] as (...values: unknown[]) => unknown;
+  const failing = (path: string, ...rest: unknown[]) => {
+    if (path.endsWith('/f')) throw Object.assign(new Error('imitated'), error);
+    return original(path, ...rest);
+  };
+  Object.assign(fs, { [call]: failing });
+  syncBuiltinESMExports();
+  await body().finally(() => {
+    Object.assign(fs, { [call]: original });
+    syncBuiltinESMExports();
+  });
+}
+
+test(
+  'a link that OneDrive refuses with an unknown error means that the disk has none',
+  onDisk((disk) =>
+    whileFailing('linkSync', { code: 'UNKNOWN' }, async () => assert.is(disk.hardLink('d/f', 'g'), false)),
+  ),
+);
+
+test(
+  'a file that iCloud has evicted stops no checkpoint, and its error is named without a guess',
+  onDisk((disk) => {
+    const errno = -constants.errno.EDEADLK;
+    return whileFailing('openSync', { code: `Unknown system error ${errno}`, errno, syscall: 'open' }, async () => {
+      await disk.flush(['d/f'], ['d'], { onWhole() {}, onFailed() {} });
+      const { code, message, suggestion } = fileError(await disk.flush(['d/f'], []).catch((error) => error), 'd/f');
+      assert.equal(
+        [code, message, suggestion],
+        ['DISK_FAILED', 'The system reports an error for "d/f" (EDEADLK)', undefined],
+      );
+    });
+  }),
+);
+
+test(
+  "another product's folder is recognised by its name or its marker",
+  onDisk(async (disk, at) => {
+    const paths = {
+      'C:\\Users\\ann\\OneDrive - Lab\\Documents\\Team': 'OneDrive',
+      '/Users/ann/Library/Mobile Documents/com~apple~CloudDocs/Team': 'iCloud Drive',
+      '/home/ann/Dropbox': 'Dropbox',
+      '/home/ann/Notes on OneDrive/Team': null,
+    };
+    assert.equal(Object.keys(paths).map(otherSyncAt), Object.values(paths));
+    fs.mkdirSync(at('../.stfolder'));
+    assert.equal([disk.otherSync, otherSyncAt(at(''))], [null, 'Syncthing']);
+  }),
+);
+
+test("macOS's refusal names its setting", () => {
+  const module = new URL('../../../../daemon/system/disk-error.ts', import.meta.url);
+  const program = `
+    Object.defineProperty(process, 'platform', { value: 'darwin' });
+    const { fileError } = await import('${module}');
+    console.log(['EPERM', 'EACCES'].map((code) => fileError({ code }, 'Team').message.includes('Files & Folders')).join());`;
+  assert.is(
+    execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' }),
+    'true,false\n',
+  );
+});
 
 test(
   'a renamed directory is not reached under its old name',

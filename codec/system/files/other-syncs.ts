@@ -1,0 +1,31 @@
+// Recognises the folders of other sync products. Two products that sync the same files copy each other's conflicts and deletions.
+
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+/** The names that they give their folders, with `/` between names. */
+const BY_PATH: readonly (readonly [RegExp, product: string])[] = [
+  [/\/OneDrive(?: - [^/]+)?\/|\/Library\/CloudStorage\/OneDrive-/i, 'OneDrive'],
+  [/\/Dropbox(?: \([^/]+\))?\/|\/Library\/CloudStorage\/Dropbox/i, 'Dropbox'],
+  [/\/(?:Google Drive|My Drive)\/|\/Library\/CloudStorage\/GoogleDrive-/i, 'Google Drive'],
+  [/\/(?:iCloudDrive|Library\/Mobile Documents)\//i, 'iCloud Drive'],
+  [/\/Nextcloud\//, 'Nextcloud'],
+  [/\/Library\/CloudStorage\//, 'A cloud service'],
+];
+/** What they keep at the top of a folder of any name. `.dropbox` is none, because Dropbox's settings in the home directory have that name. */
+const BY_MARKER = { '.dropbox.cache': 'Dropbox', '.stfolder': 'Syncthing', '.nextcloudsync.log': 'Nextcloud' };
+
+/** The product that seems to sync this directory too. @param path absolute. */
+export function otherSyncAt(path: string): string | null {
+  const named = BY_PATH.find(([pattern]) => pattern.test(`${path.replaceAll('\\', '/')}/`));
+  if (named) return named[1];
+  for (let directory = path; directory !== dirname(directory); directory = dirname(directory)) {
+    const marked = Object.entries(BY_MARKER).find(([marker]) => existsSync(join(directory, marker)));
+    if (marked) return marked[1];
+  }
+  return null;
+}
+
+export function describeOtherSync(product: string): string {
+  return `${product} seems to sync this folder too. The two can undo or duplicate each other's changes, so choose a place outside its folder.`;
+}
