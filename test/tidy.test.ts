@@ -179,6 +179,7 @@ const READS_OTHERS: Readonly<Record<string, string>> = {
   'cli/page/transfers/tus.ts': "the browser's error for a module that did not load",
   'cli/render/paths.ts': 'shows U+2215 in a flat file name as a slash',
   'cli/server/offsite/restic-errors.ts': "restic's errors",
+  'cli/server/offsite/restic-messages.ts': "restic's errors",
   'cli/server/offsite/restic.ts': "restic's errors",
   'cluster/store/database.ts': "SQLite's errors",
   'codec/service/config-file.ts': "the TOML parser's errors",

@@ -493,6 +493,7 @@ test('every command that asks the daemon has a case here', () => {
     'doctor',
     'daemon',
     'web',
+    'proxy',
     'invite',
     'add_member',
     'display_name',

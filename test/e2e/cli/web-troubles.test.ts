@@ -42,6 +42,20 @@ async function checkListing(page: Page): Promise<void> {
   assert.ok(y + height <= PHONE.height / 4, `the first name ends at ${y + height} px`);
 }
 
+async function setsProxy(page: Page): Promise<void> {
+  await click(page, 'Proxy settings');
+  await page.getByLabel('Address and port').fill('socks5://127.0.0.1:1080');
+  await click(page, 'Save');
+  await page.getByText('That is a SOCKS proxy').waitFor();
+  await page.getByLabel('Address and port').fill(' 127.0.0.1:3128 ');
+  await page.getByLabel('Your name at the proxy').fill('bob');
+  await page.getByLabel('Your password at the proxy').fill('p@ss#word');
+  await saysOnce(page, 'Some office networks');
+  await isAccessible(page);
+  await click(page, 'Save');
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+}
+
 const run = inWorld(async (world) => {
   const tracker = await world.startTracker(1);
   const [{ ann, bob }, gateway] = await Promise.all([world.people('ann', 'bob'), Gateway.of(world)]);
@@ -118,11 +132,16 @@ const run = inWorld(async (world) => {
     await page.getByText(': offline').waitFor();
     await saysOnce(page, 'The server cannot be reached. No changes');
     await saysOnce(phone, 'The server is not available');
+    await setsProxy(page);
     await Promise.all([world.startTracker(1), ann.start()]);
     await bob.program.stop();
     await page.getByText(': status unknown').waitFor();
     await saysOnce(page, 'is not running');
     await bob.start();
+    const proxy = { proxy: 'http://127.0.0.1:3128', user: 'bob', problem: null };
+    assert.equal(await bob.ok('proxy'), proxy, 'it outlasts a restart, and no answer has its password');
+    await bob.fails('INVALID_ARGUMENT', 'proxy', 'http://bob:secret@127.0.0.1:3128');
+    assert.is((await bob.ok('proxy', 'off')).proxy, null);
     await ann.ok('remove_member', 'lab', 'bob');
     await saysOnce(phone, 'You are not a member of lab');
     await saysOnce(page, 'You are no longer a member of lab');
