@@ -10,7 +10,7 @@ export function ProxyButton() {
   return <DialogButton text="Proxy settings">{(close) => <ProxyDialog onClose={close} />}</DialogButton>;
 }
 
-function ProxyDialog({ onClose }: { onClose: () => void }) {
+export function ProxyDialog({ onClose }: { onClose: () => void }) {
   const [address, setAddress] = useState('');
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');

@@ -6,7 +6,7 @@ import { request } from '../api/server.ts';
 import { computer, isServerDown, refreshDaemon, status, trouble } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import { ProxyButton } from './proxy.tsx';
+import { ProxyDialog } from './proxy.tsx';
 
 export function TroubleBar() {
   const why = trouble.value;
@@ -24,13 +24,26 @@ export function TroubleBar() {
     const text = 'Files cannot be opened or sent until it is back. If this lasts, tell whoever runs it.';
     return <Bar title="The server is not available" text={text} />;
   }
+  return <ServerDown />;
+}
+
+function ServerDown() {
+  const [isSettingProxy, setIsSettingProxy] = useState(false);
   const { connected, error } = status.value!.tracker;
   const reason = error && causeOf(error)?.isOfOutage ? error : { message: '', cause: 'offline' };
   const { title, text: advice } = explain(connected ? { message: '', cause: 'unavailable' } : reason);
+  // The dialog is beside the banner, so that it is not coloured or announced as a part of it.
   return (
-    <Bar title={title!} text={`No changes are sent or received. You can keep working: they sync later. ${advice}.`}>
-      {!connected && <ProxyButton />}
-    </Bar>
+    <>
+      <Bar title={title!} text={`No changes are sent or received. You can keep working: they sync later. ${advice}.`}>
+        {!connected && (
+          <button type="button" class="quiet-button" onClick={() => setIsSettingProxy(true)}>
+            Proxy settings
+          </button>
+        )}
+      </Bar>
+      {isSettingProxy && <ProxyDialog onClose={() => setIsSettingProxy(false)} />}
+    </>
   );
 }
 
