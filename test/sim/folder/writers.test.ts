@@ -1,6 +1,7 @@
 // Scripted cases of files that a program is still writing.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { syncFile } from '../../../daemon/folder/locks/sync-file.ts';
 import { waitForFolders } from '../../../daemon/folder/service/wait.ts';
 import { type Script, scripted } from './script.ts';
@@ -156,6 +157,21 @@ play('a log that is renamed while it is written never leaves the group', async (
   await close(script);
   await sim.rest();
   assert.equal(bob.content(), ann.content());
+});
+
+play('a .gitignore that its writer has emptied releases nothing', async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+  ann.write({ '.gitignore': 'secret' });
+  await sim.rest();
+  ann.write({ secret: 'secret' });
+  await sim.rest();
+  open(script, '.gitignore', '');
+  await sim.pass(MINUTE_MS);
+  ann.write({ '.gitignore': 'secret\nlog' });
+  await close(script);
+  assert.not.ok(sim.trackers.entryAt('secret'));
+  assert.equal([bob.content()['.gitignore'], ann.status().status], ['secret\nlog', 'up_to_date']);
 });
 
 const COMMANDS = {

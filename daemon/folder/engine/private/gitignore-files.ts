@@ -95,7 +95,10 @@ export class GitignoreFiles {
       this.debounce.forget(path);
       return isChanged;
     }
-    const quiet = found.stat ? this.debounce.changed(path, found.stat) : this.debounce.missing(path);
+    // `program > .gitignore` empties the file long before it writes the new lines.
+    const isUnfinished = (isOverdue: boolean): boolean =>
+      (!isOverdue || found.stat!.size === 0) && this.#space.disk.hasWriter(this.#space.diskPath(path), true) === true;
+    const quiet = found.stat ? this.debounce.changed(path, found.stat, isUnfinished) : this.debounce.missing(path);
     if (quiet !== 'quiet') return isChanged;
     if (this.#mayBeAccident(path)) {
       this.#disown(directory);
