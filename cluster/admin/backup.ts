@@ -21,7 +21,7 @@ import { makeBackup } from '../store/backup.ts';
 import { type BackupInfo, writeBackupInfo } from './backup-info.ts';
 import { chooseDataDir } from './data-dir-option.ts';
 import type { Subcommand } from './subcommand.ts';
-import { verifyArchive } from './verify.ts';
+import { verifyFromState } from './verify.ts';
 import { explainDamage } from './with-archive.ts';
 
 export const backup: Subcommand = {
@@ -52,7 +52,7 @@ export const backup: Subcommand = {
       makeBackup(dataDir, path, Date.now(), (copy) => {
         writeBackupInfo(copy, { ...key, founders, server });
         using archive = closing(openArchive(copy));
-        verifyArchive(archive);
+        verifyFromState(archive);
         lastIndex = archive.log.lastIndex();
       });
     } catch (error) {

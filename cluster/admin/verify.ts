@@ -12,7 +12,7 @@ import { LIMIT, StateDamageError } from '../state/storage/database.ts';
 import { paged } from '../state/storage/sequences.ts';
 import type { Archive } from '../store/archive.ts';
 import { requireNotOlder } from '../store/load-state.ts';
-import { replay, replayLatest } from '../store/replay.ts';
+import { type Replay, replay, replayLatest, verifyHistory } from '../store/replay.ts';
 import { StateFile } from '../store/state-file.ts';
 import { chooseDataDir } from './data-dir-option.ts';
 import type { Subcommand } from './subcommand.ts';
@@ -42,6 +42,21 @@ export function verifyArchive(archive: Archive): Verified {
   return withEitherState(archive, verifyAll);
 }
 
+/**
+ * For a backup, whose cost must not grow with the log's age: as `verifyArchive`, but the entries before the state are checked and not
+ * applied. A restore starts from that state. @throws as `verifyArchive`.
+ */
+export function verifyFromState(archive: Archive): void {
+  withEitherState(archive, (one) => {
+    const latest = latestStateOf(one);
+    verifyHistory(one, latest.state.index);
+    for (const _ of latest.more());
+    latest.verifyRest();
+    verifyManifests(latest.state);
+    return { report: '', state: latest.state };
+  });
+}
+
 /** Runs `check` with the state file, and if that is damaged, on the log alone. */
 export function withEitherState(archive: Archive, check: (archive: Archive) => Omit<Verified, 'isRebuilt'>): Verified {
   try {
@@ -57,11 +72,9 @@ export function withEitherState(archive: Archive, check: (archive: Archive) => O
 
 function verifyAll(archive: Archive): Omit<Verified, 'isRebuilt'> {
   const hashOf = (state: State): string => Buffer.from(stateHash(state, sha256)).toString('hex');
-  for (const snapshot of archive.snapshots.all()) for (const _ of archive.snapshots.chunks(snapshot));
-  const latest = replayLatest(archive, sha256);
+  const latest = latestStateOf(archive);
   const { state } = latest;
   const stored = { index: state.index, hash: hashOf(state) };
-  if (archive.statePath === null) scrubAll(state);
 
   const earliest = stored.index === 0 ? latest : replay(archive, sha256);
   const { anchor } = earliest;
@@ -90,6 +103,14 @@ function verifyAll(archive: Archive): Omit<Verified, 'isRebuilt'> {
     `state hash at ${state.index}: ${hashOf(state)}`,
   ];
   return { report: report.join('\n'), state };
+}
+
+/** Verifies the Raft snapshots, and loads the state that a tracker would start with. */
+function latestStateOf(archive: Archive): Replay {
+  for (const snapshot of archive.snapshots.all()) for (const _ of archive.snapshots.chunks(snapshot));
+  const latest = replayLatest(archive, sha256);
+  if (archive.statePath === null) scrubAll(latest.state);
+  return latest;
 }
 
 /** The file itself: a copy has new pages. */

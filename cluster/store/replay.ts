@@ -150,6 +150,18 @@ export function verifyRows(log: EventLog, chain: Uint8Array, from: number, to: n
   return previous;
 }
 
+/** Checksums, chain and manifests of the stored history through `to`, without applying it. @throws DamageError */
+export function verifyHistory({ history, log }: Pick<Archive, 'history' | 'log'>, to: number): void {
+  let next = history.first();
+  // The row before a shortened history is gone, so its first row has only its checksum.
+  let previous: Uint8Array | null = next === 1 ? CHAIN_START : null;
+  for (const row of log.rows(next, to + 1)) {
+    previous = previous === null ? row.chain : verifyNext(row, next, previous);
+    log.attachmentOf(row);
+    next++;
+  }
+}
+
 function verifyNext(row: EntryRow, index: number, previous: Uint8Array): Uint8Array {
   if (row.log_index !== index) throw new DamageError(`log row ${index} is missing`);
   if (!row.chain.equals(chainRow(contentOf(row), previous)))

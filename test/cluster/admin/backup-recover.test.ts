@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openArchive } from '../../../cluster/store/archive.ts';
+import { verifyArchive, verifyFromState } from '../../../cluster/admin/verify.ts';
+import { type Archive, openArchive } from '../../../cluster/store/archive.ts';
 import { RecordTable } from '../../../cluster/store/record-table.ts';
 import { DATABASE_FILE } from '../../../cluster/store/store.ts';
+import { closing } from '../../../codec/closing.ts';
 import { safety } from '../../harness/safety.ts';
 import { type Ended, run, type TestClient, TestCluster, until } from '../harness.ts';
 
@@ -106,6 +108,28 @@ test('verify checks the entries after the stored commit index, which recover wou
     db.close();
   }
   safety.is((await run(cluster, 'verify', '--data-dir', file)).code, 8);
+});
+
+test('a backup checks the entries before its state, and does not apply them', async ({ cluster, file }) => {
+  const { dataDir } = cluster.tracker(1);
+  // A planned stop saves the state.
+  await cluster.tracker(1).kill('SIGTERM');
+  await ok(cluster, 'backup', file, '--data-dir', dataDir);
+  const statesMadeBy = (verify: (archive: Archive) => unknown): number => {
+    using archive = closing(openArchive(file));
+    let count = 0;
+    const scratch: Archive['scratch'] = (fill) => {
+      count++;
+      return archive.scratch(fill);
+    };
+    verify({ ...archive, scratch });
+    return count;
+  };
+  assert.equal([statesMadeBy(verifyFromState), statesMadeBy(verifyArchive)], [1, 2]);
+
+  using db = closing(new Database(join(dataDir, DATABASE_FILE)));
+  db.exec('UPDATE entries SET data = zeroblob(8) WHERE log_index = 20');
+  safety.is((await run(cluster, 'backup', `${file}-2`, '--data-dir', dataDir)).code, 8);
 });
 
 test('a tracker started from it joins as a new member, also under another number', async ({ cluster, ann, file }) => {
