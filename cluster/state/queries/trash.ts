@@ -1,8 +1,10 @@
 // Reads of what was deleted and can be restored. A deleted entry stays in its directory, so it follows that directory's moves.
 
 import { fileNameOfPath, lastName, parentOf, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
 import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
 import { hasOldRules } from '../base/limits.ts';
+import { compareText } from '../base/ordered.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import { behind } from '../model/entries.ts';
@@ -25,6 +27,9 @@ const PAGE_BYTES_MAX = 384 * 1024;
 /** A deleted entry without its paths. */
 const DELETED_BYTES_MAX = 160;
 
+/** Up to this many tombstones and versions, their directories are looked up, at about 1 µs a row. With more, every directory is read. */
+const INDEXED_ROWS_MAX = 30_000;
+
 /** Each costs up to a page of work. */
 const LATER_PATHS_MAX = 3;
 
@@ -40,9 +45,14 @@ interface Named {
   readonly rows: readonly Entry[];
 }
 
+/** Some directories, by their parent's id. */
+type Children = ReadonlyMap<number, ReadonlySet<Directory>>;
+
+/** @param only the directories to enter; null for all. */
 function walkOver(
   state: State,
   rowsIn: (dir: Directory, from: string) => Iterable<Entry>[],
+  only: Children | null = null,
 ): Walk<readonly Directory[], Named> {
   return {
     separator: '\u2215',
@@ -54,10 +64,34 @@ function walkOver(
         ),
         (rows) => ({ name: prefix + rows[0]!.leaf, rows }),
       ),
-    branches: (dirs, from) => allFlatBranches(state, dirs, from),
+    branches: (dirs, from) => (only ? branchesAmong(only, dirs, from) : allFlatBranches(state, dirs, from)),
     keyOf: ({ name }) => name,
     opening: (prefix) => (pathProblem(pathOfFileName(`${prefix}x`)) === null ? { name: prefix, rows: [] } : undefined),
   };
+}
+
+/** As `allFlatBranches`. */
+function branchesAmong(children: Children, parents: readonly Directory[], from: string) {
+  const keyOf = ({ name }: Directory): string => `${name}\u2215`;
+  const sorted = parents.map(({ id }) =>
+    [...(children.get(id) ?? [])]
+      .filter((child) => keyOf(child) >= from)
+      .sort((a, b) => compareText(keyOf(a), keyOf(b)) || a.row!.displaced - b.row!.displaced),
+  );
+  return mapped(grouped(sorted, keyOf), (named): readonly [string, Directory[]] => [named[0]!.name, named]);
+}
+
+/** The directories that have something deleted in or below them. @returns null if finding them would cost more than a page. */
+export function directoriesWithDeleted(state: State, { counts, number }: Group): Children | null {
+  if (counts.tombstones + counts.versions > INDEXED_ROWS_MAX) return null;
+  const ids = state.storage.query(DIRECTORIES_WITH_DELETED, number, number, EXAMINED_MAX + 1) as [number][];
+  if (ids.length > EXAMINED_MAX) return null;
+  const children = new Map<number, Set<Directory>>();
+  for (const [id] of ids) {
+    for (let dir = state.directories.get(id); dir.parent !== null; dir = dir.parent)
+      getOrInsert(children, dir.parent.id, () => new Set()).add(dir);
+  }
+  return children;
 }
 
 /** Removed files whose name is free, each as the newest version that somebody has. */
@@ -128,7 +162,7 @@ function deletedPage(
   const others: DeletedEntry[] = [];
   const tops = new Map<string, string | null>();
   let [examined, bytes] = [0, 0];
-  for (const { name, rows } of deletedAt(state, group, within, from ?? '')) {
+  for (const { name, rows } of deletedAt(state, group, within, from ?? '', directoriesWithDeleted(state, group))) {
     if (examined++ >= EXAMINED_MAX || bytes > PAGE_BYTES_MAX) return { files, others, resume: name };
     if (rows.length === 0 || !isReachable(rows[0]!)) continue;
     const { path } = rows[0]!;
@@ -161,15 +195,24 @@ function deletedPage(
   return { files, others, resume: null };
 }
 
-/** The tombstones at and below a path, and the versions with which files were removed. */
-export function* deletedAt(state: State, group: Group, path: string, from: string): Generator<Named> {
+/**
+ * The tombstones at and below a path, and the versions with which files were removed.
+ * @param only the directories to enter. A rule must enter all, because the number of its steps is part of the log's rules.
+ */
+export function* deletedAt(
+  state: State,
+  group: Group,
+  path: string,
+  from: string,
+  only: Children | null = null,
+): Generator<Named> {
   const rowsIn = ({ id }: Directory, name: string): Iterable<Entry>[] =>
     [TOMBSTONES_IN, REMOVED_IN].map((condition) =>
       paged<Entry>((last, limit) =>
         state.entries.select('place', condition, id, storedName(last ? behind(last.leaf) : name), limit),
       ),
     );
-  const source = walkOver(state, rowsIn);
+  const source = walkOver(state, rowsIn, only);
   const name = fileNameOfPath(path);
   let [parents, dirs] = [[] as Directory[], [state.directories.topOf(group)]];
   for (const leaf of path === '' ? [] : path.split('/'))
@@ -220,5 +263,7 @@ function removerOf(state: State, { group, retired }: File): string | null {
   );
 }
 
+const DIRECTORIES_WITH_DELETED = `SELECT dir FROM entries INDEXED BY entries_tombstones WHERE stage = 1 AND tree = ?
+  UNION SELECT dir FROM entries INDEXED BY entries_versions WHERE stage = 2 AND tree = ? AND removed ${LIMIT}`;
 const TOMBSTONES_IN = `dir = ? AND stage = 1 AND name >= ? ORDER BY name ${LIMIT}`;
 const REMOVED_IN = `dir = ? AND stage = 2 AND name >= ? AND removed ORDER BY name ${LIMIT}`;

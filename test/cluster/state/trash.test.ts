@@ -1,0 +1,77 @@
+// What a listing of the Trash reads: only the directories that have something deleted, with the same result as from all.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { deletedAt, directoriesWithDeleted, listDeleted } from '../../../cluster/state/queries/trash.ts';
+import { TestFolder } from './folder.ts';
+import { World } from './world.ts';
+
+const test = suite('cluster/state trash');
+
+function setUp(directoryCount: number) {
+  const world = World.ofToday().people('ann').group('g', 'ann');
+  const ann = new TestFolder(world, 'ann');
+  const paths = Array.from({ length: directoryCount }, (_, at) => `d${at}/f`);
+  // The second version is history, and nothing deleted.
+  for (const text of ['one', 'two']) ann.commit(paths.map((path) => ann.put(path, `${path} ${text}`)));
+  return { world, ann };
+}
+
+/** The deleted paths, and the queries for rows that finding them took. */
+function list(world: World): { paths: string[]; queryCount: number } {
+  world.restart();
+  const { entries } = world.state;
+  const select = entries.select.bind(entries);
+  let queryCount = 0;
+  entries.select = (...query) => {
+    queryCount++;
+    return select(...query);
+  };
+  const { files } = listDeleted(world.state, world.actor('ann'), { group_id: 'g', path: '', from: null });
+  return { paths: files.map(({ path }) => path), queryCount };
+}
+
+test('its cost does not grow with the directories that have nothing deleted', () => {
+  const [small, large] = [setUp(10), setUp(100)];
+  assert.equal(list(large.world), list(small.world));
+  for (const { ann } of [small, large]) ann.commit([ann.remove('d7/f')]);
+  assert.equal(list(large.world), list(small.world));
+  assert.equal(list(large.world).paths, ['d7/f']);
+});
+
+test('it finds what a walk of all directories finds, from every name on', () => {
+  const { world, ann } = setUp(3);
+  const paths = [
+    'a/x',
+    'a/b/c/x',
+    'a b/x',
+    'a.b/x',
+    'é/x',
+    '\ufb01/x',
+    '😀/x',
+    'old/x',
+    'old/sub/x',
+    'new/y',
+    'new/z',
+    'top',
+  ];
+  ann.commit(paths.map((path) => ann.put(path)));
+  ann.commit(paths.filter((path) => path !== 'new/z').map((path) => ann.remove(path)));
+  for (const path of ['old/sub', 'old']) if (ann.at(path)) ann.commit([ann.remove(path)]);
+  // This displaces the directory `old`, which has only history.
+  ann.commit([ann.move('new', 'old')]);
+  const { state } = world;
+  const group = state.groups.get('g')!;
+  const found = (path: string, from: string, only: ReturnType<typeof directoriesWithDeleted>) =>
+    [...deletedAt(state, group, path, from, only)]
+      .filter(({ rows }) => rows.length > 0)
+      .map(({ name, rows }) => [name, rows.map(({ dir, retired }) => `${dir.id} ${retired}`)] as const);
+  const only = directoriesWithDeleted(state, group);
+  assert.is.not(only, null);
+  const names = found('', '', null).map(([name]) => name);
+  assert.ok(names.length >= paths.length);
+  for (const path of ['', 'a', 'old', 'd1'])
+    for (const from of ['', ...names])
+      assert.equal(found(path, from, only), found(path, from, null), `${path}, ${from}`);
+});
+
+test.run();
