@@ -47,7 +47,7 @@ export class Contents {
     );
     this.#isClaimed = sql.prepare('SELECT claimed FROM manifests WHERE hash = ?').pluck();
     this.#claim = sql.prepare('INSERT OR IGNORE INTO claims VALUES (?)');
-    this.#claims = sql.prepare('SELECT hash FROM claims LIMIT ? + 0').pluck();
+    this.#claims = sql.prepare('SELECT hash FROM claims ORDER BY rowid LIMIT ? + 0').pluck();
     this.#originOf = sql.prepare(`SELECT value ->> '$' FROM path_records WHERE kind = 'origin' AND path = ?`).pluck();
     this.#isSuspected = sql.prepare(`SELECT 1 FROM path_records WHERE kind = 'suspect' AND path = ?`);
     this.#unclaim = sql.prepare('DELETE FROM claims WHERE hash IN (SELECT value FROM json_each(?))');
@@ -164,7 +164,7 @@ export class Contents {
   claimAll(): void {
     this.#hasNoClaim = false;
     this.#db.begin();
-    this.#db.sql.exec('INSERT OR IGNORE INTO claims SELECT lower(hex(hash)) FROM manifests');
+    this.#db.sql.exec('INSERT OR IGNORE INTO claims SELECT lower(hex(hash)) FROM manifests ORDER BY rowid');
   }
 
   /** The hashes of all manifests. */
@@ -172,10 +172,14 @@ export class Contents {
     return this.#db.sql.prepare('SELECT lower(hex(hash)) FROM manifests').pluck().all() as string[];
   }
 
+  /**
+   * The oldest ones, sorted. Files are scanned and fetched by directory, and the trackers store them so. A batch of claims that were chosen
+   * by their hashes would make the trackers rewrite one page for each.
+   */
   claims(limit: number): string[] {
     const claims = this.#hasNoClaim ? [] : (this.#claims.all(limit) as string[]);
     this.#hasNoClaim = limit > 0 && claims.length === 0;
-    return claims;
+    return claims.sort();
   }
 
   onRollback(): void {

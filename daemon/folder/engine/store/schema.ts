@@ -143,6 +143,14 @@ const VERSION_4 = `
   ) STRICT;
 `;
 
+/** Claims get a rowid, and so keep the order in which they were made (contents.ts). */
+const VERSION_5 = `
+  ALTER TABLE claims RENAME TO unordered_claims;
+  CREATE TABLE claims (hash TEXT NOT NULL UNIQUE) STRICT;
+  INSERT INTO claims SELECT hash FROM unordered_claims;
+  DROP TABLE unordered_claims;
+`;
+
 /** Each takes the database from the version that is its index to the next. */
 const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_1),
@@ -156,6 +164,7 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
     sql.exec(`CREATE INDEX entries_stalled ON entries (local ->> 1) WHERE ${STALLED}`);
   },
   (sql) => sql.exec(VERSION_4),
+  (sql) => sql.exec(VERSION_5),
 ];
 
 /** Only reads. @throws MtError NEEDS_ATTENTION if the database is of a newer release. */

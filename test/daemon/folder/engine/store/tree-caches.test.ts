@@ -97,6 +97,14 @@ test('a rollback brings claims back', () => {
   assert.equal(contents.claims(1), ['a']);
 });
 
+test('the oldest claims are told first, each once', () => {
+  const contents = new Contents(new FolderDb(new Database(':memory:')));
+  for (const hash of ['d', 'c', 'd', 'a', 'b']) contents.claim(hash);
+  assert.equal(contents.claims(2), ['c', 'd']);
+  contents.unclaim(['c', 'd']);
+  assert.equal(contents.claims(9), ['a', 'b']);
+});
+
 test('the first and the last rows in a state', () => {
   const pathsIn = (trees: Trees, limit: number, order: 'ASC' | 'DESC'): string[] =>
     trees.inState('dirty', limit, order).map(({ path }) => path);
