@@ -16,6 +16,7 @@ const DAEMON: BuildOptions = {
   format: 'esm',
   external: ['better-sqlite3', 'cbor-x', 'pino', 'prom-client', '@fastify/busboy', 'ws'],
   minifyWhitespace: true,
+  plugins: [{ name: 'ascii-only', setup: asciiOnly }],
   lineLimit: 120, // a stack still says where; node --enable-source-maps says it in our own lines
 };
 
@@ -94,7 +95,7 @@ function builtinsWhenNeeded(build: PluginBuild): void {
 function asciiOnly(build: PluginBuild): void {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   build.onEnd(({ outputFiles = [] }) => {
-    for (const file of outputFiles.filter(({ path }) => path.endsWith('.cjs')))
+    for (const file of outputFiles.filter(({ path }) => /\.c?js$/.test(path)))
       file.contents = Buffer.from(file.text.replaceAll(/[\u0080-\uffff]/g, escaped));
   });
 }

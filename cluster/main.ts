@@ -10,6 +10,7 @@ import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/serv
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { IS_SUPERVISED, tellSupervisor } from '../codec/service/supervised.ts';
+import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { isForeground } from '../codec/system/process/processes.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
 import { SUBCOMMANDS } from './admin/table.ts';
@@ -83,6 +84,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   noteKey(args, log);
   const fatal = exitOnUncaught(log, 'the tracker cannot go on');
   holdYoungGeneration();
+  returnMemoryWhenIdle();
   const { addresses } = info;
   const onRemoved = () => {
     log.warn('this tracker was removed from its cluster: it stops');

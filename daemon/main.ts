@@ -6,6 +6,7 @@ import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/serv
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { tellSupervisor } from '../codec/service/supervised.ts';
+import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
 import { enterDirectory } from '../codec/system/process/working-directory.ts';
 import { monitorDaemon } from './control/metrics.ts';
@@ -29,6 +30,7 @@ async function main(): Promise<void> {
 
 async function run(args: DaemonArguments): Promise<void> {
   keepHeapSmall();
+  returnMemoryWhenIdle();
   optimiseLater();
   const log = createLog(args.logLevel, {});
   const fatal = exitOnUncaught(log, 'mt-peerd cannot go on');

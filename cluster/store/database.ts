@@ -9,6 +9,7 @@ import { explainOldSystem } from '../../codec/system/base/libraries.ts';
 import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { mayBeRemote } from '../../codec/system/files/disks.ts';
 import { FULL_SYNC } from '../../codec/system/files/durable.ts';
+import { shrinkWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { StateDamageError } from '../state/storage/database.ts';
 import { isDiskFull } from './disk-full.ts';
 
@@ -32,6 +33,7 @@ export function openDatabase(path: string): Db {
     db.pragma(FULL_SYNC);
     db.pragma(`wal_autocheckpoint = ${WAL_AUTOCHECKPOINT_PAGES}`);
     db.pragma(`cache_size = -${CACHE_KIB}`);
+    shrinkWhenIdle(db);
     db.exec(readOwnFile('cluster/schema.sql', new URL('./schema.sql', import.meta.url)).toString());
     proveDurable(db);
     return db;

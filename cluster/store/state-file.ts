@@ -1,5 +1,6 @@
 // The applied state in a SQLite file of its own. Commands change it inside one long transaction, which stays in memory until `save`. The log
 // is durable already, so the file is saved only now and then, and a restart replays the entries since.
+
 import { closeSync, mkdtempSync, openSync, readSync, renameSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -10,6 +11,7 @@ import { snapshotMetaSchema } from '../../codec/cluster/raft-messages.ts';
 import { MtError } from '../../codec/errors.ts';
 import { sha256Schema } from '../../codec/ids.ts';
 import { FULL_SYNC, syncDirectorySync } from '../../codec/system/files/durable.ts';
+import { shrinkWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
 import type { State } from '../state/model/state.ts';
@@ -295,6 +297,7 @@ function openFor(mode: 'durable' | 'scratch', path: string, isNew: boolean): Db 
   db.pragma(`synchronous = ${isDurable ? 'FULL' : 'OFF'}`);
   db.pragma(FULL_SYNC);
   db.pragma(`cache_size = -${CACHE_KIB}`);
+  shrinkWhenIdle(db);
   db.pragma(`wal_autocheckpoint = ${WAL_AUTOCHECKPOINT_PAGES}`);
   db.pragma(`journal_size_limit = ${WAL_BYTES_KEPT}`);
   // Applying a command then writes nothing, so only a save can meet a full disk.

@@ -6,7 +6,6 @@ import { HISTORY_LATEST_EVENTS, listedFile } from '../../codec/tracker/file-read
 import { type Columns, pack, type Row } from '../../codec/wire/columns.ts';
 import type { Handlers, Result } from '../../codec/wire/rpc.ts';
 import { uploadFile } from '../folder/service/upload.ts';
-import { collectAfter } from '../system/garbage.ts';
 import { hexOf } from '../system/hex.ts';
 import { columnsIn } from '../trackers/listing.ts';
 import { type ControlContext, fileOf, waitOf } from './context.ts';
@@ -21,14 +20,12 @@ export function fileHandlers({
   shares,
   uploads,
   folders,
-  dataPlane,
 }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     list_files: async ({ group_id, removed, in_pages, brief, ...rest }, { signal, emit }) => {
       const isOutdated = (fileName: string) => isCopyOutdated({ folders, shares }, { groupId: group_id, fileName });
       const pathOf = (fileName: string) => pathOfCopy({ folders, shares }, { groupId: group_id, fileName });
       const files: ReturnType<typeof filesIn> = [];
-      let count = 0;
       const method = removed ? 'list_removed' : 'list_files';
       // There may be 100,000 files, so each page is converted and dropped before the next is read.
       for await (const page of client.pages(method, { group_id }, waitOf(rest, signal))) {
@@ -38,9 +35,7 @@ export function fileHandlers({
         // A client that sends `brief` at all supports it.
         if (in_pages) emit(brief === undefined ? listed : pack(listed));
         else files.push(...filesIn(listed));
-        count += listed.file_name.length;
       }
-      collectAfter(count, () => dataPlane.rates());
       return { files };
     },
     list_versions: async ({ group_id, file_name, ...rest }, { signal }) => {

@@ -1,10 +1,12 @@
 // Entry point of `mt gateway`: parses the command line, starts the gateway (gateway.ts), and stops it on a signal.
+
 import { isWildcard } from '../../codec/auth/tracker-info.ts';
 import { exitOnUncaught, exitWith, stopOnSignal } from '../../codec/service/lifecycle.ts';
 import { createLog } from '../../codec/service/log.ts';
 import { notifySystemd } from '../../codec/service/notify.ts';
 import { tellSupervisor } from '../../codec/service/supervised.ts';
 import { PackageDirectory, requireIntact } from '../../codec/system/packages/package-directory.ts';
+import { returnMemoryWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../../codec/system/process/signals.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { keepHeapSmall } from '../system/garbage.ts';
@@ -33,6 +35,7 @@ async function main(): Promise<void> {
 
 async function run(args: GatewayArguments, packages: PackageDirectory | null): Promise<void> {
   keepHeapSmall();
+  returnMemoryWhenIdle();
   const log = createLog(args.logLevel, {});
   const fatal = exitOnUncaught(log, 'the gateway cannot go on');
   const gateway = await startGateway(args, packages, log);

@@ -1,5 +1,6 @@
 // Opens the daemon's SQLite database, and handles durability and migrations. The other files in this directory each own
 // a table.
+
 import assert from 'node:assert';
 import { open } from 'node:fs/promises';
 import Database from 'better-sqlite3';
@@ -7,6 +8,7 @@ import { newerData } from '../../codec/causes/newer-data.ts';
 import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { mayBeRemote } from '../../codec/system/files/disks.ts';
 import { FULL_SYNC } from '../../codec/system/files/durable.ts';
+import { shrinkWhenIdle } from '../../codec/system/process/idle-memory.ts';
 
 export type Sqlite = Database.Database;
 
@@ -174,6 +176,7 @@ export function openDurably(path: string, prepare: (db: Sqlite) => void): Sqlite
     if (mayBeRemote(path)) db.pragma('locking_mode = EXCLUSIVE');
     db.pragma('journal_mode = WAL');
     db.pragma('foreign_keys = ON');
+    shrinkWhenIdle(db);
     db.pragma(FULL_SYNC);
     setDurable(db);
     prepare(db);
