@@ -11,7 +11,6 @@ import { groupName } from '../state/names.ts';
 import { downloads, isOutside, manages, place, requestCounts } from '../state/store.ts';
 import { sendPicked, useDrop } from '../transfers/share.tsx';
 import { GroupHead, NotMember, Tab } from '../views/group.tsx';
-import { StoringLine } from '../views/storing.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
 
@@ -40,7 +39,6 @@ export function GatewayGroup({ groupId }: { groupId: string }) {
           onChange={({ currentTarget }) => sendPicked(target, currentTarget)}
         />
       </GroupHead>
-      <StoringLine groupId={groupId} />
       <nav class="tabs" aria-label={`Views of ${groupName(groupId)}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />

@@ -17,7 +17,7 @@ import { groups, hrefTo, isOutside, isServerDown, manages, place, requestCounts 
 import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { Waiting } from './groups.tsx';
-import { StoringLine } from './storing.tsx';
+import { StoringDialog, StoringLine } from './storing.tsx';
 
 const STATUS_MS = 1_500;
 
@@ -69,7 +69,6 @@ export function GroupView({ groupId }: { groupId: string }) {
           />
         )}
       </GroupHead>
-      <StoringLine groupId={groupId} />
       {statusLine ??
         ((hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />)}
       {!folder && troubles.length > 0 && (
@@ -126,20 +125,26 @@ export function NotMember({ groupId }: { groupId: string }) {
 
 export function GroupHead({ groupId, children }: { groupId: string; children?: preact.ComponentChildren }) {
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
+  const [showsStoring, setShowsStoring] = useState(false);
+  const isAtFiles = (place.value[2] ?? 'files') === 'files';
   return (
-    <header class="head">
-      <a class="back plain" href={hrefTo()} aria-label="All groups">
-        <Icon name="back" />
-      </a>
-      <div>
-        <h1>{groupName(groupId)}</h1>
-        <p class="quiet">
-          {group?.display_name && `${groupId} · `}
-          {group && `${plural(group.members, 'member')}, owned\u00a0by ${personName(group.owner)}`}
-        </p>
-      </div>
-      {children}
-    </header>
+    <>
+      <header class={isAtFiles && group?.stored ? 'head is-brief' : 'head'}>
+        <a class="back plain" href={hrefTo()} aria-label="All groups">
+          <Icon name="back" />
+        </a>
+        <div>
+          <h1>{groupName(groupId)}</h1>
+          <p class="quiet">
+            {group?.display_name && `${groupId} · `}
+            {group && `${plural(group.members, 'member')}, owned\u00a0by ${personName(group.owner)}`}
+          </p>
+          {group && <StoringLine group={group} onClick={() => setShowsStoring(true)} />}
+        </div>
+        {children}
+      </header>
+      {group && showsStoring && <StoringDialog group={group} onClose={() => setShowsStoring(false)} />}
+    </>
   );
 }
 

@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks';
 import type { Stored } from '../../../codec/tracker/store-api.ts';
 import { AnswerError, ask } from '../api/server.ts';
 import { groupLabel, personName } from '../state/names.ts';
-import { type Group, groups, refreshGroups } from '../state/store.ts';
-import { Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { type Group, refreshGroups } from '../state/store.ts';
+import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
@@ -15,19 +15,14 @@ const MEANING: Readonly<Record<Stored, string>> = {
     'Whoever runs the server can change that. Until then, a file is available only while a member’s computer that has it is on, and is lost with the last such computer.',
 };
 
-export function StoringLine({ groupId }: { groupId: string }) {
-  const group = groups.value?.find(({ group_id }) => group_id === groupId);
-  if (group?.stored === undefined) return null;
+export function StoringLine({ group, onClick }: { group: Group; onClick: () => void }) {
+  if (group.stored === undefined) return null;
   const isStored = group.stored === 'on';
-  const action = group.standing === 'owner' ? 'Change' : 'Details';
   return (
-    <div class={isStored ? 'storing' : 'storing is-missing'}>
+    <button type="button" class={isStored ? 'link storing' : 'link storing is-missing'} onClick={onClick}>
       <Icon name={isStored ? 'cloud' : 'warning'} />
-      <span class="quiet">{sentenceOf(group)}</span>
-      <DialogButton text={action} class="link" label={`${action}: storing on the server`}>
-        {(close) => <StoringDialog group={group} onClose={close} />}
-      </DialogButton>
-    </div>
+      {isStored ? 'Stored on the server' : 'Not stored on the server'}
+    </button>
   );
 }
 
@@ -35,7 +30,7 @@ function sentenceOf({ stored }: Group): string {
   return stored === 'on' ? 'The server stores this group.' : 'The server does not store this group.';
 }
 
-function StoringDialog({ group, onClose }: { group: Group; onClose: () => void }) {
+export function StoringDialog({ group, onClose }: { group: Group; onClose: () => void }) {
   const { group_id, stored = 'waiting' } = group;
   /** The refusal that names the files that only the server has. */
   const [onlyCopies, setOnlyCopies] = useState<string | null>(null);

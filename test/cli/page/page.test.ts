@@ -435,7 +435,7 @@ testOrSkip(
       },
     },
     async ({ tab, asked }) => {
-      await tab.getByRole('button', { name: 'Change: storing on the server' }).click();
+      await tab.getByRole('button', { name: 'Stored on the server' }).click();
       await tab.getByRole('button', { name: 'Turn off' }).click();
       await tab.getByRole('alert').getByText('minutes.txt').waitFor();
       safety.is(asked('store_group').length, 1);

@@ -149,18 +149,16 @@ testOrSkip(
     await inspect('new-group');
     await click('Create');
     await phone.getByRole('heading', { name: 'Geschäftsführung & Beirat' }).waitFor();
-    await see('The server does not store this group.');
-    await click('Change: storing on the server');
+    await click('Not stored on the server');
     await click('Store it');
     await see('The server cannot store this group yet');
     await inspect('waiting');
     await click('Close');
     await inspect('not-stored');
     await store.ok('join', JSON.parse(await operate(world, 'store_code', '--json')).code);
-    await see('The server stores this group.');
-    await click('Change: storing on the server');
+    await click('Stored on the server');
     await click('Turn off');
-    await see('The server does not store this group.');
+    await see('Not stored on the server');
     await phone.getByRole('dialog').waitFor({ state: 'detached' });
     safety.is((await bob.ok('store', 'board')).stored, 'off');
     await phone.getByRole('link', { name: 'People' }).click();
@@ -192,7 +190,7 @@ testOrSkip(
       await page.getByRole('link', { name: 'People' }).click();
       await desk.see('Bob Meier (bob), also into all');
       await desk.inspect('desk');
-      await desk.click('Details: storing on the server');
+      await desk.click('Not stored on the server');
       await desk.see('Only the owner, Bob Meier, can turn storing on or off.');
       await desk.click('Close');
       await desk.click('Dismiss');
@@ -221,7 +219,7 @@ testOrSkip(
     await see('Bob Meier (bob) invites you to Management (board) and all');
     await inspect('join');
     await enter('Join', 'eve', 'a long password of hers');
-    await see('4 members');
+    await phone.getByRole('heading', { name: 'Management' }).waitFor();
     safety.equal(await rolesIn(bob, 'board'), ['bob owner', 'cat admin', 'dan member', 'eve member']);
     safety.equal(await rolesIn(bob, 'all'), ['bob owner', 'cat member', 'eve member']);
     assert.equal(
