@@ -29,7 +29,7 @@ const LAYERS: Record<string, string> = {
   'daemon/folder/engine': 'store base private workspace bundles scan archive apply round commands keeper .',
   'daemon/gateway': 'peers process acme access spool http dav .',
   cli: 'bin render client server input common read doctor help . shell desktop page commands man packaging',
-  'cli/commands': '. daemon desktop offsite second_factor server',
+  'cli/commands': '. daemon desktop offsite operator second_factor server',
   'cli/desktop': 'icon address . web install',
   'cli/packaging': 'inside .',
   'cli/server': '. offsite',

@@ -1,23 +1,20 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import type { ComputerRow } from '../../codec/control/computer-api.ts';
-import { MtError } from '../../codec/errors.ts';
-import { printable, requireId } from '../../codec/ids.ts';
+import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
+import { chooseComputer, computersTable } from '../common/computers.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { onlyCopiesLines } from '../common/only-copies.ts';
 import { retiredLinkLines } from '../common/suspended-links.ts';
-import { describeAppPassword, endedAppPasswordLines, nameOf, presenceOf, untilReturn } from '../render/computers.ts';
+import { endedAppPasswordLines, nameOf, otherGroupsSentence, untilReturn } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { table } from '../render/table.ts';
-import { formatTime } from '../render/units.ts';
 
 export default class Computers extends BaseCommand {
   static override description = `Lists your computers, or a group's, and retires one that is lost or gone.
 
 Browsers and app passwords are listed too. Nobody waits for a retired computer or counts its copies. No file changes or leaves the group because of that, and the files whose newest version only that computer had are named. A new login on it undoes the retirement.
 
-Your own computer is also logged out. The owner and admins can retire another member's computer from their group, which it then cannot read. Nothing is erased from its disk.`;
+Your own computer is also logged out. The owner and admins can retire another member's computer from their group, which it then cannot read. It keeps the member's other groups, with their app passwords: mt operator forget retires it from all. Nothing is erased from its disk.`;
   static override examples = [
     'mt computers',
     { description: 'Your laptop was lost or reinstalled:', command: 'mt computers --forget old-laptop' },
@@ -46,9 +43,20 @@ Your own computer is also logged out. The owner and admins can retire another me
     const { args, flags } = await this.parseLine(Computers);
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
     const { computers } = await this.ask('list_computers', { group_id });
-    if (flags.forget === undefined) return this.answer({ computers }, () => tableOf(computers, group_id !== null));
+    if (flags.forget === undefined)
+      return this.answer({ computers }, () =>
+        computersTable(computers, { withUser: group_id !== null, withFolder: group_id !== null }),
+      );
     const own = group_id === null ? computers : (await this.ask('list_computers', { group_id: null })).computers;
-    const computer = choose(flags.forget, group_id, computers, own);
+    const listCommand = group_id === null ? 'mt computers' : `mt computers ${group_id}`;
+    const hint = group_id === null ? "For another member's computer, name the group. " : '';
+    const computer = chooseComputer(flags.forget, {
+      listed: computers,
+      own,
+      listCommand,
+      forgetCommand: `${listCommand} --forget`,
+      hint,
+    });
     const { computer_id, user_id, name } = computer;
     const isOwn = own.some((one) => one.computer_id === computer_id);
     const shown = `${escapeForTerminal(nameOf(computer))}${isOwn ? '' : ` of ${user_id}`}`;
@@ -71,68 +79,10 @@ Your own computer is also logged out. The owner and admins can retire another me
     const lines = [
       sentence,
       ...(named.join() === previewed.join() ? [] : named),
+      ...(result.logged_out ? [] : [otherGroupsSentence(user_id, result.still_in)]),
       ...endedAppPasswordLines(result.ended_app_passwords),
       ...retiredLinkLines(result.suspended_links),
     ];
-    this.done({ computer_id, user_id, name, ...result }, lines.join('\n'));
+    this.done({ computer_id, user_id, name, still_in: [], ...result }, lines.join('\n'));
   }
-}
-
-function tableOf(computers: readonly ComputerRow[], isOfGroup: boolean): string {
-  const hasApps = computers.some(({ app_password }) => app_password);
-  const rows = computers.map((one) => [
-    one.computer_id,
-    ...(isOfGroup ? [one.store ? '(the server)' : one.user_id] : []),
-    one.name || '-',
-    one.this_computer ? 'this one' : presenceOf(one),
-    ...(isOfGroup ? [one.status?.replaceAll('_', ' ') ?? '-'] : []),
-    one.online || one.last_seen === 0 ? '-' : formatTime(one.last_seen),
-    ...(hasApps ? [accessOf(one)] : []),
-  ]);
-  const columns = [
-    { left: 'computer', whole: true },
-    ...(isOfGroup ? ['user'] : []),
-    'name',
-    { left: 'state', whole: true },
-    ...(isOfGroup ? [{ left: 'folder', whole: true, spare: 1 }] : []),
-    { left: 'last seen', whole: true, spare: 2 },
-    ...(hasApps ? ['access'] : []),
-  ];
-  return table(columns, rows);
-}
-
-function accessOf(computer: ComputerRow): string {
-  const end = computer.app_password?.expires_at;
-  return `${describeAppPassword(computer) || '-'}${end ? ` until ${formatTime(end)}` : ''}`;
-}
-
-/** Ids go before names, since a computer chooses its own name. @throws MtError NO_SUCH_COMPUTER, INVALID_ARGUMENT */
-function choose(
-  typed: string,
-  groupId: string | null,
-  listed: readonly ComputerRow[],
-  own: readonly ComputerRow[],
-): ComputerRow {
-  const wanted = typed.trim().normalize().toLowerCase();
-  const byId = [...listed, ...own].find(({ computer_id }) => computer_id === wanted);
-  const named = listed.filter(({ name }) => name !== '' && name.normalize().toLowerCase() === wanted);
-  if (byId || named.length === 1) return byId ?? named[0]!;
-  const command = groupId === null ? 'mt computers' : `mt computers ${groupId}`;
-  if (named.length === 0) {
-    const others = groupId === null ? "For another member's computer, name the group. " : '';
-    throw new MtError(
-      'NO_SUCH_COMPUTER',
-      `No computer has the id or name "${printable(typed)}"`,
-      `${others}List them with: ${command}`,
-    );
-  }
-  const choices = named.map((one) => {
-    const seen = one.this_computer ? 'this computer' : one.online ? 'online' : `last seen ${formatTime(one.last_seen)}`;
-    return `  ${command} --forget ${one.computer_id}  # ${one.user_id}, ${seen}`;
-  });
-  throw new MtError(
-    'INVALID_ARGUMENT',
-    `${named.length} computers have the name "${printable(typed)}"`,
-    ['Name one by its id:', ...choices].join('\n'),
-  );
 }

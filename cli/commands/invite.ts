@@ -1,18 +1,7 @@
-import * as Args from '@oclif/core/args';
-import * as Flags from '@oclif/core/flags';
-import { reachOf } from '../../codec/auth/link-secret.ts';
-import { MtError } from '../../codec/errors.ts';
-import { requireId } from '../../codec/ids.ts';
-import { INVITATION_GROUPS_MAX, INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
-import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
-import { NAMES_PROTOCOL } from '../../codec/tracker/people-api.ts';
-import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
-import { groupIdsOf } from '../render/people.ts';
-import { qrCodeOf } from '../render/qr-code.ts';
-import { formatTime, plural } from '../render/units.ts';
+import { INVITE_ARGS, INVITE_FLAGS, InvitingCommand } from '../common/inviting-command.ts';
 
-export default class Invite extends BaseCommand {
+export default class Invite extends InvitingCommand {
   static override description = `Prints an invitation code for another person.
 
 They type mt join <code> on their computer and need nothing else. If you name groups, they become a member of each at once; you must be the owner or an admin of each. Send the code as carefully as a password, because anybody who has it can join. mt invitations lists the codes that still work.
@@ -23,22 +12,8 @@ With a gateway there is also a web address, with which a person joins in a brows
     { description: 'One code for three groups:', command: 'mt invite everybody sales hr' },
     { description: 'For a course of 30, for half a day:', command: 'mt invite lab --uses 30 --days 0.5' },
   ];
-  static override args = {
-    group_id: Args.string({
-      ignoreStdin: true,
-      multiple: true,
-      description: 'The groups; without one, the person gets an account only',
-    }),
-  };
-  static override flags = {
-    uses: Flags.string({ description: 'How many people it brings in', default: '1', helpValue: 'N' }),
-    days: Flags.string({ description: 'How long it works; fractions too', default: '7', helpValue: 'N' }),
-    role: Flags.string({
-      description: 'A reader fetches and seeds, and changes nothing',
-      options: ['member', 'reader'],
-    }),
-    qr: Flags.boolean({ description: 'Draw the web address, or else the code, for a camera too' }),
-  };
+  static override args = INVITE_ARGS;
+  static override flags = INVITE_FLAGS;
   static override errors = [
     ...CHANGE_ERRORS,
     'INVALID_NAME',
@@ -52,48 +27,6 @@ With a gateway there is also a web address, with which a person joins in a brows
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Invite);
-    const [group_id = null, ...further_groups] = new Set(args.group_id?.map((typed) => requireId('group', typed)));
-    if (further_groups.length >= INVITATION_GROUPS_MAX)
-      throw new MtError('INVALID_ARGUMENT', `An invitation is for at most ${INVITATION_GROUPS_MAX} groups`);
-    if (further_groups.length > 0 && (await this.client()).protocolVersion < NAMES_PROTOCOL) {
-      const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
-      throw new MtError('DAEMON_VERSION', 'The running daemon is too old to invite to several groups', suggestion);
-    }
-    const isForReader = flags.role === 'reader';
-    if (isForReader && group_id === null)
-      throw new MtError('USAGE', '--role needs a group', 'Name it: mt invite <group_id> --role reader');
-    const {
-      here_only,
-      unanswered,
-      url = null,
-      ...invitation
-    } = await this.ask('invite', {
-      group_id,
-      ...(further_groups.length > 0 && { further_groups }),
-      ...(isForReader && { role: 'reader' as const }),
-      uses: parseCount('--uses', flags.uses, { max: INVITATION_USES_MAX }),
-      life_ms: parseDays('--days', flags.days, INVITATION_LIFE_MS_MAX),
-    });
-    const { code, uses, expires_at } = invitation;
-    // Scripts read the code from stdout, so the address goes to stderr.
-    this.answerWhole({ ...invitation, group_ids: groupIdsOf(invitation), url }, code);
-    if (flags.qr && !flags.json) process.stdout.write(await qrCodeOf(url ?? code));
-    this.note(
-      `It brings in ${plural(uses, 'person', 'people')}, until ${formatTime(expires_at)}. They type: mt join <code>`,
-    );
-    if (url !== null && !flags.json && !flags.quiet) {
-      this.note(`Or they open this in a browser${reachOf(url) === 'private' ? ', on your network' : ''}:`);
-      // A note would be wrapped at the terminal's width.
-      process.stderr.write(`${url}\n`);
-    }
-    if (here_only) {
-      const what = url === null ? 'the code' : 'mt join';
-      this.warning(`your trackers can be reached from this computer only, and so ${what} works here only.`);
-    }
-    if (unanswered) {
-      this.warning(
-        `no tracker answers at ${unanswered.join(', ')}, where this code sends people. Check whether the tracker still has that address.`,
-      );
-    }
+    await this.invite(args, flags, (params) => this.ask('invite', params));
   }
 }

@@ -35,7 +35,7 @@ import {
   tryPassword,
 } from '../input/passwords.ts';
 import { groupIdsOf, invitationSentence, listOfNames } from '../render/people.ts';
-import { issueLoginCode } from '../server/factor-policy.ts';
+import { issueLoginCode, makeFirstOperator } from '../server/factor-policy.ts';
 import { addAccount } from '../server/registration.ts';
 
 type Opened = Result<ControlApi, 'open_invitation'>;
@@ -86,6 +86,9 @@ It starts the daemon, creates your account and makes you a member of the invitat
   ] as const;
   static override subject = 'ACCOUNT' as const;
 
+  /** Set if this run has made the server's first operator. */
+  #role: { url: string | null } | null = null;
+
   override async run(): Promise<void> {
     this.argv = joinCodeWords(this.argv);
     const { args, flags } = await this.parseLine(Join);
@@ -133,6 +136,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
         ? `You are in, as ${user_id}. ${await this.#nextStep()}${there}`
         : `You are a member of ${listOfNames(group_ids)}, as ${user_id}. See ${group_ids.length > 1 ? `the files of ${group_id}` : 'its files'}: mt list_files ${group_id}${there}\nSync them with a folder: mt sync ${group_id} <directory>${there}`,
     );
+    if (this.#role) this.#tellRole(this.#role.url);
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
     if (!flags.json) await monitorIfAtDesktop(this.ask.bind(this), this.socket!, (text) => this.note(text));
     await offerAtLogin({ after: 'join', flags, status: () => this.ask('status', {}), signal: this.signal });
@@ -143,6 +147,16 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const { user_id } = await this.ask('join_as_store', { code });
     const text = 'This computer is the store now. Say where it keeps the groups: mt top_folder <directory>';
     this.done({ user_id, group_id: null }, text);
+  }
+
+  #tellRole(url: string | null): void {
+    this.note(
+      "You are the server's operator. The role needs an authenticator app. Set one up with: mt second_factor on",
+    );
+    if (url === null || this.globals.json || this.globals.quiet) return;
+    this.note('Or open this within a day, and set it up under Account:');
+    // A note would be wrapped at the terminal's width.
+    process.stderr.write(`${url}\n`);
   }
 
   /** Somebody who logs in again, as after a restore, has groups already. */
@@ -157,18 +171,24 @@ It starts the daemon, creates your account and makes you a member of the invitat
   /** Creates the account, or logs in to the existing one. @param own the cluster whose tracker runs here. */
   async #enter({ otp, ...user }: Credentials, own: Cluster | null): Promise<void> {
     const isOfOwn = async () => own !== null && (await this.ask('status', {})).cluster_keys?.includes(own.fingerprint);
+    let isCreated = true;
     try {
-      await this.ask('create_user', user).catch(nullOn('USER_EXISTS'));
+      isCreated = (await this.ask('create_user', user).catch(nullOn('USER_EXISTS'))) !== null;
     } catch (error) {
       if (!isMtError(error, 'FORBIDDEN') || !(await isOfOwn())) throw error;
       await addAccount(user, this.signal);
     }
+    const byCode = async () =>
+      void (await this.ask('join', { code: await issueLoginCode(user.user_id, this.signal), user }));
+    if (isCreated && (await isOfOwn())) this.#role = await makeFirstOperator(user.user_id, this.signal).catch(nullOn());
+    // An app that is set up in a session from the key's code counts for the role.
+    if (this.#role) return byCode();
     try {
       await this.ask('login', { ...user, otp });
     } catch (error) {
       // Whoever has the cluster key could reset the second factor anyway.
       if (!isMtError(error, 'SECOND_FACTOR_NEEDED') || otp !== undefined || !(await isOfOwn())) throw error;
-      await this.ask('join', { code: await issueLoginCode(user.user_id, this.signal), user });
+      await byCode();
     }
   }
 

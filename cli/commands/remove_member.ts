@@ -1,4 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
+import { countLines } from '../../codec/text/departures.ts';
 import { unanswered } from '../client/unanswered.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
@@ -23,11 +24,21 @@ The files that no other computer has are named, and at a terminal it asks first.
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
     if (!flags.yes) await this.confirmLeaving({ group_id, user_id }, `Remove ${user_id}?`);
-    const { only_copies, was_last_group } = await this.ask('remove_member', { group_id, user_id }, { unbounded: true });
+    const {
+      only_copies,
+      was_last_group,
+      ended_links = 0,
+      still_in = [],
+    } = await this.ask('remove_member', { group_id, user_id }, { unbounded: true });
     const listing = await this.ask('list_invitations', { group_id }).catch(unanswered);
     const open_invitations = listing?.invitations ?? null;
-    const result = { group_id, user_id, open_invitations, only_copies, was_last_group };
-    this.left(result, `Removed ${user_id} from ${group_id}.`, { isMember: true, yes: flags.yes });
+    const result = { group_id, user_id, open_invitations, only_copies, was_last_group, ended_links, still_in };
+    const lines = [
+      `Removed ${user_id} from ${group_id}.`,
+      ...countLines([[`Links of ${user_id} that have ended`, ended_links]]),
+      ...(still_in.length > 0 ? [`${user_id} is still in your groups: ${still_in.join(', ')}`] : []),
+    ];
+    this.left(result, lines.join('\n'), { isMember: true, yes: flags.yes });
     const warning = openInvitationsWarning(group_id, user_id, listing);
     if (warning !== null && !this.globals.json) this.warning(warning);
     if (was_last_group && !this.globals.json) this.warning(lastGroupSentence(user_id));

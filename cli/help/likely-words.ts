@@ -6,6 +6,7 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   logout: ['signout', 'sign_out', 'log_out'],
   change_password: ['passwd', 'password', 'set_password'],
   second_factor: ['2fa', 'mfa', 'totp', 'otp', 'two_factor', 'authenticator'],
+  operator: ['admin', 'console', 'suspend'],
   computers: ['devices', 'laptops', 'machines', 'list_computers', 'list_devices', 'forget', 'retire'],
   app_password: ['app_passwords', 'token', 'api_key'],
   display_name: ['name', 'real_name', 'set_name', 'rename_group'],

@@ -24,6 +24,12 @@ export function describeAppRights({ add, write }: { add: boolean; write: boolean
   return add ? 'read and add to' : write ? 'read and change' : 'read';
 }
 
+/** After a retirement from one group. @param stillIn the user's other groups that the caller manages. */
+export function otherGroupsSentence(userId: string, stillIn: readonly string[] = []): string {
+  const named = stillIn.length === 0 ? '' : `, such as ${stillIn.join(', ')}`;
+  return `It still receives any other groups of ${userId}${named}, and its app passwords for those still work. ${userId} or an operator can retire it from all of them.`;
+}
+
 /** After a retirement. */
 export function endedAppPasswordLines(count = 0): string[] {
   return count === 0 ? [] : [`${plural(count, 'app password')} made on it ${count === 1 ? 'has' : 'have'} ended.`];

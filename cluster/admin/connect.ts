@@ -99,8 +99,8 @@ function usualInfoFiles(env: NodeJS.ProcessEnv): string[] {
 }
 
 /** An older tracker would call the request malformed. @throws MtError PROTOCOL_VERSION */
-export function requireSecondFactors({ version }: AdminConnection): void {
-  if (version < SECOND_FACTOR_PROTOCOL) throw needsNewerTrackers('A second factor');
+export function requireProtocol8({ version }: AdminConnection, what: string): void {
+  if (version < SECOND_FACTOR_PROTOCOL) throw needsNewerTrackers(what);
 }
 
 /** Every account. */

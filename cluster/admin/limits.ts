@@ -8,7 +8,7 @@ import { MtError } from '../../codec/errors.ts';
 import { fingerprintSchema, printable } from '../../codec/ids.ts';
 import { parseCount, parseSize } from '../../codec/text/typed-size.ts';
 import { parseOptions, parseRegistration, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireSecondFactors, withCluster } from './connect.ts';
+import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
 /** --json names all. */
@@ -50,7 +50,7 @@ export const limits: Subcommand = {
       ...(key !== undefined && { gateway_key: parseKey(key) }),
     };
     const now = await withCluster(values, env, async (cluster) => {
-      if (second_factor !== null) requireSecondFactors(cluster);
+      if (second_factor !== null) requireProtocol8(cluster, 'A second factor');
       const inForce = await cluster.call('limits', change, { timeoutMs: ADMIN_MS });
       const users = inForce.second_factor && (await listUsers(cluster));
       return { ...inForce, without_app: users?.filter(({ app }) => !app).map(({ user_id }) => user_id) };

@@ -1,91 +1,146 @@
-// mt-trackerd users: lists the accounts and their sizes, adds or removes one, or helps a user to log in again. It needs the cluster key.
+// mt-trackerd users: lists the accounts, adds, suspends or removes one, helps a user to log in again, and gives the
+// operator's role. It needs the cluster key.
 
-import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
+import { drawPassword } from '../../codec/auth/drawn-password.ts';
 import type { AdminApi, IssuedCode } from '../../codec/cluster/admin-api.ts';
 import { requireId, requirePassword } from '../../codec/ids.ts';
+import { removalLines, suspensionLines } from '../../codec/text/departures.ts';
 import { decodePassword } from '../../codec/text/typed-text.ts';
-import type { Result } from '../../codec/wire/rpc.ts';
+import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireSecondFactors, withCluster } from './connect.ts';
+import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
 import { inColumns } from './in-columns.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 
-/** 16 letters and digits: nobody guesses it, and it can be read out on the phone. */
-const PASSWORD_BYTES = 10;
+const OWN = {
+  'password-stdin': { type: 'boolean' },
+  successor: { type: 'string' },
+  'dry-run': { type: 'boolean' },
+  off: { type: 'boolean' },
+} as const;
+/** A flag that another verb ignored could make `suspend --dry-run` suspend. */
+const VERB_OF_FLAG = { successor: 'remove', 'dry-run': 'remove', off: 'operator' } as const;
 
-export const users: Subcommand = {
-  usage: `list | add USER [--password-stdin] | remove USER | reset_password USER [--password-stdin] | reset_second_factor USER | login_code USER   ${CLUSTER_USAGE}`,
-  summary: 'show all accounts, add one, remove one with all that is its own, or help its user to log in again',
-  async run(argv, env) {
-    const own = { 'password-stdin': { type: 'boolean' } } as const;
-    const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...own });
-    const [verb, name, ...more] = positionals;
-    const json = values.json === true;
-    const say = (answer: object, sentence: string) =>
-      process.stdout.write(json ? `${JSON.stringify(answer)}\n` : `${sentence}\n`);
-    const options = { timeoutMs: ADMIN_MS };
-    if (more.length === 0 && verb === 'list' && name === undefined) {
-      const rows = await withCluster(values, env, listUsers);
-      return void say({ users: rows }, inColumns(HEAD, rows.map(inWords)));
-    }
-    if (more.length > 0 || name === undefined)
-      throw usage(
-        'Say what to do: users list, add USER, remove USER, reset_password USER, reset_second_factor USER, or login_code USER',
-      );
-    const user_id = requireId('user', name);
-    if (verb === 'remove') {
-      const copies = await withCluster(values, env, (cluster) => cluster.call('remove_user', { user_id }, options));
-      return void say(
-        { user_id, ...copies },
-        `Removed ${user_id}. Sessions, shares, memberships and invitations have ended.${storeCopiesText(copies)}`,
-      );
-    }
-    if (verb === 'reset_second_factor' || verb === 'login_code') {
-      const issued = await withCluster(values, env, (cluster) => {
-        requireSecondFactors(cluster);
-        return cluster.call(verb, { user_id }, options);
-      });
-      const done =
-        verb === 'login_code' ? '' : `${user_id} has no authenticator app now, and is logged out everywhere.\n`;
-      return void say({ user_id, login_code: issued.code }, `${done}${user_id} logs in ${withCode(issued)}`);
-    }
-    if (verb !== 'add' && verb !== 'reset_password') throw usage(`users ${verb}: there is no such thing`);
-    const isGiven = values['password-stdin'] === true;
-    const password = isGiven
-      ? requirePassword(decodePassword(await buffer(process.stdin)))
-      : randomBytes(PASSWORD_BYTES).toString('hex').slice(0, 16);
-    const method = verb === 'add' ? 'add_user' : verb;
-    const params = { user_id, password, is_drawn: !isGiven };
-    const { login_code, ...ended }: Ended = await withCluster(values, env, (cluster) =>
-      cluster.call(method, params, options),
-    );
-    const next = `${user_id} ${verb === 'add' ? 'has an account now, and logs in' : 'is logged out everywhere, and logs in again'} ${login_code ? withCode(login_code) : `with: mt login ${user_id}`}`;
-    say(
-      { user_id, ...(!isGiven && { password }), ...ended, login_code: login_code?.code },
-      [
-        isGiven ? `The password of ${user_id} is set. ${next}` : `New password of ${user_id}: ${password}\n${next}`,
-        ...describeEnded(ended),
-      ].join('\n'),
-    );
+interface Request {
+  readonly user_id: string;
+  readonly flags: { readonly [F in keyof typeof OWN]?: (F extends 'successor' ? string : boolean) | undefined };
+  /** @param isNew trackers up to 0.6.0 do not know it. */
+  readonly call: <M extends keyof AdminApi>(
+    method: M,
+    params: Params<AdminApi, M>,
+    isNew?: boolean,
+  ) => Promise<Result<AdminApi, M>>;
+}
+
+/** The answer's fields beside `user_id`, and its lines. */
+type Answer = readonly [json: object, lines: readonly string[]];
+
+const VERBS: Readonly<Record<string, (request: Request) => Promise<Answer>>> = {
+  add: (request) => setPassword(request, 'add_user'),
+  reset_password: (request) => setPassword(request, 'reset_password'),
+
+  async reset_second_factor({ user_id, call }) {
+    const issued = await call('reset_second_factor', { user_id }, true);
+    const done = `${user_id} has no authenticator app now, and is logged out everywhere.`;
+    return [{ login_code: issued.code }, [done, `${user_id} logs in ${howToLogIn(user_id, issued)}`]];
+  },
+
+  async login_code({ user_id, call }) {
+    const issued = await call('login_code', { user_id }, true);
+    return [{ login_code: issued.code }, [`${user_id} logs in ${howToLogIn(user_id, issued)}`]];
+  },
+
+  async operator({ user_id, flags, call }) {
+    const { app, login_code: issued } = await call('set_operator', { user_id, on: !flags.off }, true);
+    if (issued === undefined) return [{ operator: false }, [`${user_id} is no operator now.`]];
+    const next = app
+      ? `Its authenticator app counts. On a new computer, ${user_id} can log in`
+      : `The role needs an authenticator app. To set one up, ${user_id} logs in`;
+    return [
+      { operator: true, app, login_code: issued.code, url: issued.url },
+      [`${user_id} is an operator.`, `${next} ${howToLogIn(user_id, issued)}`],
+    ];
+  },
+
+  async suspend({ user_id, call }) {
+    const plan = await call('suspend_user', { user_id }, true);
+    const ofServer = plan.logs_out_server
+      ? ["The server's own daemon was among them, so its folders have stopped."]
+      : [];
+    return [plan, [`Suspended ${user_id}.`, ...suspensionLines(plan), ...ofServer]];
+  },
+
+  async resume({ user_id, call }) {
+    const { login_code } = await call('resume_user', { user_id }, true);
+    return [{ login_code: login_code?.code }, [`${user_id} logs in again ${howToLogIn(user_id, login_code)}`]];
+  },
+
+  async remove({ user_id, flags, call }) {
+    const more = {
+      ...(flags.successor !== undefined && { successor: requireId('user', flags.successor) }),
+      ...(flags['dry-run'] && { dry_run: true as const }),
+    };
+    const answer = await call('remove_user', { user_id, ...more }, Object.keys(more).length > 0);
+    const lines = removalLines(answer.groups ?? []);
+    if (more.dry_run) return [answer, [`If ${user_id} is removed:`, ...lines]];
+    const done = `Removed ${user_id}. Sessions, shares, memberships and invitations have ended.`;
+    return [answer, [done + storeCopiesText(answer), ...lines]];
   },
 };
 
-type Ended = Result<AdminApi, 'reset_password'>;
+export const users: Subcommand = {
+  usage: `list | add USER [--password-stdin] | suspend USER | resume USER | remove USER [--successor USER] [--dry-run] | reset_password USER [--password-stdin] | reset_second_factor USER | login_code USER | operator USER [--off]   ${CLUSTER_USAGE}`,
+  summary: "show, add, suspend or remove accounts, help a user to log in again, or give the operator's role",
+  async run(argv, env) {
+    const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
+    const [verb = '', name, ...more] = positionals;
+    const say = (answer: object, text: string) =>
+      void process.stdout.write(`${values.json ? JSON.stringify(answer) : text}\n`);
+    for (const [flag, itsVerb] of Object.entries(VERB_OF_FLAG)) {
+      if (flag in values && verb !== itsVerb) throw usage(`--${flag} is only for: users ${itsVerb}`);
+    }
+    if (verb === 'list' && name === undefined) {
+      const rows = await withCluster(values, env, listUsers);
+      return say({ users: rows }, inColumns(HEAD, rows.map(inWords)));
+    }
+    if (more.length > 0 || name === undefined)
+      throw usage(`Say what to do: users list, or one of these with a user's name: ${Object.keys(VERBS).join(', ')}`);
+    const user_id = requireId('user', name);
+    if (!Object.hasOwn(VERBS, verb)) throw usage(`users ${verb}: there is no such thing`);
+    const call: Request['call'] = (method, params, isNew) =>
+      withCluster(values, env, (cluster) => {
+        if (isNew) requireProtocol8(cluster, `users ${verb}`);
+        return cluster.call(method, params, { timeoutMs: ADMIN_MS });
+      });
+    const [json, lines] = await VERBS[verb]!({ user_id, flags: values, call });
+    say({ user_id, ...json }, lines.join('\n'));
+  },
+};
 
-function describeEnded({ ended_invitations, suspended_links }: Ended): string[] {
-  return [
-    ...(ended_invitations ? [`Invitations that have ended: ${ended_invitations}.`] : []),
-    ...(suspended_links
-      ? [`Links that are suspended: ${suspended_links}. mt link <group_id> lists them, and --resume resumes one.`]
+async function setPassword({ user_id, flags, call }: Request, method: 'add_user' | 'reset_password'): Promise<Answer> {
+  const is_drawn = flags['password-stdin'] !== true;
+  const password = is_drawn ? drawPassword() : requirePassword(decodePassword(await buffer(process.stdin)));
+  const answer: Result<AdminApi, 'reset_password'> = await call(method, { user_id, password, is_drawn });
+  const { login_code, ...ended } = answer;
+  const state =
+    method === 'add_user' ? 'has an account now, and logs in' : 'is logged out everywhere, and logs in again';
+  const next = `${user_id} ${state} ${howToLogIn(user_id, login_code)}`;
+  const lines = [
+    is_drawn ? `New password of ${user_id}: ${password}\n${next}` : `The password of ${user_id} is set. ${next}`,
+    ...(ended.ended_invitations ? [`Invitations that have ended: ${ended.ended_invitations}.`] : []),
+    ...(ended.suspended_links
+      ? [`Links that are suspended: ${ended.suspended_links}. mt link <group_id> lists them, and --resume resumes one.`]
       : []),
   ];
+  return [{ ...(is_drawn && { password }), ...ended, login_code: login_code?.code }, lines];
 }
 
-function withCode({ code, url }: IssuedCode): string {
-  const inBrowser = url === null ? '' : `\nOr in a browser:\n  ${url}`;
-  return `with the password and this login code, which works once, for a day:\n  mt join ${code}${inBrowser}`;
+function howToLogIn(userId: string, issued: IssuedCode | undefined): string {
+  if (issued === undefined) return `with: mt login ${userId}`;
+  const inBrowser = issued.url === null ? '' : `\nOr in a browser:\n  ${issued.url}`;
+  return `with the password and this login code, which works once, for a day:\n  mt join ${issued.code}${inBrowser}`;
 }
 
 const HEAD = ['user', 'groups', 'files', 'metadata', 'last seen'];

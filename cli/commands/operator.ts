@@ -1,0 +1,26 @@
+import { ParentCommand } from '../common/parent-command.ts';
+
+export default class Operator extends ParentCommand {
+  static override description = `Manages the server's people, computers, groups and links, from any computer.
+
+You need the operator's role (mt trackerd users operator, on the server) and an authenticator app. An action that gives access or destroys something asks for the app's code, which then lasts for ten minutes.`;
+  static override actions = [
+    'people',
+    'computers',
+    'groups',
+    'links',
+    'suspend',
+    'resume',
+    'remove',
+    'forget',
+    'reset_password',
+    'reset_second_factor',
+    'add_member',
+    'remove_member',
+    'invite',
+    'store',
+    'revoke_link',
+  ];
+  static override examples = ['mt operator people', 'mt operator suspend bob'];
+  static override subject = 'GROUPS' as const;
+}

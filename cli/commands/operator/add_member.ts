@@ -1,0 +1,37 @@
+import * as Flags from '@oclif/core/flags';
+import { requireId } from '../../../codec/ids.ts';
+import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
+import { explicitGroupArg, userArg } from '../../input/arguments.ts';
+
+export default class OperatorAddMember extends OperatorCommand {
+  static override description = `Adds an account to any group, or gives a member another role.
+
+The group's history shows it, also when you add yourself.`;
+  static override examples = ['mt operator add_member sales cat', 'mt operator add_member sales cat --role owner'];
+  static override args = { group_id: explicitGroupArg, user_id: userArg };
+  static override flags = {
+    role: Flags.option({
+      description: 'Without it: member',
+      options: ['reader', 'member', 'admin', 'owner'] as const,
+    })(),
+    ...OTP_FLAG,
+  };
+  static override errors = [
+    ...ACTION_ERRORS,
+    ...OTP_ERRORS,
+    'INVALID_ARGUMENT',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_MEMBER',
+    'ALREADY_MEMBER',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorAddMember);
+    const group_id = requireId('group', args.group_id);
+    const user_id = requireId('user', args.user_id);
+    const added = await this.change(flags, (fields) =>
+      this.ask('operator_add_member', { group_id, user_id, ...(flags.role && { role: flags.role }), ...fields }),
+    );
+    this.done(added, `${user_id} is in ${group_id} now, as ${added.role}.`);
+  }
+}

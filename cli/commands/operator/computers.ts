@@ -1,0 +1,21 @@
+import * as Args from '@oclif/core/args';
+import { requireId } from '../../../codec/ids.ts';
+import { computersTable } from '../../common/computers.ts';
+import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
+
+export default class OperatorComputers extends OperatorCommand {
+  static override description = "Lists everybody's computers, browsers and app passwords.";
+  static override examples = ['mt operator computers', 'mt operator computers bob'];
+  static override args = { user_id: Args.string({ ignoreStdin: true, description: 'Only those of this account' }) };
+  static override errors = [...LISTING_ERRORS, 'INVALID_NAME', 'NO_SUCH_MEMBER'] as const;
+
+  override async run(): Promise<void> {
+    const { args } = await this.parseLine(OperatorComputers);
+    const user_id = args.user_id === undefined ? null : requireId('user', args.user_id);
+    const computers = await this.all(
+      (after) => this.ask('operator_computers', { user_id, after }),
+      (page) => page.computers,
+    );
+    this.answer({ computers }, () => computersTable(computers, { withUser: true, withFolder: false }));
+  }
+}

@@ -1,0 +1,61 @@
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
+import { requireId } from '../../../codec/ids.ts';
+import { countLines, onlyCopyLines } from '../../../codec/text/departures.ts';
+import { chooseComputer } from '../../common/computers.ts';
+import { ACTION_ERRORS, OperatorCommand, YES_FLAG } from '../../common/operator-command.ts';
+import { userArg } from '../../input/arguments.ts';
+import { nameOf } from '../../render/computers.ts';
+import { escapeForTerminal } from '../../render/escape.ts';
+
+export default class OperatorForget extends OperatorCommand {
+  static override description = `Retires somebody's computer from every group, and logs it out.
+
+The app passwords that it made end, and its links are suspended, except plain ones. Nothing is erased from its disk.`;
+  static override examples = ['mt operator forget cat old-laptop', 'mt operator forget cat 3f9a01c2b7de --stolen'];
+  static override args = {
+    user_id: userArg,
+    computer: Args.string({ required: true, ignoreStdin: true, description: 'Its id or name' }),
+  };
+  static override flags = {
+    stolen: Flags.boolean({ description: "Also suspend its plain links, and end the user's browsers and invitations" }),
+    ...YES_FLAG,
+  };
+  static override errors = [
+    ...ACTION_ERRORS,
+    'INVALID_ARGUMENT',
+    'NO_SUCH_MEMBER',
+    'NO_SUCH_COMPUTER',
+    'NEEDS_ATTENTION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorForget);
+    const user_id = requireId('user', args.user_id);
+    const listed = await this.all(
+      (after) => this.ask('operator_computers', { user_id, after }),
+      (page) => page.computers,
+    );
+    const computer = chooseComputer(args.computer, {
+      listed,
+      listCommand: `mt operator computers ${user_id}`,
+      forgetCommand: `mt operator forget ${user_id}`,
+    });
+    const { computer_id, name } = computer;
+    const plan = await this.change(flags, (fields) =>
+      this.ask('operator_forget', { user_id, computer_id, stolen: flags.stolen, ...fields }),
+    );
+    const lines = [
+      `Retired ${escapeForTerminal(nameOf(computer))} of ${user_id} from every group.`,
+      ...countLines([
+        ['App passwords that have ended', plan.ended_app_passwords],
+        ['Links that are suspended', plan.suspended_links],
+        ['Browsers that are logged out', plan.ended_browsers],
+        ['Invitations that have ended', plan.ended_invitations],
+      ]),
+      ...onlyCopyLines(plan),
+      ...(flags.stolen ? [`If the thief may know the password: mt operator reset_password ${user_id}`] : []),
+    ];
+    this.done({ computer_id, user_id, name, ...plan }, lines.join('\n'));
+  }
+}

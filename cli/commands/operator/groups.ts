@@ -1,0 +1,39 @@
+import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
+import { table } from '../../render/table.ts';
+import { formatSize } from '../../render/units.ts';
+
+export default class OperatorGroups extends OperatorCommand {
+  static override description = 'Lists every group, and how much of it the server has.';
+  static override examples = ['mt operator groups'];
+  static override errors = [...LISTING_ERRORS] as const;
+
+  override async run(): Promise<void> {
+    await this.parseLine(OperatorGroups);
+    const groups = await this.all(
+      (after) => this.ask('operator_groups', { after }),
+      (page) => page.groups,
+    );
+    this.answer({ groups }, () =>
+      table(
+        [
+          { left: 'group', whole: true },
+          'owner',
+          { right: 'members', spare: 2 },
+          { right: 'files', spare: 3 },
+          { right: 'size' },
+          { left: 'stored', whole: true, spare: 1 },
+          { left: 'on server', whole: true },
+        ],
+        groups.map((one) => [
+          one.group_id,
+          one.owner,
+          `${one.members}`,
+          `${one.files}`,
+          formatSize(one.size),
+          one.stored ?? '-',
+          one.on_server ?? '-',
+        ]),
+      ),
+    );
+  }
+}

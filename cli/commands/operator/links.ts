@@ -1,0 +1,43 @@
+import * as Args from '@oclif/core/args';
+import { requireId } from '../../../codec/ids.ts';
+import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
+import { table } from '../../render/table.ts';
+import { formatTime } from '../../render/units.ts';
+
+export default class OperatorLinks extends OperatorCommand {
+  static override description = `Lists every link.
+
+It shows no link's address, and paths only in your own groups.`;
+  static override examples = ['mt operator links', 'mt operator links bob'];
+  static override args = { user_id: Args.string({ ignoreStdin: true, description: 'Only those of this account' }) };
+  static override errors = [...LISTING_ERRORS, 'INVALID_NAME', 'NO_SUCH_MEMBER'] as const;
+
+  override async run(): Promise<void> {
+    const { args } = await this.parseLine(OperatorLinks);
+    const user_id = args.user_id === undefined ? null : requireId('user', args.user_id);
+    const links = await this.all(
+      (after) => this.ask('operator_links', { user_id, after }),
+      (page) => page.links,
+    );
+    this.answer({ links }, () =>
+      table(
+        [
+          { left: 'link', whole: true },
+          'group',
+          'user',
+          { left: 'kind', whole: true, spare: 2 },
+          { left: 'path', spare: 1 },
+          { left: 'until', whole: true },
+        ],
+        links.map((one) => [
+          one.link_id,
+          one.group_id,
+          one.user_id,
+          one.kind,
+          one.path === null ? '-' : one.path || '/',
+          one.suspended ? 'suspended' : formatTime(one.expires_at),
+        ]),
+      ),
+    );
+  }
+}

@@ -1,0 +1,37 @@
+import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
+import { table } from '../../render/table.ts';
+import { formatTime } from '../../render/units.ts';
+
+export default class OperatorPeople extends OperatorCommand {
+  static override description = 'Lists every account, with its groups.';
+  static override examples = ['mt operator people'];
+  static override errors = [...LISTING_ERRORS] as const;
+
+  override async run(): Promise<void> {
+    await this.parseLine(OperatorPeople);
+    const people = await this.all(
+      (after) => this.ask('operator_people', { after }),
+      (page) => page.people,
+    );
+    this.answer({ people }, () =>
+      table(
+        [
+          { left: 'user', whole: true },
+          { left: 'name', spare: 2 },
+          { left: 'state', whole: true },
+          'app',
+          'groups',
+          { left: 'last seen', whole: true, spare: 1 },
+        ],
+        people.map((one) => [
+          one.user_id,
+          one.display_name ?? '-',
+          one.suspended_at !== null ? 'suspended' : one.operator ? 'operator' : 'active',
+          one.app ? 'yes' : 'no',
+          one.groups.join(', ') || '-',
+          one.last_seen === null ? 'never' : formatTime(one.last_seen),
+        ]),
+      ),
+    );
+  }
+}

@@ -1,0 +1,44 @@
+import * as Flags from '@oclif/core/flags';
+import { requireId } from '../../../codec/ids.ts';
+import { removalLines } from '../../../codec/text/departures.ts';
+import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
+import { userArg } from '../../input/arguments.ts';
+
+export default class OperatorRemove extends OperatorCommand {
+  static override description = `Removes an account for good.
+
+The successor gets the groups that it owns. Without one, each passes to its longest-standing member, or ends. Its links pass to each group's owner, suspended. The answer names the files that only its computers have.`;
+  static override examples = [
+    'mt operator remove bob --successor cat --dry-run',
+    'mt operator remove bob --successor cat',
+  ];
+  static override args = { user_id: userArg };
+  static override flags = {
+    successor: Flags.string({ description: 'Who gets the groups that the account owns', helpValue: 'USER' }),
+    'dry-run': Flags.boolean({ description: 'Only show what would happen' }),
+    ...YES_FLAG,
+    ...OTP_FLAG,
+  };
+  static override errors = [
+    ...ACTION_ERRORS,
+    ...OTP_ERRORS,
+    'INVALID_ARGUMENT',
+    'NO_SUCH_MEMBER',
+    'NEEDS_ATTENTION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorRemove);
+    const user_id = requireId('user', args.user_id);
+    const successor = flags.successor === undefined ? null : requireId('user', flags.successor);
+    const remove = (fields: object) => this.ask('operator_remove', { user_id, successor, ...fields });
+    if (flags['dry-run']) {
+      const plan = await remove({ dry_run: true });
+      return this.answer(plan, () => [`If ${user_id} is removed:`, ...removalLines(plan.groups)].join('\n'));
+    }
+    if (this.canAsk && !flags.yes)
+      await this.confirm(removalLines((await remove({ dry_run: true })).groups), `Remove ${user_id}?`);
+    const plan = await this.change(flags, remove);
+    this.done(plan, [`Removed ${user_id}.`, ...removalLines(plan.groups)].join('\n'));
+  }
+}

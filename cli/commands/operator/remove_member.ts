@@ -1,0 +1,37 @@
+import { requireId } from '../../../codec/ids.ts';
+import { countLines, onlyCopyLines } from '../../../codec/text/departures.ts';
+import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
+import { explicitGroupArg, userArg } from '../../input/arguments.ts';
+
+export default class OperatorRemoveMember extends OperatorCommand {
+  static override description = `Removes a member from any group.
+
+It needs a code and --yes only if no other computer has some of the member's files.`;
+  static override examples = ['mt operator remove_member sales bob'];
+  static override args = { group_id: explicitGroupArg, user_id: userArg };
+  static override flags = { ...YES_FLAG, ...OTP_FLAG };
+  static override errors = [
+    ...ACTION_ERRORS,
+    ...OTP_ERRORS,
+    'INVALID_ARGUMENT',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_MEMBER',
+    'NEEDS_ATTENTION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorRemoveMember);
+    const group_id = requireId('group', args.group_id);
+    const user_id = requireId('user', args.user_id);
+    const plan = await this.change(flags, (fields) =>
+      this.ask('operator_remove_member', { group_id, user_id, ...fields }),
+    );
+    const lines = [
+      `Removed ${user_id} from ${group_id}.`,
+      ...countLines([['Links that have ended', plan.ended_links]]),
+      ...onlyCopyLines(plan),
+      ...(plan.still_in.length > 0 ? [`${user_id} is still in: ${plan.still_in.join(', ')}`] : []),
+    ];
+    this.done({ group_id, user_id, ...plan }, lines.join('\n'));
+  }
+}

@@ -1,0 +1,53 @@
+import * as Flags from '@oclif/core/flags';
+import { requireId } from '../../../codec/ids.ts';
+import { countLines } from '../../../codec/text/departures.ts';
+import {
+  ACTION_ERRORS,
+  loginLines,
+  OperatorCommand,
+  OTP_ERRORS,
+  OTP_FLAG,
+  YES_FLAG,
+} from '../../common/operator-command.ts';
+import { userArg } from '../../input/arguments.ts';
+import { readPassword } from '../../input/passwords.ts';
+
+export default class OperatorResetPassword extends OperatorCommand {
+  static override description = `Gives an account a new password, and logs it out everywhere.
+
+It prints the password once, and its user chooses another at the next login. The account keeps its authenticator app.`;
+  static override examples = ['mt operator reset_password cat'];
+  static override args = { user_id: userArg };
+  static override flags = {
+    'password-stdin': Flags.boolean({ description: 'Set the password from stdin, and draw none' }),
+    ...YES_FLAG,
+    ...OTP_FLAG,
+  };
+  static override errors = [
+    ...ACTION_ERRORS,
+    ...OTP_ERRORS,
+    'INVALID_ARGUMENT',
+    'NO_SUCH_MEMBER',
+    'NEEDS_ATTENTION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorResetPassword);
+    const user_id = requireId('user', args.user_id);
+    const given = flags['password-stdin'] && {
+      password: (await readPassword('', { fromStdin: true, noInput: true, signal: this.signal })).text,
+    };
+    const reset = await this.change(flags, (fields) =>
+      this.ask('operator_reset_password', { user_id, ...given, ...fields }),
+    );
+    const lines = [
+      given ? `The password of ${user_id} is set.` : `New password of ${user_id}: ${reset.password}`,
+      ...countLines([
+        ['Invitations that have ended', reset.ended_invitations],
+        ['Links that are suspended', reset.suspended_links],
+      ]),
+      ...loginLines(user_id, reset),
+    ];
+    this.answerWhole(reset, lines.join('\n'));
+  }
+}

@@ -1,0 +1,29 @@
+import { requireId } from '../../../codec/ids.ts';
+import {
+  ACTION_ERRORS,
+  loginLines,
+  OperatorCommand,
+  OTP_ERRORS,
+  OTP_FLAG,
+  YES_FLAG,
+} from '../../common/operator-command.ts';
+import { userArg } from '../../input/arguments.ts';
+
+export default class OperatorResetSecondFactor extends OperatorCommand {
+  static override description = `Removes an account's authenticator app, and logs it out everywhere.
+
+It is for a lost phone. Make sure who asks, before you hand the login code over.`;
+  static override examples = ['mt operator reset_second_factor cat'];
+  static override args = { user_id: userArg };
+  static override flags = { ...YES_FLAG, ...OTP_FLAG };
+  static override errors = [...ACTION_ERRORS, ...OTP_ERRORS, 'NO_SUCH_MEMBER', 'NEEDS_ATTENTION'] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorResetSecondFactor);
+    const user_id = requireId('user', args.user_id);
+    const reset = await this.change(flags, (fields) =>
+      this.ask('operator_reset_second_factor', { user_id, ...fields }),
+    );
+    this.answerWhole(reset, [`${user_id} has no authenticator app now.`, ...loginLines(user_id, reset)].join('\n'));
+  }
+}

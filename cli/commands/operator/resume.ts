@@ -1,0 +1,20 @@
+import { requireId } from '../../../codec/ids.ts';
+import { ACTION_ERRORS, loginLines, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
+import { userArg } from '../../input/arguments.ts';
+
+export default class OperatorResume extends OperatorCommand {
+  static override description = `Lets a suspended account in again.
+
+Its user logs in again on each computer, and resumes the links.`;
+  static override examples = ['mt operator resume bob'];
+  static override args = { user_id: userArg };
+  static override flags = { ...OTP_FLAG };
+  static override errors = [...ACTION_ERRORS, ...OTP_ERRORS, 'NO_SUCH_MEMBER'] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorResume);
+    const user_id = requireId('user', args.user_id);
+    const resumed = await this.change(flags, (fields) => this.ask('operator_resume', { user_id, ...fields }));
+    this.answerWhole(resumed, loginLines(user_id, resumed).join('\n'));
+  }
+}

@@ -1,0 +1,31 @@
+import { requireId } from '../../../codec/ids.ts';
+import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG } from '../../common/operator-command.ts';
+import { explicitGroupArg } from '../../input/arguments.ts';
+
+export default class OperatorStore extends OperatorCommand {
+  static override description = `Lets the server store a team group that waits for it.
+
+It does not override an owner who has declined.`;
+  static override examples = ['mt operator store sales'];
+  static override args = { group_id: explicitGroupArg };
+  static override flags = { ...OTP_FLAG };
+  static override errors = [
+    ...ACTION_ERRORS,
+    ...OTP_ERRORS,
+    'INVALID_ARGUMENT',
+    'NO_SUCH_GROUP',
+    'NEEDS_ATTENTION',
+  ] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorStore);
+    const group_id = requireId('group', args.group_id);
+    const answer = await this.change(flags, (fields) => this.ask('operator_store', { group_id, ...fields }));
+    this.done(
+      answer,
+      answer.stored === 'on'
+        ? `The server stores ${group_id}.`
+        : `${group_id} is admitted, but the store has no computer now.`,
+    );
+  }
+}

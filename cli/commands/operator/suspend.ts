@@ -1,0 +1,21 @@
+import { requireId } from '../../../codec/ids.ts';
+import { suspensionLines } from '../../../codec/text/departures.ts';
+import { ACTION_ERRORS, OperatorCommand, YES_FLAG } from '../../common/operator-command.ts';
+import { userArg } from '../../input/arguments.ts';
+
+export default class OperatorSuspend extends OperatorCommand {
+  static override description = `Shuts an account out, and deletes nothing.
+
+Its logins, transfers, app passwords, invitations, locks and links stop. It stays in its groups. mt operator resume lets it in again, and mt operator remove ends it.`;
+  static override examples = ['mt operator suspend bob'];
+  static override args = { user_id: userArg };
+  static override flags = { ...YES_FLAG };
+  static override errors = [...ACTION_ERRORS, 'NO_SUCH_MEMBER', 'NEEDS_ATTENTION'] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(OperatorSuspend);
+    const user_id = requireId('user', args.user_id);
+    const plan = await this.change(flags, (fields) => this.ask('operator_suspend', { user_id, ...fields }));
+    this.done(plan, [`Suspended ${user_id}.`, ...suspensionLines(plan)].join('\n'));
+  }
+}

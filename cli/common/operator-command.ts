@@ -1,0 +1,66 @@
+// The base of the actions of `mt operator`: listings in pages, the question before a change, and the second factor's code.
+import * as Flags from '@oclif/core/flags';
+import { isMtError } from '../../codec/errors.ts';
+import { pagesOf } from '../../codec/pages.ts';
+import { otpFlag, requireCodeLength } from '../input/otp.ts';
+import { CHANGE_ERRORS, READ_ERRORS } from './error-sets.ts';
+import { OtpCommand } from './otp-command.ts';
+
+export const OTP_FLAG = {
+  otp: otpFlag("Your app's code or a recovery code, unless you gave one in the last ten minutes"),
+};
+export const YES_FLAG = {
+  yes: Flags.boolean({
+    description: "Go ahead even if a group ends, files are lost, or the server's daemon is logged out",
+  }),
+};
+
+export const LISTING_ERRORS = [...READ_ERRORS, 'FORBIDDEN', 'PROTOCOL_VERSION'] as const;
+export const ACTION_ERRORS = [...CHANGE_ERRORS, 'FORBIDDEN', 'PROTOCOL_VERSION', 'INVALID_NAME'] as const;
+export const OTP_ERRORS = ['SECOND_FACTOR_NEEDED', 'TOO_MANY_ATTEMPTS'] as const;
+
+export abstract class OperatorCommand extends OtpCommand {
+  /** Every row of a listing. */
+  protected async all<P extends { next: string | null }, T>(
+    askPage: (after: string | null) => Promise<P>,
+    rowsOf: (page: P) => readonly T[],
+  ): Promise<T[]> {
+    const rows: T[] = [];
+    for await (const page of pagesOf(askPage)) rows.push(...rowsOf(page));
+    return rows;
+  }
+
+  /**
+   * Runs a change. At a terminal, it asks for a code when one is needed, and whether to go ahead when that is.
+   * @param request gets the fields to send.
+   */
+  protected async change<T>(
+    { otp, yes }: { readonly otp?: string | undefined; readonly yes?: boolean },
+    request: (fields: { otp?: string; yes?: true }) => Promise<T>,
+  ): Promise<T> {
+    const send = (isAccepted: boolean) =>
+      this.withCode(otp, (code) =>
+        request({ ...(code !== undefined && { otp: requireCodeLength(code) }), ...(isAccepted && { yes: true }) }),
+      );
+    try {
+      return await send(yes === true);
+    } catch (error) {
+      if (!isMtError(error, 'NEEDS_ATTENTION') || yes !== false || !this.canAsk) throw error;
+      await this.confirm([`${error.message}.`], 'Go ahead?');
+      return await send(true);
+    }
+  }
+}
+
+/** How somebody logs in after an operator has helped. */
+export function loginLines(
+  userId: string,
+  { login_code, url }: { login_code?: string | undefined; url?: string | null | undefined },
+): string[] {
+  if (login_code === undefined) return [`${userId} logs in again with: mt login ${userId}`];
+  return [
+    `${userId} logs in with the password and this login code, which works once, for a day:`,
+    `  mt join ${login_code}`,
+    ...(url ? ['Or in a browser:', `  ${url}`] : []),
+  ];
+}
