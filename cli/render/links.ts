@@ -12,7 +12,7 @@ export const MAKERS: Readonly<Record<LinkMakers, string>> = {
 const SUSPENSIONS: Readonly<Record<Suspension, string>> = {
   deleted: 'it was deleted',
   replaced: 'something else took its name',
-  retired: 'a computer was retired or a password reset',
+  retired: 'a computer was retired, or an account was reset, suspended or removed',
   recovered: 'the trackers were restored',
 };
 /** More paths are only counted. */

@@ -43,6 +43,16 @@ testOrSkip(
     });
     const phone = new Phone((await server.ok<{ secret: string }>('second_factor', 'new')).secret);
     await piped([password, phone.secret, await phone.code()], 'second_factor', 'on');
+    assert.is((await server.ok<{ people: { operator: boolean }[] }>('operator', 'people')).people[0]!.operator, true);
+    await server.ok('create_group', 'lab', '--team');
+    await server.ok('sync', 'lab', 'Team');
+    await server.ok('wait', 'lab');
+    const [own] = (await server.ok<{ computers: { computer_id: string }[] }>('computers')).computers;
+    assert.match(
+      await server.fails('NEEDS_ATTENTION', 'operator', 'forget', 'ann', own!.computer_id),
+      "server's own daemon",
+    );
+    await server.ok('unsync', 'lab');
 
     // Nothing listens at the tracker's port in these codes, as behind a firewall.
     hotel.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
