@@ -1,5 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
-import { countLines } from '../../codec/text/departures.ts';
+import { countLines } from '../../codec/tracker/departure-text.ts';
 import { unanswered } from '../client/unanswered.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';

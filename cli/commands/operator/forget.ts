@@ -1,7 +1,7 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
-import { countLines, onlyCopyLines } from '../../../codec/text/departures.ts';
+import { countLines, onlyCopyLines } from '../../../codec/tracker/departure-text.ts';
 import { chooseComputer } from '../../common/computers.ts';
 import { ACTION_ERRORS, OperatorCommand, YES_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';

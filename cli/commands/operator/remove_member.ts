@@ -1,5 +1,5 @@
 import { requireId } from '../../../codec/ids.ts';
-import { countLines, onlyCopyLines } from '../../../codec/text/departures.ts';
+import { countLines, onlyCopyLines } from '../../../codec/tracker/departure-text.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg, userArg } from '../../input/arguments.ts';
 

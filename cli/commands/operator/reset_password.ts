@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
-import { countLines } from '../../../codec/text/departures.ts';
+import { countLines } from '../../../codec/tracker/departure-text.ts';
 import {
   ACTION_ERRORS,
   loginLines,

@@ -1,5 +1,5 @@
 import { requireId } from '../../../codec/ids.ts';
-import { suspensionLines } from '../../../codec/text/departures.ts';
+import { suspensionLines } from '../../../codec/tracker/departure-text.ts';
 import { ACTION_ERRORS, OperatorCommand, YES_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
 

@@ -272,7 +272,11 @@ test('a link ends for good when it is revoked, expires, or its maker loses the r
     },
     removed: (world) => ok(world.run('ann', 'remove_member', { ...G, user_id: 'bob' })),
     admins: (world) => ok(world.run('ann', 'allow_links', { ...G, allow: 'admins' })),
-    account: (world) => ok(world.runCluster('remove_user', { user_id: 'bob' })),
+    // The group's owner holds it, suspended, until she decides.
+    account: (world) => {
+      ok(world.runCluster('remove_user', { user_id: 'bob' }));
+      ok(world.run('ann', 'revoke_link', { ...G, link_id: idOf('s') }));
+    },
     group: (world) => {
       ok(makeLink(world, 'ann', 't'));
       ok(world.runCluster('remove_group', G));
@@ -512,7 +516,11 @@ test("a leaver's uploads pass to the owner's spool, which learns only of what it
   const endings: Record<string, (world: World) => unknown> = {
     left: (world) => ok(world.run('bob', 'leave_group', G)),
     removed: (world) => ok(world.run('ann', 'remove_member', { ...G, user_id: 'bob' })),
-    account: (world) => ok(world.runCluster('remove_user', { user_id: 'bob' })),
+    // The group's owner holds it, suspended, until she decides.
+    account: (world) => {
+      ok(world.runCluster('remove_user', { user_id: 'bob' }));
+      ok(world.run('ann', 'revoke_link', { ...G, link_id: idOf('s') }));
+    },
   };
   for (const [name, end] of Object.entries(endings)) {
     const { world, ann } = team();

@@ -1,6 +1,7 @@
 // Sentences about what a suspension or a removal does, for `mt operator` and `mt trackerd users`.
-import type { LeavingPlan, RemovalPlan, SuspensionPlan } from '../tracker/operator-rpc.ts';
-import { escapeBidi } from './bidi.ts';
+
+import { escapeBidi } from '../text/bidi.ts';
+import type { LeavingPlan, RemovalPlan, SuspensionPlan } from './operator-rpc.ts';
 
 const SHOWN_MAX = 20;
 
