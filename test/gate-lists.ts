@@ -100,6 +100,7 @@ const LONG = files(
   'sim/folder/seeds',
   'sim/folder/unknown-errors',
   'sim/folder/whole-move',
+  'sim/folder/work-growth',
   'sim/keeper/keepers',
   'soak/cluster/plant',
 );

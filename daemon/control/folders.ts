@@ -50,7 +50,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       const all = await Promise.all(active.map((folder) => currentStatus(client, folder, signal)));
       return { folders: all.map(({ status }) => rowOf(status)) };
     },
-    show_folder: async ({ group_id }, { signal }) => {
+    show_folder: async ({ group_id, brief }, { signal }) => {
       const unstarted = (await unstartedRows(folders))?.find((row) => row.group_id === group_id && row.mode !== 'send');
       if (unstarted) return { ...unstarted, ...NO_DETAILS };
       await folders.active();
@@ -72,8 +72,8 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
         ...(waiting.length > 0 && { waiting }),
         ...(locks && { locks }),
         conflict_files: folder.view.conflictFiles(),
-        ignored_paths: folder.view.ignoredPaths(),
-        archived: folder.view.orphans(),
+        ignored_paths: brief ? [] : folder.view.ignoredPaths(),
+        archived: brief ? [] : folder.view.orphans(),
         undo_since: folder.view.undo.sinceMs,
         undo_limited: folder.view.undo.isLimited,
         history_since: group?.history_since ?? null,

@@ -22,7 +22,7 @@ import { StoringDialog, StoringLine } from './storing.tsx';
 const STATUS_MS = 1_500;
 
 export function GroupView({ groupId }: { groupId: string }) {
-  const { answer, problem, refresh } = useAnswer('show_folder', { group_id: groupId }, STATUS_MS);
+  const { answer, problem, refresh } = useAnswer('show_folder', { group_id: groupId, brief: true }, STATUS_MS);
   const hasNone = problem?.code === 'NO_SUCH_SHARE';
   const folder = !hasNone && answer?.mode === 'two-way' ? answer : null;
   const [isSharing, setIsSharing] = useState(false);

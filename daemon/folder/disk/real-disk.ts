@@ -129,7 +129,8 @@ export class RealDisk implements Disk {
 
   get events(): Disk['events'] {
     if (this.isAtWatchLimit) return 'none';
-    if (HAS_RECURSIVE_WATCH || this.hasMounts) return 'coarse';
+    if (this.hasMounts) return 'coarse';
+    if (HAS_RECURSIVE_WATCH) return this.#isLocal ? 'lossy' : 'coarse';
     return this.#isLocal ? 'exact' : 'none';
   }
 

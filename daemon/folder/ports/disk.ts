@@ -54,8 +54,9 @@ export interface FlushListener {
 export interface Disk {
   /** Absolute, without symlinks. */
   readonly root: string;
-  /** `exact`: events report every change. `coarse`: they may miss some. `none`: only scans find changes. */
-  readonly events: 'exact' | 'coarse' | 'none';
+  /** `exact`: events report every change. `lossy`: they may drop some. `coarse`: a part of the folder may have none. `none`: only scans
+   * find changes. */
+  readonly events: 'exact' | 'lossy' | 'coarse' | 'none';
   /** The kernel has refused a watch. */
   readonly isAtWatchLimit: boolean;
   /** Its entries may have other inodes after a restart. */

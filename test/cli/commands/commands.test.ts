@@ -380,6 +380,23 @@ const CASES: Case[] = [
     shows: /no longer kept here.*\/tmp\/srv/,
   },
   {
+    words: ['top_folder', '/tmp/Acme', '--ask-above', '2G'],
+    method: 'set_top_folder',
+    params: { path: '/tmp/Acme', ask_above: 2 * 2 ** 30 },
+    json: {
+      path: '/tmp/Acme',
+      ask_above: 2 * 2 ** 30,
+      state: 'ok',
+      waiting: [
+        { group_id: 'video', size: 3 * 2 ** 30, display_name: 'Video', cause: 'size', added_by: null, error: null },
+      ],
+      arrived: [],
+      loose: ['notes.txt'],
+    },
+    shows:
+      /appear in \/tmp\/Acme\..*\nVideo \(video\) waits\. It has 3\.0 GB\.\n.*mt sync video.*\n.*not synced: notes\.txt/,
+  },
+  {
     words: ['show_kept'],
     params: {},
     json: { kept },

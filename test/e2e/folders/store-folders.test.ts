@@ -92,6 +92,7 @@ test(
       const restored = new Folder(heir, 'lab', heir.path('restored', 'lab+1'));
       mkdirSync(heir.path('restored', 'lab'), { recursive: true });
       cpSync(store.path('larger', 'lab', 'two'), restored.path('two'));
+      cpSync(join(top, 'lab'), heir.path('restored', 'earlier lab'), { recursive: true });
       tagStoredDirectory(restored.root, { group_id: 'lab', created_at: null });
       await heir.ok('top_folder', heir.path('restored'));
       await restored.ok('wait');

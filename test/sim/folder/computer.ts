@@ -4,6 +4,7 @@ import { SharedDisk } from '../../../daemon/folder/core/shared-disk.ts';
 import { Engine } from '../../../daemon/folder/engine/engine.ts';
 import { FolderDb } from '../../../daemon/folder/engine/store/folder-db.ts';
 import type { Clock } from '../../../daemon/folder/ports/clock.ts';
+import type { FolderTrackers } from '../../../daemon/folder/ports/trackers.ts';
 import { DEFAULT_SETTINGS, type FolderRecord } from '../../../daemon/folder/rules/settings.ts';
 import { originalOf } from '../../../daemon/system/conflict-name.ts';
 import { tokenOf } from '../../cluster/state/world.ts';
@@ -26,6 +27,7 @@ class Died extends Error {}
 interface Running {
   engine: Engine;
   disk: SimDisk;
+  trackers: FolderTrackers;
   isDead: boolean;
   /** Continuations that wait for the scheduler. */
   readonly gates: (() => void)[];
@@ -157,12 +159,13 @@ export class Computer {
       failedAt.add(place);
       return true;
     });
+    running.trackers = sim.trackers.portFor(this, process);
     running.engine = new Engine(
       { record: this.record, nested: [] },
       {
         ...{ database: this.#databases.at(-1)!, disk: running.disk, clock, computerName: this.name },
         ...peersOf(sim, this, process),
-        trackers: sim.trackers.portFor(this, process),
+        trackers: running.trackers,
         log: { error, warn } as never,
         // Sums of consecutive numbers would often equal a token from before a restore, which random ones all but never do.
         newToken: () => new Prng(sim.newToken()).int(1, 2 ** 20 - 1),

@@ -77,6 +77,16 @@ play('an edit that the watcher reports is published before the scan ends', {}, a
   assert.equal(seen, ['edited', 'new']);
 });
 
+play('an edit in a directory that the scan has not reached is published before the scan ends', {}, async (script) => {
+  const { ann, bob } = script;
+  let [stepCount, seen] = [0, ''];
+  await scan(script, () => {
+    if (bob.computer.running!.disk.watched.has('a') && ++stepCount === 8) bob.write({ 'z/file': 'edited' });
+    seen = textAt(ann, 'z/file')!;
+  });
+  assert.is(seen, 'edited');
+});
+
 play('until the scan ends, the folder is not up to date and confirms no copy', {}, async (script) => {
   const { sim, bob } = script;
   const confirms = () => bob.computer.engine!.confirm([{ hash: hashOf('a'), path: 'a/file' }])[0] === true;
@@ -246,6 +256,30 @@ test(
     await bob.configure({ localRules: ['a'] });
     const stateOf = bob.computer.database.prepare('SELECT state FROM entries WHERE name = ?').pluck();
     assert.equal([stateOf.get('a'), stateOf.get('b')], ['ignored', 'synced']);
+  }),
+);
+
+test(
+  'with events that may be dropped, the scans become rarer until one finds a missed change',
+  scripted({ plan: 'first' }, async ({ sim, ann, bob }) => {
+    const { running, engine } = ann.computer;
+    running!.disk.events = 'lossy';
+    void engine!.rescan();
+    const scansIn = async (minutes: number): Promise<number> => {
+      const before = engine!.view.fullScanCount;
+      for (let minute = 0; minute < minutes; minute++) {
+        sim.nowMs += 60_000;
+        await sim.drain();
+      }
+      return engine!.view.fullScanCount - before;
+    };
+    await scansIn(70);
+    assert.is(await scansIn(125), 2);
+    ann.write({ plan: 'missed' });
+    running!.events.length = 0;
+    for (let minute = 0; minute <= 62 && textAt(bob, 'plan') === 'first'; minute++) await scansIn(1);
+    assert.is(textAt(bob, 'plan'), 'missed');
+    assert.ok((await scansIn(10)) >= 2);
   }),
 );
 

@@ -1,6 +1,7 @@
 // Which changes reach another computer within a quarter of a second, and which wait for the debounce.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 import { sh } from './shell.ts';
 
@@ -52,7 +53,31 @@ test(
   }),
 );
 
+test(
+  'a new document arrives at once',
+  scripted({ 'letters/old.txt': 'old' }, async (script) => {
+    assert.ok(await isPublishedAtOnce(script, [{ 'letters/new.pdf': EDITED }]));
+    assert.is(script.bob.content()['letters/new.pdf'], EDITED);
+  }),
+);
+
+test(
+  'with .gitignore rules, a new document waits for the line that covers it',
+  scripted(CONTENT, async (script) => {
+    const { sim, ann, bob } = script;
+    sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+    await sim.rest();
+    assert.not.ok(await isPublishedAtOnce(script, [{ 'secret.txt': EDITED }]));
+    ann.write({ '.gitignore': 'secret.txt\n' });
+    await sim.rest();
+    assert.is(bob.content()['secret.txt'], undefined);
+  }),
+);
+
 const WAITING: Record<string, Action[]> = {
+  'an empty new document': [{ 'new.txt': '' }],
+  'a hidden new document': [{ '.new.txt': EDITED }],
+  'a document that is renamed': ['mv plan plan.txt'],
   'a new file': ['put new'],
   'a deletion': ['rm plan'],
   'an edit among others': [{ plan: EDITED }, { other: EDITED }],

@@ -10,6 +10,7 @@ import { filesOn } from './ledger.ts';
 import { checkRetention, checkRewind, takeSnapshot } from './rewinds.ts';
 import type { Action, Scenario } from './scenario.ts';
 import { Sim, Violation } from './sim.ts';
+import { checkTallies } from './tallies.ts';
 import { checkTruth } from './truth.ts';
 import { act, fixNames, USER_ACTIONS, visibleEntries } from './users.ts';
 
@@ -69,6 +70,7 @@ class Run {
       sim.prng = new Prng(action.seed);
       if (!(await this.#play(action))) return;
       await sim.run(action.steps);
+      for (const computer of sim.computers) checkTallies(computer);
       if (action.seed % 8 === 0) takeSnapshot(sim);
       if (action.seed % 3 === 0 || action.kind === 'rest')
         for (const computer of sim.computers) sim.links.makeFor(computer, action.seed % 2 === 0);

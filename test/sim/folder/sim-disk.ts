@@ -35,7 +35,7 @@ export class SimDisk implements Disk {
   /** The paths under which directories are watched. A watch follows its directory and keeps its old path, as inotify's does. */
   readonly watched = new Map<string, Node>();
   readonly root = '/folder';
-  readonly events = 'exact';
+  events: Disk['events'] = 'exact';
   readonly isAtWatchLimit = false;
   /** The change that is being made causes no event. */
   isSilent = false;

@@ -32,6 +32,65 @@ export async function countWork(sim: Sim, action: () => void): Promise<Counts> {
   }
 }
 
+export interface Reads {
+  statements: number;
+  /** That the folders' statements return, and all rows of each table that one of them scans. */
+  rows: number;
+  /** Calls of `stat` and `list`. */
+  diskReads: number;
+  /** Contents that the folders ask the trackers about. */
+  askedContents: number;
+}
+
+/** Counts what the folders read during some work. */
+export async function countReads(sim: Sim, work: () => Promise<unknown>): Promise<Reads> {
+  const reads = { statements: 0, rows: 0, diskReads: 0, askedContents: 0 };
+  Object.assign(sim.prng, { chance: () => false, pick: <T>(items: readonly T[]) => items[0] });
+  const statements: Statement = Object.getPrototypeOf(sim.computers[0]!.database.prepare('SELECT 1'));
+  let isExplaining = false;
+  for (const method of ['run', 'get', 'all'] as const) {
+    wrap(statements, method, (call, { database, source }, args) => {
+      const result = call();
+      if (isExplaining || !sim.computers.some((computer) => computer.database === database)) return result;
+      isExplaining = true;
+      reads.statements++;
+      reads.rows += (method === 'all' ? (result as unknown[]).length : 1) + scannedRows(database, source, args);
+      isExplaining = false;
+      return result;
+    });
+  }
+  for (const { running } of sim.computers.filter((computer) => computer.running)) {
+    for (const method of ['stat', 'list'] as const) {
+      wrap(running!.disk, method, (call) => {
+        reads.diskReads++;
+        return call();
+      });
+    }
+    wrap(running!.trackers, 'checkContents', (call, _, [hashes]) => {
+      reads.askedContents += (hashes as unknown[]).length;
+      return call();
+    });
+  }
+  try {
+    await work();
+    return reads;
+  } finally {
+    mock.reset();
+  }
+}
+
+/** A scan of a partial index does not count, since that has only the rows of interest. */
+function scannedRows(database: Database.Database, source: string, args: unknown[]): number {
+  const plan = database.prepare(`EXPLAIN QUERY PLAN ${source}`).all(...args) as { detail: string }[];
+  const isPartial = database.prepare(`SELECT 1 FROM sqlite_schema WHERE name = ? AND sql LIKE '% WHERE %'`);
+  return plan.reduce((rows, { detail }) => {
+    const [, table, index] =
+      /^SCAN (entries|archive|manifests)\b(?: USING (?:COVERING )?INDEX (\w+))?/.exec(detail) ?? [];
+    if (table === undefined || (index !== undefined && isPartial.get(index))) return rows;
+    return rows + (database.prepare(`SELECT count(*) FROM ${table}`).pluck().get() as number);
+  }, 0);
+}
+
 function countSql({ computers, trackers }: Sim, counts: Counts): void {
   // The oracles read the tracker's tables too.
   let isInTracker = false;

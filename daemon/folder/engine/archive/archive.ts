@@ -33,6 +33,8 @@ export class Archive {
   readonly returned = new LRUCache<string, true>({ max: POLLED_MAX });
   /** Rises with every archived file. */
   addedCount = 0;
+  /** What was archived since the last collection, and how many files that had found. `hasOdd`: one that the trackers may not know. */
+  growth = { foundCount: 0, count: 0, bytes: 0, hasOdd: false };
   /** Rises whenever an evicted file has been verified. */
   evictedCount = 0;
   /** Likewise for a recovered file. */
@@ -255,6 +257,9 @@ export class Archive {
     space.purgeBacklog.onArchived(name);
     space.relyOn(this.diskPathOf({ name }));
     const kept = fate ?? (marks.outdated ? 'unreceived' : 'retired');
+    this.growth.count++;
+    this.growth.bytes += local?.size ?? 0;
+    this.growth.hasOdd ||= kept !== 'retired';
     space.archived.put({
       name,
       path,

@@ -24,6 +24,7 @@ export async function collectArchive(parts: Parts): Promise<void> {
   await dropEndedLinkCopies(parts);
   const nowMs = clock.surelyMs();
   const all = await withoutDuplicates(parts, await readCandidates(parts));
+  archive.growth = { foundCount: all.length, count: 0, bytes: 0, hasOdd: false };
   claimRecovered(parts, all);
   // Recovered files share one path, and are no versions of one file.
   const isOptional = (one: Candidate): boolean => one.retiredAtMs !== null && !one.isPinned && !isRecovered(one.file);

@@ -28,6 +28,8 @@ const POLL_BACKOFF = 1 / 10;
 const POLLED_MAX = 100;
 /** The archive is collected this long after it has grown, and every hour. */
 const COLLECT_MS = 10 * SECOND_MS;
+/** A collection reads the whole archive, so less growth than this waits for the hourly one. */
+const GROWTH = { shareOfFiles: 1 / 200, shareOfLimit: 1 / 100, bytes: 64 * 2 ** 20 };
 
 type RetryKind = keyof typeof RETRY_MS;
 
@@ -40,6 +42,8 @@ export class Maintenance {
   #roundAtMs = 0;
   #scanAtMs = Number.POSITIVE_INFINITY;
   #scanCount = 0;
+  /** The latest full scans in a row that found nothing that the events had missed. */
+  #cleanScanCount = 0;
   #collectAtMs: number;
   #collectedAtMs = 0;
   #collectCostMs = 0;
@@ -112,6 +116,8 @@ export class Maintenance {
     this.#roundAtMs = nowMs;
     this.#problemCount = this.#space.trees.problemCount();
     const { fullScan, fullScanCount } = this.#space;
+    if (fullScanCount !== this.#scanCount)
+      this.#cleanScanCount = fullScan.hasFoundMissed ? 0 : this.#cleanScanCount + 1;
     if (fullScanCount !== this.#scanCount && this.#scanAtMs !== 0) {
       const costMs = Math.max(nowMs - beganMs, fullScan.costMs);
       this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs(), costMs / SCAN_SHARE);
@@ -119,7 +125,7 @@ export class Maintenance {
     this.#scanCount = fullScanCount;
     if (loop.parts.archive.addedCount !== this.#archivedCount) {
       this.#archivedCount = loop.parts.archive.addedCount;
-      this.#collectSoon(COLLECT_MS);
+      if (this.#hasGrown()) this.#collectSoon(COLLECT_MS);
       loop.parts.budget.onArchived();
       this.#isPolling = true;
       this.#pollAtMs = Math.min(this.#pollAtMs, nowMs + SECOND_MS);
@@ -156,6 +162,14 @@ export class Maintenance {
   #forgetReportAfterGap(): void {
     if (this.#mustReport) this.#space.db.progress.reported = '';
     this.#mustReport = false;
+  }
+
+  #hasGrown(): boolean {
+    const { archive, budget } = this.#loop.parts;
+    const { foundCount, count, bytes, hasOdd } = archive.growth;
+    const limitBytes = this.#space.db.progress.archiveLimitBytes ?? Number.POSITIVE_INFINITY;
+    const isLarge = bytes >= Math.min(GROWTH.bytes, limitBytes * GROWTH.shareOfLimit);
+    return hasOdd || isLarge || budget.isShort || count >= foundCount * GROWTH.shareOfFiles;
   }
 
   /** Collections take a small share of the time, however often they are asked for. */
@@ -200,8 +214,10 @@ export class Maintenance {
     this.#isPolling = recent.length + archive.returned.size > 0;
   }
 
-  /** Events are trusted on a local disk that is completely watched. Elsewhere scanning has to find the changes. */
+  /** Events are trusted on a local disk that is completely watched. A recursive watcher earns that trust, and elsewhere scanning has to
+   * find the changes. */
   #scanIntervalMs(): number {
-    return { exact: HOUR_MS, coarse: MINUTE_MS, none: 10 * SECOND_MS }[this.#space.disk.events];
+    const lossy = Math.min(HOUR_MS, MINUTE_MS * 2 ** this.#cleanScanCount);
+    return { exact: HOUR_MS, lossy, coarse: MINUTE_MS, none: 10 * SECOND_MS }[this.#space.disk.events];
   }
 }

@@ -124,6 +124,7 @@ export class Scanner {
       if (isBeginning) fullScan.begin([...requests.keys(), ...this.debounce.paths]);
       if (extent !== 'none') await this.#continueFullScan(extent === 'all' || fullScan.isStarving);
       if (isBeginning && !fullScan.hasUnread) return;
+      if (isBeginning && this.#space.fullScanCount === 0) await this.#watchKnown();
       for (const path of [...requests.keys()].sort()) {
         if (fullScan.hasUnread) await this.#readAbove(parentOf(path));
         await this.#scanPath(path, requests.get(path)!);
@@ -148,6 +149,16 @@ export class Scanner {
     for (const path of fullScan.takeUrgent()) await this.#readAbove(path);
     while (fullScan.hasUnread && (isToEnd || this.#visitCount < endCount)) await this.#readUnread(fullScan.take());
     fullScan.costMs += clock.monotonicMs() - beganMs;
+  }
+
+  /** After a start, an edit in a directory that the scan has not reached would have no event, and so would wait for the scan's end. */
+  async #watchKnown(): Promise<void> {
+    const space = this.#space;
+    for (const path of space.disk.events === 'exact' ? space.trees.directories() : []) {
+      if (path !== '' && space.trees.get(path).local?.kind === 'directory')
+        orNull(() => space.disk.watch(space.diskPath(path)));
+      if (space.clock.isSliceOver()) await this.#pause();
+    }
   }
 
   /** Reads the directories at and above a path that the full scan has not reached, outermost first. */
@@ -331,6 +342,7 @@ export class Scanner {
     const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
     if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling) && !isBack) return;
     this.#space.flushes.onChange();
+    this.#space.fullScan.onChanged(row.path);
     this.#space.exclusions.onReplacing(row, local);
     if (!local) keepMarkIfIgnored(this.#space, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);

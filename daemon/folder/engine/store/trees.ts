@@ -36,13 +36,15 @@ import {
 import { RowWriter } from './row-writer.ts';
 import { CHANGED_HERE, STALLED } from './schema.ts';
 import { halvesOf, IS_PLAIN, IS_PLAIN_FILE, isPlain, type Side, type Split, SplitMoves } from './split-moves.ts';
+import { IS_SHARED, Tallies } from './tallies.ts';
 
 const PAGE_ROWS = 1_000;
 /** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
 const CACHED_ROWS_MAX = 4_096;
 /** A hard-linked or duplicated file may have thousands of rows, and any few of them will do. */
 const MATCHES_MAX = 16;
-const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND held IS NOT NULL))
+/** Files that count as shared although the remote tree lacks them, as while it is being loaded. */
+const IS_STILL_HELD = `state = 'dirty' AND state <> 'synced' AND size IS NULL AND base IS NOT NULL AND held IS NOT NULL
   AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
 const IS_UNPUBLISHED = `state <> 'synced' AND state IN (${UNPUBLISHED.map((state) => `'${state}'`)})`;
@@ -87,6 +89,11 @@ export class Trees implements TreeView {
     rowAt: (path) => this.get(path),
     select: (id) => this.#select('base_id = ?', id),
     highestKey: () => this.#highest('base_id'),
+  });
+  readonly #tallies = new Tallies({
+    sharedCount: () => this.#countOf(IS_SHARED),
+    outdatedPaths: () => this.#pathsOf(`${IS_SHARED} AND remote <> '='`),
+    ignoredPaths: () => this.#pathsOf(`state = 'ignored' AND state <> 'synced'`),
   });
   /** No row has a problem. Every report and every round asks. */
   #hasNoProblem = false;
@@ -416,6 +423,7 @@ export class Trees implements TreeView {
     const wake = this.#prepare(`UPDATE entries SET state = 'dirty', woken = 1 WHERE state = ? AND state <> 'synced'`);
     // A row that is stored as unselected is known to have no entry that a crashed run has installed.
     if (waiting.includes('unselected')) this.isRemoteChanged = true;
+    if (waiting.includes('ignored')) this.#tallies.forgetIgnored();
     this.#db.begin();
     this.#forgetCache();
     return waiting.reduce((count, state) => count + wake.run(state).changes, 0);
@@ -465,15 +473,25 @@ export class Trees implements TreeView {
     return this.#prepare(query).get() as { files: number; bytes: number };
   }
 
-  /** How many of the group's files have a base here. Reads the whole table, as does `sharedPaths`. */
+  /** How many of the group's files have a base here. */
   sharedCount(): number {
-    return this.#prepare(`SELECT count(*) FROM entries WHERE ${SHARED}`).pluck().get() as number;
+    return this.#tallies.shared.count + (this.has('dirty') ? this.#countOf(IS_STILL_HELD) : 0);
   }
 
-  /** @param which `outdated`: at least those of which the group has a newer version. */
+  /** The ignored entries, without those in an ignored directory. */
+  ignoredCount(): number {
+    return this.#tallies.ignoredCount;
+  }
+
+  /** The directories that have rows. */
+  directories(): string[] {
+    return this.#prepare('SELECT DISTINCT parent FROM entries').pluck().all() as string[];
+  }
+
+  /** @param which `outdated`: at least those of which the group has a newer version. `all` reads the whole table. */
   sharedPaths(which: 'all' | 'outdated'): string[] {
-    const where = which === 'all' ? SHARED : `${SHARED} AND remote <> '='`;
-    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${where}`).pluck().all() as string[];
+    if (which === 'outdated') return [...this.#tallies.shared.outdated];
+    return this.#pathsOf(`(${IS_SHARED}) OR (${IS_STILL_HELD})`);
   }
 
   /** The paths of the group's files whose local entry differs from its base. */
@@ -538,6 +556,7 @@ export class Trees implements TreeView {
     this.#writer.clear();
     this.#contents.onRollback();
     this.#splits.reload();
+    this.#tallies.forget();
     this.#arrivals = null;
     this.#reviewedDirectory = '';
     this.#forgetCache();
@@ -582,6 +601,8 @@ export class Trees implements TreeView {
     const { left, arrived } = halvesOf(plain, split);
     this.#put(plain, left);
     this.#put(null, arrived);
+    this.#tallies.onWritten(plain, left);
+    this.#tallies.onWritten(null, arrived);
     if (plain.local!.kind === 'directory') this.#arrivals?.add(arrived.path);
     this.changeCount++;
   }
@@ -597,6 +618,7 @@ export class Trees implements TreeView {
       this.#onBug(new Error(`${row.path} changes from ${before.state} to ${row.state}`));
     const kept = isStored(row) ? row : emptyRow(row.path);
     this.#put(isStored(before) && !this.#woken.has(before) ? before : null, kept);
+    this.#tallies.onWritten(before, kept);
     if (before.base !== row.base) this.isBaseChanged = true;
     if (before.remote !== row.remote) this.isRemoteChanged = true;
     const isChanged = !isIdentical(before.local, row.local) || !isIdentical(before.remote, row.remote);
@@ -655,6 +677,14 @@ export class Trees implements TreeView {
   #select(where: string, ...values: unknown[]): Row[] {
     this.flush();
     return this.#read(where, values).map((stored) => this.#view(stored));
+  }
+
+  #countOf(where: string): number {
+    return this.#prepare(`SELECT count(*) FROM entries WHERE ${where}`).pluck().get() as number;
+  }
+
+  #pathsOf(where: string): string[] {
+    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${where}`).pluck().all() as string[];
   }
 
   #highest(column: 'inode' | 'new_inode' | 'base_id'): number {

@@ -13,6 +13,8 @@ export class FullScan {
   isOfNewFolder = false;
   /** The time that its steps have taken, without the syncing and waiting between them. */
   costMs = 0;
+  /** The running or last scan has found a change that no event had reported. */
+  hasFoundMissed = false;
   /** The directories that were found and not read yet. Nothing below them has been read either. */
   readonly #unread = new Set<string>();
   /** Their order, depth first, the next one last. Some may have been read out of turn. */
@@ -35,6 +37,7 @@ export class FullScan {
   begin(pending: Iterable<string>): void {
     this.#restartCount = this.isRunning ? this.#restartCount + 1 : 0;
     if (!this.isRunning) for (const path of pending) this.#reported.add(path);
+    this.hasFoundMissed &&= this.isRunning;
     this.isRunning = true;
     this.costMs = 0;
     this.#unread.clear();
@@ -92,6 +95,11 @@ export class FullScan {
 
   report(path: string): void {
     if (this.isRunning) this.#reported.add(path);
+  }
+
+  /** The scanner has found that the path has changed. */
+  onChanged(path: string): void {
+    if (this.isRunning && !this.#reported.has(path)) this.hasFoundMissed = true;
   }
 
   isReported(path: string): boolean {

@@ -1,0 +1,105 @@
+// Work is proportional to change: an everyday step or a page's question reads as much in a large, old folder as in a small, new one.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type Desk, type Script, scripted } from './script.ts';
+import { sh } from './shell.ts';
+import { countReads, type Reads } from './work-counts.ts';
+
+const test = suite('work growth');
+const FILES_PER_DIRECTORY = 10;
+/** What a count may grow by: less than one read for each further directory, of which there are 45. */
+const SLACK = 20;
+
+/** The time after which a step has been published, fetched, archived and collected. */
+const STEP_MS = [100, 2_500, 2_500, 11_000];
+/** Archived files are polled for ten minutes, and collected hourly. */
+const CALM_MS = 2 * 3_600_000;
+
+const step = (action: (desk: Desk) => void) => async (script: Script) => {
+  const before = script.bob.content();
+  action(script.ann);
+  for (const ms of STEP_MS) {
+    await script.sim.drain();
+    script.sim.nowMs += ms;
+  }
+  await script.sim.drain();
+  assert.not.equal(script.bob.content(), before);
+};
+
+/** What the daemon asks its folder for `status`, and for `show_folder` with `brief`. */
+async function poll({ sim, bob }: Script): Promise<void> {
+  const engine = bob.computer.engine!;
+  engine.wake();
+  await sim.drain();
+  const { view } = engine;
+  assert.is(bob.status().status, 'up_to_date');
+  assert.ok(view.rows.sharedCount() > view.rows.sharedPaths('outdated').length);
+  assert.equal([view.waiting(), view.conflictFiles()], [[], []]);
+}
+
+async function listDirectory({ bob }: Script): Promise<void> {
+  const { view } = bob.computer.engine!;
+  await view.findRows({ scope: 'directory', text: 'tree/part-0' } as never, () => true, 'unsynced');
+  assert.is(view.stateBelow('tree'), null);
+}
+
+const WORK: Record<string, (script: Script) => Promise<void>> = {
+  "a page's status": poll,
+  "a page's listing": listDirectory,
+  'an edit': step((desk) => desk.write({ 'tree/part-0/file-0': 'edited' })),
+  "a page's status after an edit": poll,
+  'a new file': step((desk) => desk.write({ 'tree/part-0/new.txt': 'new' })),
+  'a new directory': step((desk) => desk.write({ 'tree/new/file': 'in a new directory' })),
+  'the rename of a file': step((desk) => sh(desk, 'mv tree/part-1/file-1 tree/part-1/renamed')),
+  'the rename of a directory': step((desk) => sh(desk, 'mv tree/part-2 tree/renamed')),
+  "a page's status after a rename": poll,
+  'the deletion of a file': step((desk) => sh(desk, 'rm tree/part-3/file-3')),
+  'an idle minute': async ({ sim }) => {
+    for (let tick = 0; tick < 30; tick++) {
+      sim.nowMs += 2_000;
+      await sim.drain();
+    }
+  },
+};
+
+/** Every directory has a file of the Finder. @param isOld every file has an earlier version. */
+async function readsIn(directoryCount: number, isOld: boolean): Promise<Map<string, Reads>> {
+  const directories = Array.from({ length: directoryCount }, (_, index) => `tree/part-${index}`);
+  const paths = directories.flatMap((one) =>
+    Array.from({ length: FILES_PER_DIRECTORY }, (_, at) => `${one}/file-${at}`),
+  );
+  const versionsOf = (text: string) => Object.fromEntries(paths.map((path) => [path, `${text} ${path}`]));
+  const reads = new Map<string, Reads>();
+  await scripted({ 'tree/readme': 'text', ...versionsOf('first') }, async (script) => {
+    const { sim, ann, bob } = script;
+    for (const [path, text] of isOld ? Object.entries(versionsOf('second')) : []) {
+      ann.write({ [path]: text });
+      // The guard would hold a larger batch back.
+      if (!/[49]\/file-9$/.test(path)) continue;
+      ann.computer.command((engine) => engine.guard('off'));
+      await sim.rest();
+    }
+    for (const desk of [ann, bob])
+      desk.write(Object.fromEntries(directories.map((one) => [`${one}/.DS_Store`, 'view'])));
+    await sim.rest();
+    sim.nowMs += CALM_MS;
+    await sim.rest();
+    await poll(script);
+    for (const [name, work] of Object.entries(WORK)) reads.set(name, await countReads(sim, () => work(script)));
+  })();
+  return reads;
+}
+
+test('no count grows with the size, the history or the ignored files of a folder', async () => {
+  const small = await readsIn(5, false);
+  const large = await readsIn(50, true);
+  const grown = [...large].flatMap(([name, reads]) =>
+    Object.entries(reads).flatMap(([kind, count]) => {
+      const before = small.get(name)![kind as keyof Reads];
+      return count > before + SLACK ? `${name}: ${count} ${kind} instead of ${before}` : [];
+    }),
+  );
+  assert.equal(grown, []);
+});
+
+test.run();
