@@ -6,7 +6,7 @@ import { escapeForTerminal } from './escape.ts';
 import { formatSize } from './numbers.ts';
 import { quoted } from './quoted.ts';
 
-export function topFolderText({ path, state, ask_above, arrived, waiting, loose }: TopFolderStatus): string {
+export function topFolderText({ path, state, ask_above, arrived, waiting, loose, notes }: TopFolderStatus): string {
   if (path === null) return 'This computer has no top folder. Choose one: mt top_folder <directory>';
   const limit = ask_above === null ? '' : ` Groups above ${formatSize(ask_above)} wait for you.`;
   const lines =
@@ -24,6 +24,7 @@ export function topFolderText({ path, state, ask_above, arrived, waiting, loose 
             `  To get it: mt sync ${group.group_id} <directory>`,
           ]),
           ...(loose.length > 0 ? [looseText(loose)] : []),
+          ...notes,
         ];
   return lines.map((line) => escapeForTerminal(line)).join('\n');
 }

@@ -33,6 +33,8 @@ const topFolderSchema = v.strictObject({
   arrived: v.array(v.strictObject({ ...ofGroup, path: v.string() })),
   /** The first names in the top folder that belong to no folder, and so do not sync. */
   loose: v.array(v.string()),
+  /** Advice that stops nothing, such as that another program syncs the directory too. */
+  notes: v.array(v.string()),
 });
 export type TopFolderStatus = v.InferOutput<typeof topFolderSchema>;
 

@@ -10,6 +10,7 @@ import {
 } from '../../codec/control/top-folder-api.ts';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
+import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { rowOf } from '../folder/engine/engine.ts';
 import { bytesAt } from '../space/fit.ts';
@@ -28,6 +29,7 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
     const { setting, state, outcome } = top;
     const roots = records.map(({ path }) => path);
     const loose = state === 'ok' ? await looseNames(setting!.path, roots) : [];
+    const otherSync = state === 'ok' ? otherSyncAt(setting!.path) : null;
     return {
       path: setting?.path ?? null,
       ask_above: setting ? setting.askAboveBytes : ASK_ABOVE_DEFAULT,
@@ -35,6 +37,7 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
       waiting: outcome?.waiting.filter(({ group_id }) => !hasFolder(group_id)) ?? [],
       arrived: records.filter(({ isArrived }) => isArrived).map(({ groupId, path }) => ({ group_id: groupId, path })),
       loose: loose.slice(0, LOOSE_LISTED_MAX),
+      notes: otherSync === null ? [] : [describeOtherSync(otherSync)],
     };
   };
 

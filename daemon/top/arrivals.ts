@@ -5,6 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import type { WaitingGroup } from '../../codec/control/top-folder-api.ts';
 import { type MtError, toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
+import { CAN_HOLD } from '../../codec/system/files/open-files.ts';
 import { hasTopMarker, tagStoredDirectory, untagStoredDirectory } from '../../codec/system/files/top-folder.ts';
 import type { OwnGroup } from '../../codec/tracker/people-api.ts';
 import { type ArrivalFacts, decideArrival } from '../folder/core/arrival.ts';
@@ -20,6 +21,8 @@ import { makeGroupDirectory, type TaggedDirectory, taggedDirectories } from './d
 
 /** Other users of the server must not read what it stores. */
 const STORED_MODE = 0o700;
+/** As for a directory that `mt sync` creates. */
+const SYNCED_MODE = CAN_HOLD ? 0o777 : 0o700;
 
 export interface ArrivalParts {
   readonly client: TrackerClient;
@@ -137,7 +140,7 @@ export class Arrivals {
   async #sync(group: OwnGroup): Promise<void> {
     const { folders, modes } = this.#parts;
     const roots = folders.records.map(({ path }) => path);
-    const path = await makeGroupDirectory(this.#top.path, group.display_name ?? group.group_id, roots);
+    const path = await makeGroupDirectory(this.#top.path, group.display_name ?? group.group_id, roots, SYNCED_MODE);
     try {
       await modes.arrive(group, path, 'two-way', this.#wait);
     } catch (error) {

@@ -23,11 +23,11 @@ export async function makeGroupDirectory(
   top: string,
   wanted: string,
   roots: readonly string[],
-  mode?: number,
+  mode: number,
 ): Promise<string> {
   const reserved = roots.filter((root) => dirname(root) === top).map((root) => basename(root));
   const path = join(top, directoryName(wanted, [...(await readdir(top).catch(failAt(top))), ...reserved]));
-  await mkdir(path, { ...(mode !== undefined && { mode }) }).catch(failAt(path));
+  await mkdir(path, mode).catch(failAt(path));
   await syncDirectory(top).catch(failAt(top));
   return path;
 }

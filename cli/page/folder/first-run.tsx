@@ -21,6 +21,8 @@ interface FirstRun {
   /** The invitation's group. */
   readonly groupId?: string | null;
   readonly folder?: string;
+  /** About that folder. */
+  readonly note?: string;
   readonly warning?: string | null;
 }
 
@@ -60,11 +62,12 @@ function advance(change: FirstRun): void {
 }
 
 export function FirstRunStep() {
-  const { step, folder, warning } = firstRun.value!;
+  const { step, folder, note, warning } = firstRun.value!;
   if (step === 'done') {
     return (
       <Step key="done" title="You are set up" action="Done" onSubmit={async () => (firstRun.value = null)}>
         {folder && <p>Your team’s files appear in {folder}.</p>}
+        {note && <p>{note}</p>}
         <p>mini-torrent keeps running when you close this page.</p>
         {warning && <p>{warning}</p>}
       </Step>
@@ -122,8 +125,8 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
     );
   }
   const finish = async () => {
-    const { path } = await ask('set_top_folder', { path: top });
-    advance({ step: 'at-login', folder: path! });
+    const { path, notes } = await ask('set_top_folder', { path: top });
+    advance({ step: 'at-login', folder: path!, note: notes.join(' ') });
   };
   return (
     <Step title="Choose the folder" action="Continue" onSubmit={finish}>

@@ -100,7 +100,7 @@ export function TopFolderSettings() {
   /** null: the dialog is closed. */
   const [typed, setTyped] = useState<string | null>(null);
   if (answer === null) return null;
-  const { path, state, waiting, loose } = answer;
+  const { path, state, waiting, loose, notes } = answer;
   const open = () => attempt(async () => setTyped(path ?? (await proposeTopFolder())));
   const set = async (to: string | null) => {
     if (await attempt(() => ask('set_top_folder', { path: to }))) setTyped(null);
@@ -111,7 +111,7 @@ export function TopFolderSettings() {
       <h2>New groups</h2>
       <ul class="cards">
         <li>
-          <Icon name={state === 'missing' || loose.length > 0 ? 'warning' : 'folder'} />
+          <Icon name={state === 'missing' || loose.length + notes.length > 0 ? 'warning' : 'folder'} />
           <span class="name">
             {path === null
               ? 'They do not appear on this computer by themselves.'
@@ -120,6 +120,7 @@ export function TopFolderSettings() {
               <span class="quiet">That folder cannot be found. Connect its disk, or choose its new place.</span>
             )}
             {loose.length > 0 && <span class="quiet">{looseText(loose)}</span>}
+            {notes.length > 0 && <span class="quiet">{notes.join(' ')}</span>}
           </span>
           {path !== null && (
             <button type="button" class="quiet-button" onClick={() => set(null)}>

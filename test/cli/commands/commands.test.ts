@@ -81,6 +81,24 @@ const fetched = {
 };
 const failed = [{ file: 'a b.txt', code: 'FILE_EXISTS', message: 'it is taken' }];
 const GB = 2 ** 30;
+const topFolder = {
+  path: '/tmp/Acme',
+  ask_above: 2 * 2 ** 30,
+  state: 'ok' as const,
+  waiting: [
+    {
+      group_id: 'video',
+      size: 3 * 2 ** 30,
+      display_name: 'Video',
+      cause: 'size' as const,
+      added_by: null,
+      error: null,
+    },
+  ],
+  arrived: [],
+  notes: [],
+  loose: ['notes.txt'],
+};
 const kept = [
   {
     ...{
@@ -383,16 +401,7 @@ const CASES: Case[] = [
     words: ['top_folder', '/tmp/Acme', '--ask-above', '2G'],
     method: 'set_top_folder',
     params: { path: '/tmp/Acme', ask_above: 2 * 2 ** 30 },
-    json: {
-      path: '/tmp/Acme',
-      ask_above: 2 * 2 ** 30,
-      state: 'ok',
-      waiting: [
-        { group_id: 'video', size: 3 * 2 ** 30, display_name: 'Video', cause: 'size', added_by: null, error: null },
-      ],
-      arrived: [],
-      loose: ['notes.txt'],
-    },
+    json: topFolder,
     shows:
       /appear in \/tmp\/Acme\..*\nVideo \(video\) waits\. It has 3\.0 GB\.\n.*mt sync video.*\n.*not synced: notes\.txt/,
   },
@@ -437,6 +446,7 @@ test.before(async () => {
   server = await ControlServer.start({
     whoami: () => ({ user_id: 'alice' }),
     status: () => status,
+    set_top_folder: () => topFolder,
     list_sessions: () => ({ sessions }),
     list_computers: () => ({ computers }),
     list_groups: () => ({ groups }),

@@ -11,6 +11,7 @@ const EMPTY: TopFolderStatus = {
   arrived: [],
   waiting: [],
   loose: [],
+  notes: [],
 };
 const VIDEO: WaitingGroup = {
   group_id: 'video',

@@ -99,8 +99,8 @@ runSideBySide('top folder', [
     name: 'another directory ends an arrived folder, unless its user has worked in it',
     run: async (scene) => {
       const eve = await scene.member('eve');
-      const top = eve.path('Acme');
-      await topFolder(eve, top);
+      const top = eve.path('Dropbox');
+      assert.match((await topFolder(eve, top)).notes.join(), 'Dropbox');
       for (const group of ['synced', 'kept', 'edited']) {
         await admit(await team(scene.bob, group), eve);
         await arrives(eve, group, join(top, group));
