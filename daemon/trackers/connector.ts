@@ -24,6 +24,11 @@ const BACKOFF_IDLE_MS_MAX = 5_000;
 const SPREAD_MS_PER_STEP = 2_500;
 /** In a large cluster a tracker gets this many times as long to answer, since leaving a busy one adds to the load of all. */
 const PATIENCE_MAX = 2;
+/**
+ * In a large cluster, the factor for a dial that waits in a tracker's queue. A daemon that gave up would join the end of that queue again,
+ * so a slow tracker would answer nobody in time.
+ */
+const QUEUE_PATIENCE = 12;
 /** Between attempts to leave the tunnel. The first is early, since the tracker may only have been starting. */
 const DIRECT_BACKOFF = { minMs: 2_000, maxMs: 120_000 };
 
@@ -216,7 +221,18 @@ export class TrackerConnector {
     const { patience } = this;
     // A second handshake doubles the load on trackers that are only busy, so a daemon that nobody waits for is slow to begin one.
     const hedgeMs = (this.#isUrgent ? patience : this.#pace) * HEDGE_MS;
-    return dialFirst({ addresses: this.#order(), tunnels, hedgeMs, identity, trust, every, patience, signal });
+    const queuePatience = this.#pace > 1 ? QUEUE_PATIENCE : patience;
+    return dialFirst({
+      addresses: this.#order(),
+      tunnels,
+      hedgeMs,
+      identity,
+      trust,
+      every,
+      patience,
+      queuePatience,
+      signal,
+    });
   }
 
   /** Replaces a tunnelled connection as soon as a tracker's own port answers. @returns null if `signal` aborts first. */

@@ -51,6 +51,8 @@ export interface DialOptions {
   readonly signal: AbortSignal;
   /** Multiplies the time for TLS and hello. */
   readonly patience?: number;
+  /** Replaces `patience` once the tracker's computer has accepted the connection, which then waits in its queue. */
+  readonly queuePatience?: number;
   /** The keepalive's timer. */
   readonly every?: Every | undefined;
 }
@@ -60,8 +62,12 @@ export interface DialOptions {
  * @throws MtError TRACKER_UNREACHABLE, UNTRUSTED_CLUSTER, PROTOCOL_VERSION, or what else the tracker answered.
  */
 export async function dialTracker(address: Route, options: DialOptions): Promise<TrackerConnection> {
-  const { identity, trust, patience = 1, every } = options;
-  const signal = AbortSignal.any([options.signal, AbortSignal.timeout(patience * DIAL_MS_MAX)]);
+  const { identity, trust, patience = 1, queuePatience = patience, every } = options;
+  let isConnected = false;
+  const unanswered = new AbortController();
+  setTimeout(() => isConnected || unanswered.abort(), patience * DIAL_MS_MAX).unref();
+  const late = AbortSignal.timeout(Math.max(patience, queuePatience) * DIAL_MS_MAX);
+  const signal = AbortSignal.any([options.signal, unanswered.signal, late]);
   const tunnel =
     address.tunnel &&
     (await openTunnel(address.tunnel, signal).catch((error: Error) => {
@@ -75,7 +81,6 @@ export async function dialTracker(address: Route, options: DialOptions): Promise
   });
   const abort = () => socket.destroy();
   signal.addEventListener('abort', abort, { once: true });
-  let isConnected = false;
   socket.once('connect', () => {
     isConnected = !tunnel;
   });

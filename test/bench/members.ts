@@ -1,14 +1,16 @@
 // What many daemons cost three real trackers. The daemons are light ones (test/cluster/crowd.ts), all in this process. Linux only.
 //
 //   npm run bench:members -- [--only idle,outside,failover,edit,sync,twins,publish] [--daemons 1000,10000] [--members 200]
-//                            [--twins 20000] [--files 200000] [--idle-seconds 10] [--profile DIR]
+//                            [--twins 20000] [--files 200000] [--idle-seconds 10] [--tracker-share 1] [--profile DIR]
 //
+// With --tracker-share 0.1, each tracker runs for only a tenth of the time during the failover.
 // It needs a file descriptor for each daemon (`ulimit -Hn`).
 import { syncBuiltinESMExports } from 'node:module';
 import { loadavg } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
 import { parseArgs } from 'node:util';
+import { Worker } from 'node:worker_threads';
 import { COMMIT_STEPS_USUAL } from '../../codec/tracker/tree-rpc.ts';
 import { Crowd } from '../cluster/crowd.ts';
 import { type TestClient, TestCluster, type TestTracker, until } from '../cluster/harness.ts';
@@ -27,6 +29,7 @@ const { values: flags } = parseArgs({
     twins: { type: 'string', default: '20000' },
     files: { type: 'string', default: '200000' },
     'idle-seconds': { type: 'string', default: '10' },
+    'tracker-share': { type: 'string', default: '1' },
     profile: { type: 'string' },
   },
 });
@@ -47,6 +50,9 @@ const LOG_CHARS_SHOWN = 2_000;
 const WAIT = { timeoutMs: 120_000, everyMs: 100 };
 const count = (value: number) => value.toLocaleString('en-US');
 const table: string[] = [];
+/** As that of Linux's CPU quotas. */
+const SHARE_PERIOD_MS = 100;
+let dials = 0;
 
 function say(text: string): void {
   const { user, system } = process.cpuUsage();
@@ -173,17 +179,36 @@ async function manyDaemons(run: Run): Promise<void> {
     const moved = crowd.daemons.filter(({ client }) => client.tracker?.number === leader.number);
     const [fromMs, expiries] = [performance.now(), crowd.sum('expiries')];
     const resets = moved.map(({ counts }) => counts.resets);
+    const dialsBefore = dials;
     await leader.kill();
+    using _slowed = slowDown(run.running, Number(flags['tracker-share']));
     const beats = crowd.daemons.map(({ counts }) => counts.heartbeats);
     const missing = () => moved.filter(({ counts }, at) => counts.resets === resets[at]).length;
-    const progress = setInterval(() => say(`${missing()} are missing, ${crowd.sum('links')} links`), PROGRESS_MS);
+    const progress = setInterval(
+      () => say(`${missing()} are missing, ${crowd.sum('links')} links, ${dials - dialsBefore} dials`),
+      PROGRESS_MS,
+    );
     await until('the daemons are back', () => missing() === 0, WAIT).finally(() => clearInterval(progress));
     await crowd.untilAtRest();
     const seconds = ((performance.now() - fromMs) / 1000).toFixed(1);
     const hasRenewed = () => crowd.daemons.every(({ counts }, at) => counts.heartbeats > beats[at]!);
     await until('every lease is renewed', hasRenewed, WAIT);
-    return `its ${count(moved.length)} daemons are back in ${seconds} s; ${crowd.sum('expiries') - expiries} expired leases`;
+    return `its ${count(moved.length)} daemons are back in ${seconds} s, with ${count(dials - dialsBefore)} dials; ${crowd.sum('expiries') - expiries} expired leases`;
   });
+}
+
+/** Stops and continues the trackers, so that each runs for this share of the time. */
+function slowDown(trackers: readonly TestTracker[], share: number): Disposable {
+  const signalAll = (signal: NodeJS.Signals) => trackers.forEach(({ process }) => void process?.kill(signal));
+  if (share >= 1) return { [Symbol.dispose]: () => {} };
+  // In a thread, because this one is busy with the daemons' handshakes.
+  const workerData = {
+    pids: trackers.map(({ process }) => process!.pid),
+    runMs: share * SHARE_PERIOD_MS,
+    periodMs: SHARE_PERIOD_MS,
+  };
+  const worker = new Worker(new URL('./slow-down-worker.ts', import.meta.url), { workerData });
+  return { [Symbol.dispose]: () => void worker.terminate().then(() => signalAll('SIGCONT')) };
 }
 
 async function largeGroup(run: Run): Promise<void> {
@@ -237,7 +262,6 @@ function lightenDials(): void {
   Error.stackTraceLimit = 0;
   // From 7,000 sockets on one address, Linux tries thousands of ports for each `bind`.
   const { connect } = tls;
-  let dials = 0;
   const fromOwnAddress = (options: tls.ConnectionOptions) => {
     const localAddress = `127.1.${(++dials >> 7) & 255}.${1 + (dials & 127)}`;
     return connect('localAddress' in options ? ({ ...options, localAddress } as typeof options) : options);

@@ -4,6 +4,7 @@
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer as createTcpServer, type Server, type Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect, createServer, type TLSSocket, type TlsOptions } from 'node:tls';
 import { makeTrackerIdentity, type PeerRole, roleOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
 import { RELAY_SELECTOR } from '../../../codec/auth/relay.ts';
@@ -77,11 +78,13 @@ export async function listen(
       sockets.delete(socket);
       admission.leave(name);
     });
-    if (onRelayed && (await isForRelay(socket))) {
+    if (await isForRelay(socket)) {
+      if (!onRelayed) return void socket.destroy();
       // The relay has limits of its own, so its connections displace no daemon.
       admission.leave(name);
       onRelayed(socket, socket.remoteAddress ?? '');
-    } else if (!socket.destroyed) tls.emit('connection', socket);
+    } else if (await isStillWanted(socket)) tls.emit('connection', socket);
+    else socket.destroy();
   });
   tls.on('secureConnection', (socket: TLSSocket) => {
     socket.on('error', () => {});
@@ -135,6 +138,20 @@ export async function isForRelay(socket: Socket): Promise<boolean> {
   if (first?.[0] === RELAY_SELECTOR) return true;
   if (first) socket.unshift(first);
   return false;
+}
+
+/**
+ * False if the other side has closed the connection while it waited to be accepted. A daemon does that once another tracker has answered,
+ * or at its deadline. A busy tracker that began those handshakes too would have no time left for the others.
+ */
+async function isStillWanted(socket: Socket): Promise<boolean> {
+  // A stream ends only once it is read, and the end of the connection is noticed in the turn after its data.
+  const received = socket.read() as Buffer | null;
+  await nextTurn();
+  await nextTurn();
+  if (socket.destroyed || socket.readableEnded) return false;
+  if (received) socket.unshift(received);
+  return true;
 }
 
 function nameOf({ remoteAddress, remotePort }: Socket): string {

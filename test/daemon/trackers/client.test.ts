@@ -19,6 +19,7 @@ import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { SettingsStore } from '../../../daemon/store/settings-store.ts';
 import { openStore } from '../../../daemon/store/store.ts';
 import { TrackerClient } from '../../../daemon/trackers/client.ts';
+import { dialTracker } from '../../../daemon/trackers/dial-tracker.ts';
 import { makeTrackerPort } from '../../../daemon/trackers/tracker-port.ts';
 import { ClusterTrust } from '../../../daemon/trackers/trust.ts';
 import { timed } from '../../harness/budget.ts';
@@ -316,6 +317,23 @@ test('the next tracker is dialled before a frozen one is given up', async () => 
   };
   client([await frozen(), await frozen(), await frozen()]);
   await until('all are dialled at once', () => dials.filter((socket) => socket.readable).length === 3);
+});
+
+test('a dial that waits in the queue of a slow tracker has more time than one that nobody accepts', async () => {
+  const { address } = await tracker(1);
+  const waiting: Socket[] = [];
+  const queue = createServer({ pauseOnConnect: true }, (socket) => waiting.push(socket.on('error', () => {})));
+  await new Promise<void>((resolve) => queue.listen(0, '127.0.0.1', resolve));
+  cleanups.push(() => queue.close());
+  const at = { host: '127.0.0.1', port: (queue.address() as { port: number }).port };
+  const options = { identity, trust: client([address]).trust, signal: new AbortController().signal, patience: 0.1 };
+  const patient = dialTracker(at, { ...options, queuePatience: 100 });
+  await until('it is queued', () => waiting.length === 1);
+  await failsWith('TRACKER_UNREACHABLE', dialTracker(at, options));
+  const onward = connect(address).on('error', () => {});
+  waiting[0]!.pipe(onward).pipe(waiting[0]!);
+  (await patient).rpc.close();
+  for (const socket of [...waiting, onward]) socket.destroy();
 });
 
 test('a watch survives failovers and ends with a refusal', async () => {
