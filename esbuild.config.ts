@@ -115,6 +115,7 @@ for (const folder of chosen) {
       ...(folder === 'daemon' ? [{ in: 'daemon/gateway/main.ts', out: 'gateway' }] : []),
       // It runs for months, and the whole command line would take 12 MiB more.
       ...(folder === 'cli' ? [{ in: 'cli/server/main.ts', out: 'supervisor' }] : []),
+      ...(folder === 'cli' ? [{ in: 'cli/desktop/icon/linux-icon.ts', out: 'linux-icon' }] : []),
     ],
     outdir,
     bundle: true,

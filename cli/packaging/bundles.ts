@@ -15,7 +15,7 @@ const DAEMONS = {
   'thumbnail-worker': 'daemon/reader/thumbnail-worker.ts',
   'confine-worker': 'daemon/reader/confine-worker.ts',
 };
-const ICON_WORKERS = ['linux-icon-worker', 'windows-icon-worker'];
+const ICONS = ['linux-icon', 'windows-icon-worker'];
 const FILES = {
   'daemon/schema.sql': 'daemon/store/schema.sql',
   'cluster/schema.sql': 'cluster/store/schema.sql',
@@ -66,7 +66,7 @@ export async function bundlePrograms(): Promise<Map<string, Buffer>> {
   const assets = new Map(outputFiles!.map(({ path, contents }) => [basename(path, '.js'), Buffer.from(contents)]));
   assets.set('mt', readFileSync(join(ROOT, 'dist/cli/main.cjs')));
   assets.set('supervisor', readFileSync(join(ROOT, 'dist/cli/supervisor.cjs')));
-  for (const name of ICON_WORKERS) assets.set(name, readFileSync(join(ROOT, `dist/cli/${name}.cjs`)));
+  for (const name of ICONS) assets.set(name, readFileSync(join(ROOT, `dist/cli/${name}.cjs`)));
   const wrapped = ['mt', 'supervisor', ...Object.keys(DAEMONS)];
   const all = [...assets].map(
     ([name, text]) => [`${name}.cjs`, wrapped.includes(name) ? asFunction(text) : text] as const,

@@ -1,4 +1,4 @@
-// The messages between the page's process and the worker thread that shows the icon.
+// The messages between the page's process and the part that shows the icon: a worker thread on Windows, an object on Linux.
 
 export type Shape = 'check' | 'arrows' | 'pause' | 'slash' | 'warning' | 'cross' | 'logo';
 
@@ -29,3 +29,9 @@ export type FromIcon =
   /** The user is back after this long, and may have missed the notifications. */
   | { readonly type: 'returned'; readonly awayMs: number }
   | { readonly type: 'action'; readonly action: Action };
+
+export interface IconOwner {
+  onMessage(message: FromIcon): void;
+  /** The icon has ended. Called once. */
+  onExit(): void;
+}

@@ -1,28 +1,35 @@
-// The status icon, as the page's process sees it. A worker thread shows it, so `mt` loads none of its libraries, and a
-// missing bus or addon ends only that thread. Notifications then go through the system's own command.
+// The status icon, as the page's process sees it. A separate bundle shows it, so `mt` loads none of its libraries, and a
+// missing bus or addon ends only the icon. Notifications then go through the system's own command.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
-import type { Worker } from 'node:worker_threads';
+import { compileFunction } from 'node:vm';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
+import { readOwnFile } from '../../../codec/system/base/own-files.ts';
 import { notify, showAlert } from '../../../codec/system/desktop/desktop.ts';
 import { sessionBusAddress } from '../../../codec/system/desktop/session.ts';
 import { startThread } from '../../../codec/system/process/thread.ts';
-import type { Action, FromIcon, IconView, ToIcon } from './messages.ts';
+import type * as Linux from './linux-icon.ts';
+import type { Action, FromIcon, IconOwner, IconView, ToIcon } from './messages.ts';
 
 const RESTART_BACKOFF = { minMs: 10_000, maxMs: 600_000 };
+
+interface Icon {
+  postMessage(message: ToIcon): void;
+}
 
 export class StatusIcon {
   /** Whether a panel has accepted the icon. */
   isShown = false;
   readonly #onAction: (action: Action) => void;
   readonly #onReturn: (awayMs: number) => void;
-  #worker: Worker | null = null;
+  #icon: Icon | null = null;
+  #onEnded = (): void => {};
   #view: IconView | null = null;
   #failures = 0;
   #restartAtMs = 0;
-  /** The notifications that the worker has not answered, by id. */
+  /** The notifications that the icon has not answered, by id. */
   readonly #pending = new Map<number, string>();
   #lastId = 0;
 
@@ -31,9 +38,9 @@ export class StatusIcon {
     this.#onReturn = onReturn;
   }
 
-  /** Call it regularly, because it also starts the worker. */
+  /** Call it regularly, because it also starts the icon. */
   show(view: IconView): void {
-    if (this.#worker === null) this.#start(view);
+    if (this.#icon === null) this.#start(view);
     else if (!isDeepStrictEqual(view, this.#view)) this.#post({ type: 'view', view });
     this.#view = view;
   }
@@ -46,25 +53,28 @@ export class StatusIcon {
   notify(text: string): void {
     const id = ++this.#lastId;
     this.#pending.set(id, text);
-    if (this.#worker === null) this.#settle(id, false);
+    if (this.#icon === null) this.#settle(id, false);
     else this.#post({ type: 'notify', id, text });
   }
 
   /** Windows keeps showing the icon of a process that has ended, so wait for this. */
   async close(): Promise<void> {
-    const worker = this.#worker;
-    this.#post({ type: 'close' });
-    if (worker) await new Promise((resolve) => worker.once('exit', resolve));
+    if (this.#icon === null) return;
+    await new Promise<void>((resolve) => {
+      this.#onEnded = resolve;
+      this.#post({ type: 'close' });
+    });
   }
 
   #start(view: IconView): void {
     const busAddress = sessionBusAddress(process.env);
     if ((SYSTEM !== 'windows' && busAddress === null) || Date.now() < this.#restartAtMs) return;
-    const bundle = pathToFileURL(join(import.meta.dirname, 'main.cjs')).href;
-    this.#worker = startThread(`${SYSTEM}-icon-worker`, bundle, { workerData: { view, busAddress } })
-      .on('message', (message: FromIcon) => this.#onMessage(message))
-      .on('error', () => {}) // `exit` follows
-      .on('exit', () => this.#onExit());
+    const owner: IconOwner = { onMessage: (message) => this.#onMessage(message), onExit: () => this.#onExit() };
+    try {
+      this.#icon = SYSTEM === 'windows' ? startOnWindows(view, owner) : new (loadLinuxIcon())(busAddress!, view, owner);
+    } catch {
+      this.#onExit();
+    }
   }
 
   #onMessage(message: FromIcon): void {
@@ -76,10 +86,11 @@ export class StatusIcon {
   }
 
   #onExit(): void {
-    this.#worker = null;
+    this.#icon = null;
     this.isShown = false;
     this.#restartAtMs = Date.now() + backoffMs(RESTART_BACKOFF, this.#failures++);
     for (const id of this.#pending.keys()) this.#settle(id, false);
+    this.#onEnded();
   }
 
   #settle(id: number, isDelivered: boolean): void {
@@ -88,6 +99,33 @@ export class StatusIcon {
   }
 
   #post(message: ToIcon): void {
-    this.#worker?.postMessage(message);
+    this.#icon?.postMessage(message);
   }
+}
+
+/** Its message loop blocks, so it needs a thread. */
+function startOnWindows(view: IconView, owner: IconOwner): Icon {
+  const bundle = pathToFileURL(join(import.meta.dirname, 'main.cjs')).href;
+  return startThread('windows-icon-worker', bundle, { workerData: { view } })
+    .on('message', owner.onMessage)
+    .on('error', () => {}) // `exit` follows
+    .on('exit', owner.onExit);
+}
+
+let linux: typeof Linux | undefined;
+
+/** It runs in this thread, because another would take 10 MiB. The bundle requires only Node's own modules. */
+function loadLinuxIcon(): typeof Linux.LinuxIcon {
+  if (linux === undefined) {
+    const filename = 'linux-icon.cjs';
+    const text = readOwnFile(filename, join(import.meta.dirname, filename)).toString();
+    const module = { exports: {} };
+    compileFunction(text, ['module', 'exports', 'require'], { filename })(
+      module,
+      module.exports,
+      process.getBuiltinModule,
+    );
+    linux = module.exports as typeof Linux;
+  }
+  return linux.LinuxIcon;
 }
