@@ -1,0 +1,232 @@
+// What an ordinary day costs a firm: a server and two laptops with one large folder, a month's edits in its history, and a page open on one
+// laptop. Then the same for three Syncthing devices, if that is installed. Linux only.
+//
+//   npm run bench:firm -- [--files 100000] [--idle 60] [--settle 100] [--only ours|syncthing]
+//
+// The month's edits are made at once, since only their number matters. The second laptop has the files on its disk before it joins.
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { formatAddress } from '../../codec/ids.ts';
+import { orNull } from '../../codec/or-null.ts';
+import { findTool } from '../../codec/system/base/tools.ts';
+import { findBrowser, openBrowser } from '../cli/page/browser.ts';
+import { Desktop, desktopRefusal } from '../harness/desktop.ts';
+import { type Computer, onLoopback, ownMemoryMiB, withComputers } from '../harness/server.ts';
+import { until } from '../harness/until.ts';
+import type { World } from '../harness/world.ts';
+import { memoryOf, processorMsOf } from './process-costs.ts';
+import { median } from './side-by-side.ts';
+import { Syncthing } from './syncthing.ts';
+
+const { values: flags } = parseArgs({
+  options: {
+    files: { type: 'string', default: '100000' },
+    idle: { type: 'string', default: '60' },
+    // Links between peers stay open for 90 s after a transfer.
+    settle: { type: 'string', default: '100' },
+    only: { type: 'string' },
+  },
+});
+const FILES = Number(flags.files);
+const PASSWORD = 'a long password';
+const FILES_PER_DIRECTORY = 10;
+/** In a month, one file in this many is edited. */
+const EDITED_EVERY = 17;
+/** Longer than the time within which changes count as a burst. */
+const BETWEEN_EDITS_MS = 3_000;
+/** IPv4 and TCP with timestamps. */
+const HEADER_BYTES = 52;
+const MIB = 2 ** 20;
+const DAY_SECONDS = 86_400;
+const WAIT = { timeoutMs: 7_200_000, everyMs: 500 };
+
+/** Their ids, by name. */
+type Processes = ReadonlyMap<string, number>;
+
+const print = (name: string, figures: string): void => console.log(`| ${name} | ${figures} |`);
+const read = (folder: string, index: number) => orNull(() => readFileSync(join(folder, pathOf(index)), 'utf8'));
+
+function pathOf(index: number): string {
+  const directory = Math.floor(index / FILES_PER_DIRECTORY);
+  return `client-${Math.floor(directory / 100)}/case-${directory}/letter-${index}.txt`;
+}
+
+function contentOf(index: number, version: number): string {
+  return `${index}, version ${version}\n`.padEnd(100 + ((index * 7_919) % 3_900), 'Dear client,\n');
+}
+
+/** Writes every `step`th file. @returns their indexes. */
+function writeFiles(folder: string, version: number, step = 1): number[] {
+  const indexes = Array.from({ length: Math.ceil(FILES / step) }, (_, at) => at * step);
+  for (const index of indexes) {
+    mkdirSync(dirname(join(folder, pathOf(index))), { recursive: true });
+    writeFileSync(join(folder, pathOf(index)), contentOf(index, version));
+  }
+  return indexes;
+}
+
+function writtenMiB(pid: number): number {
+  return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]) / MIB;
+}
+
+/** What the open TCP connections of these processes have sent, with headers. */
+function sentBytes(pids: readonly number[]): number {
+  const sockets = execFileSync('ss', ['-tinpHO'], { encoding: 'utf8' }).split('\n');
+  const field = (line: string, name: string) => Number(new RegExp(`\\b${name}:(\\d+)`).exec(line)?.[1] ?? 0);
+  return sockets
+    .filter((line) => pids.some((pid) => line.includes(`pid=${pid},`)))
+    .reduce((sum, line) => sum + field(line, 'bytes_sent') + HEADER_BYTES * field(line, 'segs_out'), 0);
+}
+
+async function measure(what: string, processes: Processes, work: () => Promise<unknown>): Promise<void> {
+  const beganMs = performance.now();
+  const before = [...processes.values()].map((pid) => ({ cpuMs: processorMsOf(pid), mib: writtenMiB(pid) }));
+  await work();
+  const costs = [...processes].map(([name, pid], at) => {
+    const cpuSeconds = (processorMsOf(pid) - before[at]!.cpuMs) / 1_000;
+    return `${name} ${cpuSeconds.toFixed(2)} CPU s, ${(writtenMiB(pid) - before[at]!.mib).toFixed(1)} MiB written`;
+  });
+  print(what, [`${((performance.now() - beganMs) / 1_000).toFixed(1)} s`, ...costs].join('; '));
+}
+
+async function measureEdits(from: string, to: string, processes: Processes): Promise<void> {
+  await measure("a month's edits", processes, async () => {
+    const missing = writeFiles(from, 2, EDITED_EVERY);
+    const haveArrived = (): boolean => {
+      while (missing.length > 0 && read(to, missing.at(-1)!) === contentOf(missing.at(-1)!, 2)) missing.pop();
+      return missing.length === 0;
+    };
+    await until('the edits have arrived', haveArrived, WAIT);
+  });
+  const delaysMs: number[] = [];
+  for (const index of [1, FILES >> 1, FILES - 1]) {
+    await sleep(BETWEEN_EDITS_MS);
+    const beganMs = performance.now();
+    writeFileSync(join(from, pathOf(index)), contentOf(index, 3));
+    await until('the edit has arrived', () => read(to, index) === contentOf(index, 3), { ...WAIT, everyMs: 5 });
+    delaysMs.push(performance.now() - beganMs);
+  }
+  print('one edit, until the other laptop has it', `${(median(delaysMs) / 1_000).toFixed(2)} s`);
+}
+
+/** @param senders the processes whose traffic counts. */
+async function measureRest(processes: Processes, senders: readonly number[]): Promise<void> {
+  await sleep(Number(flags.settle) * 1_000);
+  const before = sentBytes(senders);
+  await measure('idle', processes, () => sleep(Number(flags.idle) * 1_000));
+  const bytesPerSecond = (sentBytes(senders) - before) / Number(flags.idle);
+  print('idle traffic of all three', `${((bytesPerSecond * DAY_SECONDS) / MIB).toFixed(1)} MiB a day`);
+}
+
+/** A process's own memory is anonymous. The rest is mostly its executable, of which a computer has one copy for all such processes. */
+function printMemory(processes: Processes, bareMiB: number | null): void {
+  for (const [name, pid] of processes) {
+    const own = ownMemoryMiB(pid);
+    const factor = bareMiB === null ? '' : ` (${(own / bareMiB).toFixed(1)} × bare Node)`;
+    print(
+      `memory at rest: ${name}`,
+      `${own.toFixed(0)} MiB own${factor}, ${(memoryOf(pid).now - own).toFixed(0)} MiB shared`,
+    );
+  }
+}
+
+async function bareNodeMiB(): Promise<number> {
+  using node = spawn(process.execPath, ['-e', 'console.log(); setInterval(() => {}, 60_000)']);
+  await once(node.stdout, 'data');
+  return ownMemoryMiB(node.pid!);
+}
+
+async function ours(add: (name: string) => Computer, world: World): Promise<void> {
+  const server = add('server');
+  await server.ok('server', 'start', ...onLoopback(server, world).options, '--registration', 'invited');
+  const [ann, bob] = [add('ann'), add('bob')];
+  for (const [at, laptop] of [ann, bob].entries())
+    laptop.env.MT_PEERD_ADDRESS = formatAddress(world.daemon(`laptop-${at}`).address);
+  const done = (computer: Computer) =>
+    computer.text('wait', 'firm', '--everyone', '--timeout', `${WAIT.timeoutMs / 1_000}`);
+  const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'operator', '--json'));
+  await server.ok('login', 'operator', password);
+  await server.ok('create_group', 'firm', '--team');
+  const { code } = await server.ok<{ code: string }>('invite', 'firm', '--uses', '2');
+  await ann.ok('join', code, 'ann', PASSWORD);
+  await bob.ok('join', code, 'bob', PASSWORD);
+  const pidOf = async (computer: Computer) => (await computer.ok<{ pid: number }>('status')).pid;
+  const { programs, store } = await server.status();
+  const processes = new Map([
+    ...programs.map(({ name, pid }) => [name, pid!] as const),
+    ...(store?.pid ? [['store', store.pid] as const] : []),
+    ['ann', await pidOf(ann)],
+    ['bob', await pidOf(bob)],
+  ]);
+  const senders = [...processes.values()];
+
+  for (const laptop of [ann, bob]) writeFiles(laptop.path('Firm'), 1);
+  // A file that was written just now is read again later.
+  await sleep(BETWEEN_EDITS_MS);
+  const joinWith = (laptop: Computer) => laptop.text('sync', 'firm', 'Firm', '--quiet').then(() => done(laptop));
+  await measure(`publishing ${FILES} files`, processes, () => joinWith(ann));
+  await measure('joining with the files on disk', processes, () => joinWith(bob));
+
+  const desktop = desktopRefusal() === null ? await Desktop.start(world.dir) : null;
+  try {
+    Object.assign(bob.env, desktop?.env);
+    const { url } = await bob.ok<{ url: string }>('web', '--desktop', '--no-open');
+    processes.set(desktop ? 'page with icon' : 'page', bob.pids().find((pid) => pid !== processes.get('bob'))!);
+    await using browser = findBrowser() === null ? null : await openBrowser(findBrowser()!);
+    const tab = await browser?.newPage();
+    await tab?.goto(url);
+    print('the page', browser ? 'is open in a browser' : 'is not open, since no browser is installed');
+    await measureEdits(ann.path('Firm'), bob.path('Firm'), processes);
+    await measure('idle, with the page open', processes, () => sleep(Number(flags.idle) * 1_000));
+    await tab?.close();
+    await measureRest(processes, senders);
+    printMemory(processes, await bareNodeMiB());
+  } finally {
+    await desktop?.close();
+  }
+  const beganMs = performance.now();
+  await server.text('server', 'backup', 'backup');
+  print('a backup', `${((performance.now() - beganMs) / 1_000).toFixed(1)} s`);
+}
+
+async function syncthing(world: World): Promise<void> {
+  const places = ['server', 'ann', 'bob'].map((name) => {
+    const { host } = world.daemon(`syncthing-${name}`).address;
+    return { listen: `${host}:22000`, dialled: `${host}:22000`, gui: `${host}:8384` };
+  });
+  const start = Syncthing.prepare(world.dir, places);
+  // Paused, so that the files are complete before they are scanned.
+  const [server, ann, bob] = [start(0, {}), start(1, { isPaused: true }), start(2, { isPaused: true })];
+  try {
+    for (const one of [server, ann, bob])
+      await until('all are connected', async () => (await one.connectionCount()) === 2, WAIT);
+    const processes = new Map(Object.entries({ server: server.pid, ann: ann.pid, bob: bob.pid }));
+    const bytes = writeFiles(ann.folder, 1).reduce((sum, index) => sum + contentOf(index, 1).length, 0);
+    writeFiles(bob.folder, 1);
+    const joinWith = async (laptop: Syncthing): Promise<void> => {
+      await laptop.resume();
+      for (const one of [laptop, server])
+        await until('it has the files', () => one.hasBytes(bytes).catch(() => false), WAIT);
+    };
+    await measure(`publishing ${FILES} files`, processes, () => joinWith(ann));
+    await measure('joining with the files on disk', processes, () => joinWith(bob));
+    await measureEdits(ann.folder, bob.folder, processes);
+    await measureRest(processes, [...processes.values()]);
+    printMemory(processes, null);
+  } finally {
+    await Promise.all([server, ann, bob].map((one) => one.close()));
+  }
+}
+
+if (flags.only !== 'syncthing') {
+  console.log('| mini-torrent | |\n|---|---|');
+  await withComputers(ours)();
+}
+if (flags.only !== 'ours' && findTool('syncthing') !== null) {
+  console.log('\n| Syncthing | |\n|---|---|');
+  await withComputers((_add, world) => syncthing(world))();
+}
