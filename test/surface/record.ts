@@ -2,6 +2,7 @@
 // gateway's routes and metrics. It only runs the programs, so it works for any release.
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { TOTP } from 'otpauth';
 import { readRecoveryFile } from '../../cli/server/offsite/variables.ts';
 import { cheapenResticKey } from '../harness/cheap-restic-key.ts';
 import { Folder } from '../harness/folders.ts';
@@ -29,7 +30,7 @@ export async function recordSurface(world: World): Promise<{ lines: string[]; un
   await world.startTracker(1);
   const [ann, bob] = await Promise.all([world.daemon('ann').start(), world.daemon('bob').start()]);
   await surface.readHelp(ann);
-  for (const tour of [accounts, files, folders, teams, space, links, programs, server, endings])
+  for (const tour of [accounts, files, folders, teams, space, links, programs, server, endings, operator])
     await tour(surface, ann, bob);
   const unvisited = [...surface.commands].filter((name) => !surface.visited.has(name) && !NOT_IN_TOUR.includes(name));
   return { lines: [...surface.lines].sort(), unvisited };
@@ -364,4 +365,51 @@ async function endings(surface: Surface, ann: Daemon, bob: Daemon): Promise<void
   await surface.run(bob, 'login ann new');
   const own = await surface.run<{ sessions: { session: string; this_daemon: boolean }[] }>(ann, 'sessions');
   await surface.run(ann, `revoke_session ${own!.sessions.find((row) => !row.this_daemon)!.session}`);
+}
+
+/** What release 0.7.0 added: Ann becomes an operator with an app, and deals with Cat, who uses Bob's computer. */
+async function operator(surface: Surface, ann: Daemon, cat: Daemon): Promise<void> {
+  if (!surface.commands.has('operator')) return;
+  const run = async <T>(line: string, input = ''): Promise<T> => {
+    const words = line.split(' ');
+    const result = await ann.typing(input, ...words, '--json');
+    if (result.code !== 0) throw new Error(`mt ${line}: ${describe(result)}`);
+    const answer = JSON.parse(result.stdout) as T;
+    const dryRun = words.filter((word) => word === '--dry-run');
+    surface.note(['mt', ...words.slice(0, words[0] === 'trackerd' ? 3 : 2), ...dryRun].join(' '), answer);
+    return answer;
+  };
+  const granted = await run<{ login_code: string }>(
+    `trackerd users operator ann --tracker-info ${surface.world.trackerInfo}`,
+  );
+  await ann.ok('logout');
+  await ann.ok('join', granted.login_code, 'ann', 'new');
+  const { secret } = await ann.ok<{ secret: string }>('second_factor', 'new');
+  const lines = `new\n${secret}\n${new TOTP({ secret }).generate()}\n`;
+  const { recovery_codes } = await run<{ recovery_codes: string[] }>('second_factor on --password-stdin', lines);
+
+  await ann.ok('create_group', 'office', '--team');
+  await ann.ok('upload_file', 'a', 'office');
+  const { code } = await run<{ code: string }>(`operator invite office --otp ${recovery_codes[0]}`);
+  await cat.ok('join', code, 'cat', 'pw');
+  const { link_id } = await cat.ok<{ link_id: string }>('link', 'office', 'a');
+  const { computers } = await run<{ computers: { computer_id: string }[] }>('operator computers cat');
+  for (const line of [
+    'people',
+    'groups',
+    'links',
+    `revoke_link ${link_id}`,
+    'remove_member office cat',
+    'add_member office cat',
+    `forget cat ${computers[0]!.computer_id} --yes`,
+    'suspend cat',
+    'resume cat',
+    'reset_password cat',
+    'reset_second_factor cat',
+    'remove cat --successor ann --dry-run',
+    'remove cat --successor ann --yes',
+  ]) {
+    await run(`operator ${line}`);
+  }
+  surface.visited.add('operator');
 }
