@@ -182,13 +182,15 @@ interface XlsxOptions {
   readonly states?: readonly string[];
   readonly strings?: readonly string[];
   readonly columns?: string;
+  /** What follows each sheet's rows. */
+  readonly after?: string;
   /** Parts of the first sheet, by their type. */
   readonly related?: Readonly<Record<string, string>>;
 }
 
 /** @param sheets the rows of each, as XML. Style 1 is a date. */
 export function xlsxOf(sheets: Readonly<Record<string, string>>, options: XlsxOptions = {}): Buffer {
-  const { codes = [], properties = '', states = [], strings = [], columns = '', related = {} } = options;
+  const { codes = [], properties = '', states = [], strings = [], columns = '', after = '', related = {} } = options;
   const formats = codes.map((code, at) => `<numFmt numFmtId="${164 + at}" formatCode='${code}'/>`).join('');
   const styles = [0, 14, ...codes.map((_, at) => 164 + at)].map((id) => `<xf numFmtId="${id}"/>`).join('');
   const xmlns = `xmlns="${SCHEMAS}/spreadsheetml/2006/main" xmlns:r="${RELATIONS}"`;
@@ -210,7 +212,7 @@ export function xlsxOf(sheets: Readonly<Record<string, string>>, options: XlsxOp
     ...Object.fromEntries(
       each((name, at) => [
         `xl/worksheets/sheet${at}.xml`,
-        `<worksheet ${xmlns}>${columns}<sheetData>${sheets[name]}</sheetData></worksheet>`,
+        `<worksheet ${xmlns}>${columns}<sheetData>${sheets[name]}</sheetData>${after}</worksheet>`,
       ]),
     ),
   });

@@ -16,8 +16,10 @@ export interface Relation {
 
 /** Elements are named without their prefix. */
 interface Visitor {
+  /** The element whose text is left out, at any depth. */
+  readonly muted?: string;
   open(name: string, attributes: Attributes, parent: string | undefined): void;
-  text?(text: string, name: string | undefined, parent: string | undefined): void;
+  text?(text: string, name: string | undefined): void;
   close?(name: string): void;
 }
 
@@ -70,17 +72,20 @@ export class OfficePackage {
     if (!source) return;
     const xml = parser(true, { position: false, maxBufferLength: Infinity });
     const open: string[] = [];
+    let mutedCount = 0;
     xml.onerror = () => {
       throw new OfficeRefusal('damaged');
     };
     xml.onopentag = ({ name, attributes }) => {
       open.push(name.slice(name.indexOf(':') + 1));
+      if (open.at(-1) === visitor.muted) mutedCount++;
       visitor.open(open.at(-1)!, attributes, open.at(-2));
     };
-    xml.ontext = (text) => visitor.text?.(text, open.at(-1), open.at(-2));
+    xml.ontext = (text) => mutedCount > 0 || visitor.text?.(text, open.at(-1));
     xml.oncdata = xml.ontext;
     xml.onclosetag = () => {
       const name = open.pop()!;
+      if (name === visitor.muted) mutedCount--;
       visitor.close?.(name);
     };
     xml.write(source).close();

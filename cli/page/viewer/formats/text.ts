@@ -43,6 +43,9 @@ export function decodeText(bytes: Uint8Array, isCut: boolean, chosen?: string): 
     text: new TextDecoder(encoding).decode(bytes, { stream: isCut }),
   });
   if (chosen) return decode(chosen);
+  // C programs may write a string's final NUL, which would pass for UTF-16.
+  const padded = bytes.at(-1) === 0 && /^[\t\n\r -~]+(?=\0+$)/.exec(decode('utf-8').text);
+  if (padded) return { encoding: 'utf-8', text: padded[0] };
   const marked = markedEncodingOf(bytes);
   let decoded = decode(marked ?? wideEncodingOf(bytes) ?? 'utf-8');
   // A few broken bytes do not turn a UTF-8 text into another encoding.

@@ -17,6 +17,8 @@ const OBJECTS = new Map(
     ...{ comment: 'comment', oleObject: 'embedded object', control: 'form control' },
   }),
 );
+/** The reading of Japanese text, which a cell stores behind that text. */
+const PRONUNCIATION = 'rPh';
 const REMARKS = {
   uncalculated: 'Some formulas have no stored result, and are shown as formulas.',
   placeholders: 'This file asks to be recalculated, so a formula that shows 0 may have another result.',
@@ -82,9 +84,9 @@ function readStrings(file: OfficePackage, path: string | undefined): string[] {
   const strings: string[] = [];
   file.walk(path, {
     open: (name) => name === 'si' && strings.push(''),
-    text(text, name, parent) {
-      // `rPh` is the pronunciation of Japanese text.
-      if (name === 't' && parent !== 'rPh') strings[strings.length - 1] += text;
+    muted: PRONUNCIATION,
+    text(text, name) {
+      if (name === 't') strings[strings.length - 1] += text;
     },
   });
   return strings.map(unescaped);
@@ -111,6 +113,7 @@ function readSheet(book: Book, path: string): Omit<Sheet, 'name'> {
   const rows: (string[] | undefined)[] = [];
   const hiddenRows = new Set<number>();
   const hiddenSpans: [first: number, last: number][] = [];
+  const merged: string[] = [];
   let [row, column, width] = [-1, -1, 0];
   let cell: Cell | null = null;
   const areaOf = (height: number): number => height * Math.max(width, ROW_CELLS_MIN);
@@ -128,15 +131,19 @@ function readSheet(book: Book, path: string): Omit<Sheet, 'name'> {
         [row, column] = positionOf(r, row + 1, -1);
         if (isTrue(hidden)) hiddenRows.add(row);
       } else if (name === 'col' && isTrue(hidden)) hiddenSpans.push([Number(min) - 1, Number(max) - 1]);
+      else if (name === 'mergeCell' && attributes.ref) merged.push(attributes.ref);
       else countObject(name, attributes, parent);
     },
-    text(text, name, parent) {
-      if (cell && (name === 'v' || name === 'f' || name === 't') && parent !== 'rPh')
-        cell[name] = (cell[name] ?? '') + text;
+    muted: PRONUNCIATION,
+    text(text, name) {
+      if (cell && (name === 'v' || name === 'f' || name === 't')) cell[name] = (cell[name] ?? '') + text;
     },
     close(name) {
       if (name !== 'c' || !cell) return;
-      const text = textOf(cell, book, remarks);
+      // A picture or a linked data type in a cell is stored as an error, with `vm` naming its real value.
+      const isObject = cell.attributes.vm !== undefined && cell.v === '#VALUE!';
+      if (isObject) omissions.add('in-cell object');
+      const text = isObject ? '[picture or linked data]' : textOf(cell, book, remarks);
       cell = null;
       if (text === '') return;
       width = Math.max(width, column + 1);
@@ -146,6 +153,7 @@ function readSheet(book: Book, path: string): Omit<Sheet, 'name'> {
     },
   });
   book.cellsLeft -= areaOf(rows.length);
+  omissions.add('covered value', clearCovered(rows, merged, areaOf(rows.length)));
   const relations = book.file.relationsOf(path);
   for (const type of ['drawing', 'comments']) book.file.walk(pathOfType(relations, type), { open: countObject });
 
@@ -160,6 +168,33 @@ function readSheet(book: Book, path: string): Omit<Sheet, 'name'> {
     rows: shown.map((cells) => (cells && columns.length < width ? columns.map((at) => cells[at]) : (cells ?? []))),
     remarks: [...omissions.sentences, ...remarks],
   };
+}
+
+/** Merged cells show only their first value. @param area of the sheet. @returns how many values were removed. */
+function clearCovered(
+  rows: readonly ((string | undefined)[] | undefined)[],
+  ranges: readonly string[],
+  area: number,
+): number {
+  let count = 0;
+  let stepsLeft = 2 * area;
+  for (const range of ranges) {
+    const [first, last = first] = range.split(':');
+    const [top, left] = positionOf(first, 0, 0);
+    const [bottom, right] = positionOf(last, Infinity, Infinity);
+    for (let row = top; row <= Math.min(bottom, rows.length - 1); row++) {
+      const cells = rows[row] ?? [];
+      const end = Math.min(right, cells.length - 1);
+      // Only ranges that overlap each other can cost more than the sheet.
+      stepsLeft -= 1 + Math.max(0, end - left);
+      if (stepsLeft < 0) throw new OfficeRefusal('damaged');
+      for (let column = row === top ? left + 1 : left; column <= end; column++) {
+        if (cells[column] !== undefined) count++;
+        cells[column] = undefined;
+      }
+    }
+  }
+  return count;
 }
 
 /** Counted from 0. A row or a cell without an address follows the one before it. */

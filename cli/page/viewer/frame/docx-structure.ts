@@ -77,6 +77,14 @@ function completeEquations(root: Element): void {
     const separator = (valueAt(element, name, 'sepChr') ?? '|').slice(0, 1);
     for (const argument of all(element, ':scope > e').slice(1)) argument.before(make('r', [makeText(separator)]));
   }
+  // It draws every fraction with a bar, which turns "5 choose 2" into five halves.
+  for (const stack of all(root, 'f').filter((one) => valueAt(one, 'fPr', 'type') === 'noBar'))
+    stack.replaceWith(
+      make(
+        'eqArr',
+        ['num', 'den'].map((name) => make('e', childAt(stack, name)?.children)),
+      ),
+    );
 }
 
 function markChanged(container: Found, change: Element): void {

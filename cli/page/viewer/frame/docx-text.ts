@@ -24,6 +24,8 @@ interface Field {
   code: string;
   /** The results of fields within its code, which are not printed. */
   readonly operands: Element[];
+  /** The texts of its stored result. */
+  readonly result: Element[];
   hasResult: boolean;
 }
 
@@ -71,18 +73,27 @@ function spellOutFields(root: Element, omissions: Omissions): void {
     omissions.add('uncalculated field');
     return makeText(`[${name}]`);
   };
-  for (const field of all(root, 'fldSimple'))
+  // A header or footer stores one page's number for all pages, and the preview's pages are not the print's.
+  const maskPageNumber = (code: string, result: readonly Element[]): void => {
+    if (root.localName === 'document' || !/^\s*PAGE\b/i.test(code)) return;
+    for (const [at, text] of result.entries()) text.textContent = at === 0 ? '[page]' : '';
+  };
+  for (const field of all(root, 'fldSimple')) {
+    maskPageNumber(attributeOf(field, 'instr') ?? '', all(field, 't'));
     if (!field.querySelector('r')) field.append(make('r', [placeholderOf(attributeOf(field, 'instr'))]));
+  }
   const open: Field[] = [];
   for (const element of all(root, 'fldChar, instrText, t')) {
     const step = attributeOf(element, 'fldCharType') ?? element.localName;
     const field = open.at(-1);
-    if (step === 'begin') open.push({ start: element, code: '', operands: [], hasResult: false });
+    if (step === 'begin') open.push({ start: element, code: '', operands: [], result: [], hasResult: false });
     if (!field) continue;
     if (step === 'instrText') field.code += element.textContent;
     if (step === 'separate') field.hasResult = true;
     if (step === 't' && open.length > 1 && !open.at(-2)!.hasResult) open.at(-2)!.operands.push(element);
+    if (step === 't' && field.hasResult) field.result.push(element);
     if (step !== 'end') continue;
+    maskPageNumber(field.code, field.result);
     open.pop();
     for (const operand of field.operands) operand.remove();
     if (!field.hasResult && open.at(-1)?.hasResult !== false) field.start.before(placeholderOf(field.code));

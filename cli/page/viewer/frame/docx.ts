@@ -9,7 +9,7 @@ import { resolveEmphasis } from './docx-emphasis.ts';
 import { labelLists } from './docx-lists.ts';
 import { appendNotes, chooseAlternatives, simplifyStructure } from './docx-structure.ts';
 import { spellOutText } from './docx-text.ts';
-import { all, attributeOf, byAttribute, childAt, type Found, isOn } from './docx-xml.ts';
+import { all, attributeOf, byAttribute, childAt, type Found, isOn, make } from './docx-xml.ts';
 
 /** An "alternative chunk" is HTML that the file brings along. A mostly empty page would look like the document's end. */
 const OPTIONS = { useBase64URL: true, renderAltChunks: false, renderChanges: true, ignoreHeight: true };
@@ -56,6 +56,7 @@ function normalise(parts: Parts, check: TextCheck, omissions: Omissions): { hasC
   const [numbering, styles] = [related('numbering'), byAttribute(all(related('styles'), 'style'), 'styleId')];
   for (const kind of ['footnote', 'endnote'] as const) appendNotes(body, kind, related(`${kind}s`), omissions);
   omissions.add('comment', all(related('comments'), 'comment').length);
+  completeTitlePages(body);
   const printed = printedMarginIdsOf(body, related('settings'));
   let hasChanges = false;
   for (const path of new Set([mainPath, ...relations.flatMap(({ id, path }) => (printed.has(id) ? path : []))])) {
@@ -79,6 +80,18 @@ function parse(file: OfficePackage, path: string): Element {
   if (xml.querySelector('parsererror')) throw new OfficeRefusal('damaged');
   chooseAlternatives(xml.documentElement);
   return xml.documentElement;
+}
+
+/** A title page without a header or footer of its own has the previous section's, or none. docx-preview would give it the other pages'. */
+function completeTitlePages(body: Element): void {
+  for (const name of ['headerReference', 'footerReference']) {
+    let id = 'none';
+    for (const section of all(body, 'sectPr')) {
+      const own = all(section, `:scope > ${name}`).find((reference) => attributeOf(reference, 'type') === 'first');
+      if (own) id = attributeOf(own, 'id') ?? id;
+      else if (isOn(childAt(section, 'titlePg'))) section.append(make(name, [], { type: 'first', id }));
+    }
+  }
 }
 
 /** A file keeps the headers and footers for first and even pages while they are switched off. */

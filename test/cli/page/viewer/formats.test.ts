@@ -41,6 +41,8 @@ test('other text is Windows-1252, but one broken byte leaves UTF-8 as it is', ()
   assert.is(decodeText(Buffer.concat([Buffer.from('Größe '), Buffer.from([0xff])]), false)?.text, 'Größe \ufffd');
   assert.is(decodeText(Buffer.from('\x1b[1mlog\x1b[0m\f'), false)?.text, '\x1b[1mlog\x1b[0m\f');
   assert.is(decodeText(Buffer.alloc(0), false)?.text, '');
+  for (const text of ['Hello, you\n', 'Hello you\n'])
+    assert.is(decodeText(Buffer.from(`${text}\0`), false)?.text, text);
 });
 
 test('older encodings are guessed, and the reader can choose another', () => {

@@ -94,6 +94,31 @@ export const DOCUMENTS: Readonly<Record<string, OfficeCase>> = {
     text: '( 1 | 2 )',
     differs: 'it has no equations',
   },
+  'a binomial coefficient': {
+    file: documentOf([
+      p(`<oMath><f><fPr><type val="noBar"/></fPr><num>${r('5')}</num><den>${r('2')}</den></f></oMath>`),
+    ]),
+    text: '5 2',
+    elements: { mfrac: [], mtr: ['5', '2'] },
+    differs: 'it has no equations',
+  },
+  'a title page, and page numbers': {
+    file: documentOf(
+      [
+        p(r('Title'), w('r', '<w:br w:type="page"/>')),
+        p(r('Next')),
+        w('sectPr', `<w:headerReference w:type="default" r:id="header"/>${w('titlePg')}`),
+      ],
+      {
+        header: p(
+          w('fldSimple', r('7'), 'w:instr=" PAGE "'),
+          w('r', t('/') + step('begin') + w('instrText', 'PAGE \\* Arabic') + step('separate') + t('7') + step('end')),
+        ),
+      },
+    ),
+    text: 'Title [page]/[page] Next',
+    differs: 'it exports no headers',
+  },
   'form controls': {
     file: documentOf([
       table(
@@ -267,6 +292,19 @@ export const WORKBOOKS: Readonly<Record<string, OfficeCase>> = {
       },
     ),
     text: 'a¦¦c¦4 / ¦¦¦ / ¦東京¦a_x0041_¦ / <b>¦TRUE¦¦',
+  },
+  'merged cells, and a picture in a cell': {
+    file: xlsxOf(
+      {
+        A:
+          row('<c><v>1</v></c><c><v>2</v></c><c t="e" vm="1"><v>#VALUE!</v></c>') +
+          row('<c><v>3</v></c><c><v>4</v></c><c t="inlineStr"><is><t>東</t><rPh><r><t>ヒガシ</t></r></rPh></is></c>'),
+      },
+      { after: '<mergeCells><mergeCell ref="A1:B2"/></mergeCells>' },
+    ),
+    text: '1¦¦[picture or linked data] / ¦¦東',
+    remarks: /^Not shown: 1 in-cell object, 3 covered values\.$/,
+    differs: 'it shows no picture in a cell',
   },
   'hidden sheets, rows and columns': {
     file: xlsxOf(
