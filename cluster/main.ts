@@ -23,7 +23,7 @@ import { holdYoungGeneration, limitHeapGrowth } from './process/heap.ts';
 import { readLastStart, recordStart } from './process/last-start.ts';
 import { everywhere, foundOwnCluster, noteLocalAddress, whatNext } from './process/own-cluster.ts';
 import { beginRegistration, reportRegistrationChanges } from './process/registration.ts';
-import { asServer, TeamGroupReporter } from './process/supervised.ts';
+import { asServer, StateReporter } from './process/supervised.ts';
 import { extendTrackerInfo, readTrackerInfo } from './process/tracker-info-file.ts';
 import { startTrackerRelay } from './relay/start.ts';
 import { UnknownCommandError } from './state/log/commands.ts';
@@ -97,7 +97,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   };
   const relay = args.relay && (await startTrackerRelay(args.relay, { listen, key, log }));
   const server = IS_SUPERVISED ? asServer(listen) : null;
-  const teamGroups = server && new TeamGroupReporter(() => supervisor.tracker?.engine?.state);
+  const reporter = server && new StateReporter(() => supervisor.tracker?.engine?.state);
   let { registration } = args;
   const supervisor: Supervisor = new Supervisor({
     ...{ ...args, addresses, listen, key, log, onFatal: fatal, onRemoved, onRoster },
@@ -105,7 +105,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     mayServe: () => registration === null,
     onEvents: (events) => {
       server?.onEvents?.(events);
-      teamGroups?.onEvents(events);
+      reporter?.onEvents(events);
       reportRegistrationChanges(events);
     },
     onRelayed: relay?.accept,
@@ -133,7 +133,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   process.stdout.write(`mt-trackerd ${args.number} ready on ${formatAddress(address)}\n`);
   if (args.isOwn) process.stdout.write(whatNext(args, info, hasGroups));
   const former_url = tracker.engine?.state.gateway.url ?? null;
-  teamGroups?.report();
+  reporter?.report();
   tellSupervisor({ version: VERSION });
   tellSupervisor({ ready: true, has_groups: hasGroups, cluster_id: tracker.clusterId!, former_url });
   await notifySystemd(log, 'READY=1');

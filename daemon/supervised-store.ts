@@ -1,12 +1,9 @@
 // The store of `mt server`: it asks the supervisor for a code whenever it is logged out, and keeps its top folder where the options say.
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { backoffMs } from '../codec/backoff.ts';
-import type { CodeAnswer } from '../codec/control/supervision.ts';
-import { MtError, toMtError } from '../codec/errors.ts';
-import { tellSupervisor } from '../codec/service/supervised.ts';
+import { toMtError } from '../codec/errors.ts';
+import { askOwnSupervisor, tellSupervisor } from '../codec/service/supervised.ts';
 import type { ControlContext } from './control/context.ts';
 import { joinAsStore } from './control/invitations.ts';
 import { nextTick } from './system/ticks.ts';
@@ -18,13 +15,7 @@ const LOGGED_OUT = 'It was logged out, and is logging in again.';
 /** Runs until the process ends. */
 export async function serveAsStore(context: ControlContext, directory: string, log: Logger): Promise<never> {
   const { session, top } = context;
-  const answers = createInterface({ input: process.stdin });
-  const logIn = async (): Promise<void> => {
-    tellSupervisor({ needs_code: true });
-    const answer = JSON.parse((await once(answers, 'line'))[0]) as CodeAnswer;
-    if ('error' in answer) throw MtError.fromWire(answer.error);
-    await joinAsStore(context, answer.code, {});
-  };
+  const logIn = async (): Promise<unknown> => joinAsStore(context, (await askOwnSupervisor('store_code')).code, {});
   const { signal } = new AbortController();
   // A login at each start ends what an earlier cluster key has admitted. The old session serves if that fails, as on a full disk.
   if (session.isStore) await logIn().catch((error: unknown) => log.warn(toMtError(error).message));

@@ -1,10 +1,13 @@
 import { ParentCommand } from '../common/parent-command.ts';
 
 export default class Operator extends ParentCommand {
-  static override description = `Manages the server's people, computers, groups and links, from any computer.
+  static override description =
+    `Shows the server's health, and manages its people, computers, groups and links, from any computer.
 
 You need the operator's role (mt trackerd users operator, on the server) and an authenticator app. An action that gives access or destroys something asks for the app's code, which then lasts for ten minutes.`;
+  static override defaultAction = 'status';
   static override actions = [
+    'status',
     'people',
     'computers',
     'groups',
@@ -21,6 +24,6 @@ You need the operator's role (mt trackerd users operator, on the server) and an 
     'store',
     'revoke_link',
   ];
-  static override examples = ['mt operator people', 'mt operator suspend bob'];
+  static override examples = ['mt operator', 'mt operator people', 'mt operator suspend bob'];
   static override subject = 'GROUPS' as const;
 }

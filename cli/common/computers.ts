@@ -11,6 +11,7 @@ export function computersTable(
   { withUser, withFolder }: { withUser: boolean; withFolder: boolean },
 ): string {
   const hasApps = computers.some(({ app_password }) => app_password);
+  const hasVersions = computers.some(({ version }) => version);
   const rows = computers.map((one) => [
     one.computer_id,
     ...(withUser ? [one.store ? '(the server)' : one.user_id] : []),
@@ -18,6 +19,7 @@ export function computersTable(
     one.this_computer ? 'this one' : presenceOf(one),
     ...(withFolder ? [one.status?.replaceAll('_', ' ') ?? '-'] : []),
     one.online || one.last_seen === 0 ? '-' : formatTime(one.last_seen),
+    ...(hasVersions ? [one.version ?? '-'] : []),
     ...(hasApps ? [accessOf(one)] : []),
   ]);
   const columns = [
@@ -27,6 +29,7 @@ export function computersTable(
     { left: 'state', whole: true },
     ...(withFolder ? [{ left: 'folder', whole: true, spare: 1 }] : []),
     { left: 'last seen', whole: true, spare: 2 },
+    ...(hasVersions ? [{ left: 'version', whole: true, spare: 3 }] : []),
     ...(hasApps ? ['access'] : []),
   ];
   return table(columns, rows);

@@ -24,14 +24,20 @@ interface Extras {
   /** The daemon is late with its next answer, so "Up to date" may no longer be true. */
   readonly isStale?: boolean;
   readonly update?: Update | null;
+  /** For an operator: the server's warnings. */
+  readonly serverTitles?: readonly string[];
 }
 
-export function viewOf(observation: Observation, { isStale, update }: Extras = {}): IconView {
+export function viewOf(observation: Observation, { isStale, update, serverTitles = [] }: Extras = {}): IconView {
   const summary = summarize(observation);
   const { state, text } =
     isStale && summary.state === 'up_to_date' ? ({ state: 'syncing', text: 'Checking' } as const) : summary;
   const folders = foldersOf(observation);
-  const menu: MenuItem[] = [{ label: text }, null];
+  const menu: MenuItem[] = [
+    { label: text },
+    ...serverTitles.map((label) => ({ label, action: { kind: 'open_page' } as const })),
+    null,
+  ];
   for (const { path } of folders.slice(0, FOLDERS_LISTED_MAX)) {
     const label = folders.length === 1 ? 'Open folder' : `Open folder ${basename(path) || path}`;
     menu.push({ label, action: { kind: 'open_folder', path } });
@@ -40,7 +46,9 @@ export function viewOf(observation: Observation, { isStale, update }: Extras = {
   if (update)
     menu.push({ label: `Version ${update.version} is available`, action: { kind: 'open_url', url: update.url } });
   menu.push(null, ...pauseItems(folders), { label: 'Quit', action: { kind: 'quit' } });
-  return { shape: SHAPES[state], text, menu };
+  // This computer's own standstill comes first.
+  const isOfServer = serverTitles.length > 0 && ['up_to_date', 'syncing', 'no_folder'].includes(state);
+  return isOfServer ? { shape: 'warning', text: serverTitles[0]!, menu } : { shape: SHAPES[state], text, menu };
 }
 
 /** Both items, if only some folders are paused. A folder of `mt watch` cannot pause. */

@@ -1,5 +1,6 @@
 // Runs in the page's background process, which outlives a daemon. It polls the daemon, updates the icon, sends the
 // notifications, carries out the menu's actions, and restarts a crashed daemon where the system does not.
+
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nullOn, toMtError } from '../../codec/errors.ts';
@@ -11,13 +12,14 @@ import type { DaemonClient } from '../client/daemon-client.ts';
 import { startDaemon } from '../client/daemon-process.ts';
 import type { Ask } from '../client/folders.ts';
 import { askSupervisor } from '../server/socket.ts';
-import { launchUrlOf, readKept } from './address/always.ts';
+import { launchUrlOf, pageFile, readKept } from './address/always.ts';
 import type { Action } from './icon/messages.ts';
 import { StatusIcon } from './icon/status-icon.ts';
 import { viewOf } from './menu.ts';
 import { Notices } from './notices.ts';
 import { observe } from './observe.ts';
 import { Restarts } from './restarts.ts';
+import { ServerWatch } from './server-watch.ts';
 import { foldersOf, type Observation } from './status.ts';
 import { findUpdate, type Update } from './update.ts';
 
@@ -45,6 +47,7 @@ export class Monitor {
   );
   readonly #restarts = new Restarts();
   readonly #ask: Ask = (method, params) => this.#options.daemon.ask(method, params, { signal: this.#closed.signal });
+  readonly #server: ServerWatch;
   readonly #running: Promise<void>;
   #staleTimer: NodeJS.Timeout | undefined;
   #hasSeenDaemon = false;
@@ -55,6 +58,7 @@ export class Monitor {
 
   constructor(options: MonitorOptions) {
     this.#options = options;
+    this.#server = new ServerWatch(this.#ask, pageFile(options.daemon.socketPath, 'server-warnings'));
     this.#running = this.#run();
   }
 
@@ -83,7 +87,9 @@ export class Monitor {
       // A newcomer's icon says that there is no folder yet.
       this.#show(isSetUp ? observation : []);
       if (isSetUp) for (const text of notices.standstills(observation, this.#awayAtMs)) this.#icon.warn(text);
+      if (this.#awayAtMs !== null) this.#server.repeatSince(this.#awayAtMs);
       this.#awayAtMs = null;
+      if (typeof observation !== 'string') void this.#checkServer();
       if (isSetUp) for (const text of await notices.after(observation)) this.#icon.notify(text);
       if (observation === 'not_running') void this.#restartIfCrashed().catch(() => {});
       else this.#hasSeenDaemon = true;
@@ -93,10 +99,19 @@ export class Monitor {
   }
 
   #show(observation: Observation): void {
-    const show = (isStale: boolean): void => this.#icon.show(viewOf(observation, { isStale, update: this.#update }));
+    const show = (isStale: boolean): void =>
+      this.#icon.show(viewOf(observation, { isStale, update: this.#update, serverTitles: this.#server.titles }));
     show(false);
     clearTimeout(this.#staleTimer);
     this.#staleTimer = setTimeout(show, STALE_MS, true);
+  }
+
+  /** The next observation does not wait for it. */
+  async #checkServer(): Promise<void> {
+    const due = await this.#server.check();
+    if (this.#closed.signal.aborted) return;
+    for (const text of due) this.#icon.warn(text);
+    if (due.length > 0) this.#pollNow();
   }
 
   async #refreshUpdate(): Promise<void> {

@@ -4,6 +4,7 @@ import { formatDuration, formatSize } from '../render/units.ts';
 import { DAY_MS } from '../server/backup-names.ts';
 import { currentStatus, furtherWarnings } from '../server/current-status.ts';
 import { damageWarnings, readDocument } from '../server/files.ts';
+import { measure } from '../server/measures.ts';
 import { packageWarnings } from '../server/packages.ts';
 import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf } from '../server/status.ts';
 import { withStoreWarnings } from '../server/store-warnings.ts';
@@ -30,7 +31,9 @@ export async function checkServer(hasDaemon: boolean, signal: AbortSignal): Prom
       ...checkPrograms(status),
       ...checkStore(status),
       ...(await checkAccounts(status)),
-      ...[...furtherWarnings(status), ...(await packageWarnings())].map(ofWarning),
+      ...[...furtherWarnings(status), ...measure(status, Date.now()).warnings, ...(await packageWarnings())].map(
+        ofWarning,
+      ),
       ...(status.backup_problem ? [] : [checkBackup(status, Date.now())]),
       ...checkOffsiteCopy(),
     ];

@@ -7,7 +7,7 @@ import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../codec/backoff.ts';
 import { type Report, SUPERVISED_VARIABLE } from '../../codec/control/supervision.ts';
-import { type ErrorCode, MtError } from '../../codec/errors.ts';
+import { type ErrorCode, MtError, toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { logFile } from './files.ts';
 import { log, openLog } from './log.ts';
@@ -53,6 +53,8 @@ export interface ProgramSpec<Name extends string = ProgramName> {
   readonly onReport: (report: Report) => void;
   /** An address to listen on is missing for now. Programs report that as a bad option. */
   readonly lacksAddress: () => boolean;
+  /** Answers the one kind of question that it asks. */
+  readonly answer?: () => Promise<object>;
   /** Looks for the process that has its data. */
   readonly adopt?: () => Promise<Adopted | null>;
 }
@@ -114,13 +116,6 @@ export class Program<Name extends string = ProgramName> {
     const timer = setTimeout(() => this.#child?.kill('SIGKILL'), STOP_MS_MAX);
     await this.#kept;
     clearTimeout(timer);
-  }
-
-  /** Writes a line to the process that runs now. A later process does not get it. */
-  async answer(line: Promise<object>): Promise<void> {
-    const child = this.#child;
-    const text = JSON.stringify(await line);
-    if (child?.stdin?.writable) child.stdin.write(`${text}\n`);
   }
 
   /** Before it is ready, a program has no handler for this signal. */
@@ -199,6 +194,7 @@ export class Program<Name extends string = ProgramName> {
       rest = lines.pop()!;
       for (const report of lines.flatMap((line) => orNull(() => JSON.parse(line) as Report) ?? [])) {
         onReport(report);
+        if (report.question) void this.#answer(child);
         this.#warnings = { ...this.#warnings, ...report.warnings };
         if (report.version) this.#update({ version: report.version });
         if (report.failure) failure = MtError.fromWire(report.failure);
@@ -209,6 +205,14 @@ export class Program<Name extends string = ProgramName> {
       child.on('error', (error) => child.pid === undefined && resolve({ failure, how: error.message }));
       child.on('close', (code, signal) => resolve({ failure, how: signal ?? `exit ${code}` }));
     });
+  }
+
+  async #answer({ stdin }: ChildProcess): Promise<void> {
+    const answer = await this.#spec.answer!().then(
+      (result) => ({ result }),
+      (error: unknown) => ({ error: toMtError(error).toWire() }),
+    );
+    if (stdin?.writable) stdin.write(`${JSON.stringify(answer)}\n`);
   }
 
   #onReady(pid: number): void {

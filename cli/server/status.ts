@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import type { TeamGroups } from '../../codec/control/supervision.ts';
 import { type ErrorWire, errorWireSchema } from '../../codec/errors.ts';
 import { asSentence } from '../../codec/text/sentence.ts';
+import type { Health } from '../../codec/tracker/health.ts';
 
 export const PROGRAM_NAMES = ['tracker', 'daemon', 'gateway'] as const;
 export type ProgramName = (typeof PROGRAM_NAMES)[number];
@@ -37,6 +38,8 @@ export interface ServerWarning {
   readonly code: string;
   /** What is wrong, and what to do. */
   readonly message: string;
+  /** It usually ends by itself. */
+  readonly is_passing?: true;
 }
 
 export interface ServerStatus {
@@ -57,6 +60,9 @@ export interface ServerStatus {
   /** Why the last automatic backup failed. */
   readonly backup_problem: string | null;
 }
+
+/** The answer of `mt server status`. */
+export type FullStatus = ServerStatus & Pick<Health, 'disk_free' | 'disk_size' | 'certificate_until' | 'offsite'>;
 
 export interface Launched {
   readonly status: ServerStatus;

@@ -57,9 +57,9 @@ export function storeWarnings(facts: StoreFacts): ServerWarning[] {
   const received = facts.folders.filter(({ mode }) => mode !== 'send');
   const waiting = teamGroups.waiting.filter((id) => !received.some(({ group_id }) => group_id === id));
   const twice = store ? received.filter(({ group_id }) => teamGroups.on.includes(group_id)) : [];
-  const notStored = [...(waiting.length > 0 ? [aboutWaiting(waiting, store !== null)] : []), ...troublesOf(facts)];
   return [
-    ...notStored.map((message) => ({ code: 'NOT_STORED', message })),
+    ...(waiting.length > 0 ? [notStored(aboutWaiting(waiting, store !== null))] : []),
+    ...troublesOf(facts),
     ...twice.map(({ group_id, path, mode }) => ({
       code: 'STORED_TWICE',
       message: `The files of ${group_id} are on this computer twice: in the store, and in ${path}. If you do not work in that folder, run mt ${mode === 'receive' ? 'unkeep' : 'unsync'} ${group_id} once the store has them. Its earlier versions go when you delete it.`,
@@ -92,13 +92,20 @@ function aboutWaiting(ids: readonly string[], hasStore: boolean): string {
   return `The server does not store ${namesOf(ids)}, and no off-site copy has ${ids.length === 1 ? 'its' : 'their'} files. ${advice}`;
 }
 
-function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): string[] {
+function notStored(message: string): ServerWarning {
+  return { code: 'NOT_STORED', message };
+}
+
+function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): ServerWarning[] {
   if (shown === undefined || store === null) return [];
-  if (shown === null) return [`The store does not answer, so it may lack changes. Its log is ${logFile('store')}`];
+  if (shown === null)
+    return [notStored(`The store does not answer, so it may lack changes. Its log is ${logFile('store')}`)];
   if (shown.state !== 'ok') {
     const again = `mt top_folder ${shellWord(store.path)} --socket ${shellWord(socket)}`;
     return [
-      `The store's directory ${store.path} is missing, so nothing is stored. Mount its disk. If that is lost, fetch the files from members again: ${again}`,
+      notStored(
+        `The store's directory ${store.path} is missing, so nothing is stored. Mount its disk. If that is lost, fetch the files from members again: ${again}`,
+      ),
     ];
   }
   const isFull = ({ folder, error }: Shown['groups'][number]): boolean =>
@@ -113,13 +120,20 @@ function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): string[] 
   return [
     ...(full.length > 0
       ? [
-          `The store's disk is full, so it lacks files of ${namesOf(full)}. Free some space there, or move it: ${RESTART} --store DIR`,
+          notStored(
+            `The store's disk is full, so it lacks files of ${namesOf(full)}. Free some space there, or move it: ${RESTART} --store DIR`,
+          ),
         ]
       : []),
-    ...problems.slice(0, NAMED_MAX),
+    ...problems.slice(0, NAMED_MAX).map(notStored),
     ...(lacking.length > 0
       ? [
-          `The store does not have all files of ${namesOf(lacking)} yet. They arrive while a computer that has them is online.`,
+          {
+            ...notStored(
+              `The store does not have all files of ${namesOf(lacking)} yet. They arrive while a computer that has them is online.`,
+            ),
+            is_passing: true as const,
+          },
         ]
       : []),
   ];

@@ -1,8 +1,8 @@
 // The supervisor's care of the store, a second daemon that keeps every team group. Its troubles are warnings, and stop nothing else.
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type CodeAnswer, type Report, STORE_VARIABLE } from '../../codec/control/supervision.ts';
-import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import { type Questions, type Report, STORE_VARIABLE } from '../../codec/control/supervision.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { knownTrackers, requireSocketPath, stateDir } from '../../codec/system/base/places.ts';
 import { socketPath } from '../client/socket-path.ts';
@@ -73,6 +73,7 @@ export class Store {
       isForeground,
       lacksAddress: () => false,
       onReport: (report) => this.#onReport(report),
+      answer: () => this.#makeCode(),
     });
   }
 
@@ -110,20 +111,17 @@ export class Store {
     return [{ code: 'NOT_STORED', message: `The store is not working, so no change is stored. ${message} ${next}` }];
   }
 
-  #onReport({ ready, needs_code, store_problem }: Report): void {
+  #onReport({ ready, store_problem }: Report): void {
     if (ready) this.#problem = STARTING;
-    if (needs_code) void this.#program.answer(this.#makeCode());
     if (store_problem === undefined) return;
     this.#problem = store_problem;
     this.#firstOutcome.resolve();
   }
 
   /** The code goes through pipes only. */
-  #makeCode(): Promise<CodeAnswer> {
+  #makeCode(): Promise<Questions['store_code']> {
     const beside = this.#spec.beside();
     const words = ofOwnTracker('store_code', ...(beside ? [`--beside=${beside}`] : []));
-    return runMt<{ code: string }>(words, { signal: this.#stopping.signal }).catch((error: unknown) => ({
-      error: toMtError(error).toWire(),
-    }));
+    return runMt(words, { signal: this.#stopping.signal });
   }
 }

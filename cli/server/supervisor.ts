@@ -23,6 +23,7 @@ import {
   writeDocument,
 } from './files.ts';
 import { GatewayWatch } from './gateway-watch.ts';
+import { HealthReader } from './health.ts';
 import { log, rotateLog } from './log.ts';
 import { explainedFailure, readyText } from './messages.ts';
 import { lacksListenAddress, NETWORK_MS_MAX, ownAddresses, WAITING_FOR_NETWORK, waitsForNetwork } from './network.ts';
@@ -57,7 +58,11 @@ export class Supervisor {
   constructor({ options, is_confirmed }: Pick<Launch, 'options' | 'is_confirmed'>, isForeground: boolean) {
     const { backup, 'tracker-listen': listen } = options;
     const socket = socketPath(options.socket as string | undefined, process.env);
-    const program = (name: ProgramName, words: ProgramSpec['words'], more?: Pick<ProgramSpec, 'adopt'>): Program =>
+    const program = (
+      name: ProgramName,
+      words: ProgramSpec['words'],
+      more?: Pick<ProgramSpec, 'adopt' | 'answer'>,
+    ): Program =>
       new Program({
         name,
         words,
@@ -85,12 +90,13 @@ export class Supervisor {
             isForeground,
             beside: () => this.#reported.daemon_key,
           });
+    const health = new HealthReader(socket);
     this.#programs = {
-      tracker: program('tracker', () => [
-        'trackerd',
-        ...registrationFlags(),
-        ...(listen ? [`--listen=${listen}`] : []),
-      ]),
+      tracker: program(
+        'tracker',
+        () => ['trackerd', ...registrationFlags(), ...(listen ? [`--listen=${listen}`] : [])],
+        { answer: () => health.read() },
+      ),
       daemon: program('daemon', () => ['peerd', `--socket=${socket}`], { adopt: () => adoptDaemon(socket) }),
       gateway: program('gateway', () => gatewayWords(options)),
     };

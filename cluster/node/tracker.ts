@@ -27,6 +27,7 @@ import type { Driver } from './replication/driver.ts';
 import type { RaftEngine } from './replication/raft-engine.ts';
 import { currentMembers, rosterOf, trackersInWords } from './replication/roster.ts';
 import { DaemonServer } from './server/daemon-server.ts';
+import type { ServerHealth } from './server/server-health.ts';
 import { Standby, type StateLoss } from './standby.ts';
 import { Channels } from './transport/channels.ts';
 import { type ClusterKey, type Listener, listen, makeIdentity, type OnRelayed } from './transport/tls.ts';
@@ -59,6 +60,8 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
   readonly onRelayed?: OnRelayed | undefined;
   /** Only under `mt server`: the directory of the tunnel's socket, or null without a tunnel. */
   readonly tunnelDirectory?: string | null;
+  /** Under `mt server`. */
+  readonly health?: ServerHealth;
   /** It starts in standby, and calls `onRepaired` once it can start with a state. */
   readonly stateLoss?: StateLoss;
   readonly onRepaired?: () => void;
@@ -366,7 +369,10 @@ export class Tracker {
       onMembership: (membership) => this.#channels.setPeers(this.#peersIn(membership, addresses, number)),
       onEvents: this.#config.onEvents,
       otherAddresses: this.#config.otherAddresses,
-      server: tunnelDirectory === undefined ? null : { number, hasTunnel: tunnelDirectory !== null },
+      server:
+        tunnelDirectory === undefined
+          ? null
+          : { number, hasTunnel: tunnelDirectory !== null, health: this.#config.health },
       onCommittedMembership: (membership) => this.#config.onRoster?.(rosterOf(membership)),
     });
     this.#member.start();

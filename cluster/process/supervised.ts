@@ -3,9 +3,11 @@
 import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
 import type { Address } from '../../codec/ids.ts';
-import { tellSupervisor } from '../../codec/service/supervised.ts';
+import { askOwnSupervisor, tellSupervisor } from '../../codec/service/supervised.ts';
 import { ownServerDir } from '../../codec/system/base/places.ts';
+import { ServerHealth } from '../node/server/server-health.ts';
 import type { TrackerConfig } from '../node/tracker.ts';
+import { isSuspended } from '../state/access/operator.ts';
 import type { StateEvent } from '../state/log/types.ts';
 import type { State } from '../state/model/state.ts';
 import { storedOf } from '../state/queries/store-queries.ts';
@@ -43,8 +45,12 @@ export function changesAccess(event: StateEvent): boolean {
   return event.type === 'session_ended' ? event.reason !== 'renewed' : ACCESS_EVENTS.has(event.type);
 }
 
-/** After these, a team group may be stored or wait that did not before. */
-const STORING_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
+/** After these, a team group may be stored or wait that did not before, or the last operator may be gone. */
+const REPORTED_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
+  'operator_changed',
+  'user_suspended',
+  'user_resumed',
+  'user_removed',
   'group_created',
   'group_ended',
   'storing_changed',
@@ -54,9 +60,11 @@ const STORING_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
 ]);
 /** The supervisor keeps the report in its memory. */
 const TEAM_GROUPS_TOLD_MAX = 1_000;
+const NO_OPERATOR =
+  "No account is an operator, so nobody is told of the server's warnings. To choose one: mt trackerd users operator <user_id>";
 
-/** Tells the supervisor which team groups are stored and which wait, so that its status needs no tracker. */
-export class TeamGroupReporter {
+/** Tells the supervisor which team groups are stored and which wait, and whether there is an operator, so that its status needs no tracker. */
+export class StateReporter {
   readonly #state: () => State | undefined;
   #told = '';
   #isDue = false;
@@ -66,7 +74,7 @@ export class TeamGroupReporter {
   }
 
   onEvents(events: readonly StateEvent[]): void {
-    if (this.#isDue || !events.some(({ type }) => STORING_EVENTS.has(type))) return;
+    if (this.#isDue || !events.some(({ type }) => REPORTED_EVENTS.has(type))) return;
     this.#isDue = true;
     setImmediate(() => this.report());
   }
@@ -81,17 +89,22 @@ export class TeamGroupReporter {
       if (stored && stored !== 'off' && team_groups[stored].length < TEAM_GROUPS_TOLD_MAX)
         team_groups[stored].push(group.id);
     }
-    const text = JSON.stringify(team_groups);
-    if (text !== this.#told) tellSupervisor({ team_groups });
+    const hasOperator = state.operators.all().some(({ user }) => !isSuspended(state, user));
+    const report = { team_groups, warnings: { NO_OPERATOR: hasOperator ? null : NO_OPERATOR } };
+    const text = JSON.stringify(report);
+    if (text !== this.#told) tellSupervisor(report);
     this.#told = text;
   }
 }
 
 /** @param listen the tracker's address. */
-export function asServer(listen: Address): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory'> {
+export function asServer(
+  listen: Address,
+): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'health'> {
   const hasTunnel = offersTunnel(listen, process.env);
   return {
     onEvents: reportAccessChanges,
+    health: new ServerHealth(() => askOwnSupervisor('health')),
     otherAddresses: (gatewayUrl) => publicAddresses(listen, gatewayUrl, hasTunnel),
     tunnelDirectory: hasTunnel ? ownServerDir(process.env) : null,
   };

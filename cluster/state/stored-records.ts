@@ -140,9 +140,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.daemon,
-    ['text', 'text', 'count', 'text', 'count'],
-    (found, [, user, fingerprint, shareCount, name = '', seenAt = 0]) =>
-      Object.assign(found.daemon(user, fingerprint), { shareCount, name, seenAt }),
+    ['text', 'text', 'count', 'text', 'count', 'text'],
+    (found, [, user, fingerprint, shareCount, name = '', seenAt = 0, version = '']) =>
+      Object.assign(found.daemon(user, fingerprint), { shareCount, name, seenAt, version }),
     3,
   ),
   loader(

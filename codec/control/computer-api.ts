@@ -3,7 +3,7 @@
 import * as v from 'valibot';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
 import { appPasswordRowSchema, newAppPasswordEntries } from '../tracker/app-rpc.ts';
-import { onlyCopySchema } from '../tracker/computer-rpc.ts';
+import { computerKindSchema, onlyCopySchema } from '../tracker/computer-rpc.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
 import { stillIn } from '../tracker/logged-commands.ts';
 import { isStoreSchema } from '../tracker/store-api.ts';
@@ -26,6 +26,10 @@ export const computerRowSchema = v.strictObject({
   /** It is no computer, but an app password. `last_seen` is then 0 before its first use. */
   app_password: v.optional(appPasswordRowSchema),
   store: isStoreSchema,
+  /** null if the trackers are too old to tell. A daemon before 0.7.0 leaves both out. */
+  kind: v.optional(v.nullable(computerKindSchema)),
+  /** Its release; null up to 0.6.0, and for anything that is no daemon. */
+  version: v.optional(v.nullable(v.string())),
 });
 export type ComputerRow = v.InferOutput<typeof computerRowSchema>;
 

@@ -1,7 +1,9 @@
 // The control API for operators. Part of control-api.ts. A gateway offers all of it: the trackers check the role.
+
 import * as v from 'valibot';
 import { idSchema, passwordSchema } from '../ids.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
+import { healthSchema } from '../tracker/health.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
 import { grantedRoleSchema } from '../tracker/logged-commands.ts';
 import {
@@ -17,6 +19,7 @@ import {
   suspensionPlanSchema,
 } from '../tracker/operator-rpc.ts';
 import { storedSchema } from '../tracker/store-api.ts';
+import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import { COMPUTER_ID_LENGTH, computerRowSchema } from './computer-api.ts';
 import { change, read } from './control-method.ts';
 import { invitationEntries, madeInvitationSchema } from './invitation-api.ts';
@@ -40,6 +43,8 @@ function page<const E extends v.ObjectEntries, const R extends v.ObjectEntries>(
 /** A method with `otp` needs a code from the last ten minutes, and answers SECOND_FACTOR_NEEDED without one. */
 export const operatorApi = {
   operator_role: read({}, roleSchema),
+  /** It needs only the role. `server` is null without `mt server`. */
+  operator_status: read({}, v.strictObject({ ...trackerStatusSchema.entries, server: v.nullable(healthSchema) })),
   operator_people: page(ofPart, { people: v.array(personSchema) }),
   operator_groups: page(ofPart, { groups: v.array(groupRowSchema) }),
   operator_computers: page({ user_id: v.nullable(idSchema) }, { computers: v.array(computerRowSchema) }),

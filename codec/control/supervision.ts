@@ -1,6 +1,8 @@
 // What `mt server`'s supervisor and its programs tell each other. A program writes one JSON report a line to stdout. Its stdin is a
 // pipe from the supervisor, and it stops when that closes. So it never outlives the supervisor, and no stored process id is ever signalled.
+
 import type { ErrorWire } from '../errors.ts';
+import type { Health } from '../tracker/health.ts';
 
 /** The environment variable that tells a program that it is supervised. */
 export const SUPERVISED_VARIABLE = 'MT_SUPERVISED';
@@ -16,8 +18,14 @@ export interface TeamGroups {
   readonly waiting: readonly string[];
 }
 
-/** The supervisor's line on the store's stdin, after `needs_code`. */
-export type CodeAnswer = { readonly code: string } | { readonly error: ErrorWire };
+/** What a program may ask the supervisor, and the results. The answer is one line on its stdin: `{ result }` or `{ error }`. */
+export interface Questions {
+  /** From the store. */
+  store_code: { readonly code: string };
+  /** From the tracker. */
+  health: Health;
+}
+export type Answer<Q extends keyof Questions> = { readonly result: Questions[Q] } | { readonly error: ErrorWire };
 
 export interface Report {
   readonly ready?: true;
@@ -49,8 +57,8 @@ export interface Report {
   readonly team_groups?: TeamGroups;
   /** From a member's daemon: the fingerprint of its key. */
   readonly daemon_key?: string;
-  /** From the store, which then waits for a `CodeAnswer`. */
-  readonly needs_code?: true;
+  /** A program asks one at a time. */
+  readonly question?: keyof Questions;
   /** From the store: why it is not logged in or has no top folder, as whole sentences; null once it is ready to store. */
   readonly store_problem?: string | null;
   /** Why the program is about to exit. A crash reports nothing. */

@@ -1,5 +1,8 @@
 // A program's side of codec/control/supervision.ts.
-import { type Report, SUPERVISED_VARIABLE } from '../control/supervision.ts';
+import { once } from 'node:events';
+import { createInterface, type Interface } from 'node:readline';
+import { type Answer, type Questions, type Report, SUPERVISED_VARIABLE } from '../control/supervision.ts';
+import { MtError } from '../errors.ts';
 
 export const IS_SUPERVISED = process.env[SUPERVISED_VARIABLE] === '1';
 // The program's own subprocesses are not supervised.
@@ -7,6 +10,17 @@ delete process.env[SUPERVISED_VARIABLE];
 
 export function tellSupervisor(report: Report): void {
   if (IS_SUPERVISED) process.stdout.write(`${JSON.stringify(report)}\n`);
+}
+
+let answers: Interface | undefined;
+
+/** Call it only after the previous question has its answer. @throws MtError as the supervisor has failed. */
+export async function askOwnSupervisor<Q extends keyof Questions>(question: Q): Promise<Questions[Q]> {
+  answers ??= createInterface({ input: process.stdin });
+  tellSupervisor({ question });
+  const answer = JSON.parse((await once(answers, 'line'))[0]) as Answer<Q>;
+  if ('error' in answer) throw MtError.fromWire(answer.error);
+  return answer.result;
 }
 
 /** Calls `stop` when the supervisor asks for it, or has died. */

@@ -13,6 +13,9 @@ import { folderStateSchema } from './tree-rpc.ts';
 export const onlyCopySchema = v.strictObject({ group_id: idSchema, path: groupPathSchema, version: countSchema });
 export type OnlyCopy = v.InferOutput<typeof onlyCopySchema>;
 
+/** `spool`: a gateway's uploads of that user. `webdav`: a login with the account's own password. */
+export const computerKindSchema = v.picklist(['computer', 'store', 'browser', 'webdav', 'spool', 'app_password']);
+
 export const computerSchema = v.strictObject({
   user_id: idSchema,
   fingerprint: fingerprintSchema,
@@ -27,6 +30,9 @@ export const computerSchema = v.strictObject({
   /** Since protocol 6: it is no computer. `last_seen` is then 0 before its first use. */
   app_password: v.optional(appPasswordRowSchema),
   store: isStoreSchema,
+  /** Both since protocol 8. `version` is absent unless a daemon of 0.7.0 or later has told it. */
+  kind: v.optional(computerKindSchema),
+  version: v.optional(v.string()),
 });
 export type TrackedComputer = v.InferOutput<typeof computerSchema>;
 

@@ -46,6 +46,9 @@ export const ofMember = { group_id: idSchema, user_id: idSchema };
 export const ofFile = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
 const ofContent = { ...ofFile, manifest_hash: sha256Schema };
 
+/** Such as 0.7.0, or 0.8.0-rc.1. */
+const releaseSchema = v.pipe(v.string(), v.regex(/^\d[\w.+-]{0,31}$/));
+
 const lastCopies = { last_copies: since(5, v.optional(lastCopiesSchema)) };
 
 /** Since rules 6: the removed member's account is in no group now. */
@@ -162,7 +165,10 @@ const daemonCommands = {
     { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
     { since: 4, result: retiredSchema },
   ),
-  name_computer: command({ name: v.pipe(v.string(), v.maxLength(64)) }, { since: 4 }),
+  name_computer: command(
+    { name: v.pipe(v.string(), v.maxLength(64)), version: since(OPERATORS_SINCE, v.optional(releaseSchema)) },
+    { since: 4 },
+  ),
   /** The daemon generates the secret, so that no tracker sees it before it is used. */
   invite: command(invitationEntries, { since: 2, result: invitedSchema }),
   /** For the caller's own account. As for an invitation, the daemon generates the secret. */

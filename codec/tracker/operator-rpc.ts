@@ -1,5 +1,6 @@
 // The trackers' methods for operators: accounts with a role in the log, who run the server under their own session.
 // Part of tracker-rpc.ts. logged-commands.ts has the commands that go into the log as they came.
+
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, fingerprintSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
@@ -7,6 +8,7 @@ import type { Api } from '../wire/rpc.ts';
 import { computerSchema, onlyCopySchema } from './computer-rpc.ts';
 import { hashedCodeSchema, otpSchema } from './factor-rpc.ts';
 import { listing } from './file-reads.ts';
+import { healthSchema } from './health.ts';
 import { linkIdSchema } from './link-api.ts';
 
 import { ofDisplayName } from './people-api.ts';
@@ -119,6 +121,11 @@ export function operatorMethods<R extends v.GenericSchema>(request: R) {
   return {
     /** For every account. */
     operator_role: { params: v.strictObject({ session }), result: roleSchema },
+    /** It needs only the role. `server` is null without `mt server`. */
+    operator_health: {
+      params: v.strictObject({ session }),
+      result: v.strictObject({ server: v.nullable(healthSchema) }),
+    },
     operator_people: listing(ofPart, { people: v.array(personSchema) }),
     operator_groups: listing(ofPart, { groups: v.array(groupRowSchema) }),
     operator_computers: listing({ user_id: v.nullable(idSchema) }, { computers: v.array(computerSchema) }),

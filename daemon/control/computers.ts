@@ -84,6 +84,8 @@ export function computerRowOf({ client, session }: Parts, computer: TrackedCompu
     status,
     logged_in,
     this_computer,
+    kind: computer.kind ?? (app_password ? 'app_password' : null),
+    version: computer.version ?? null,
     ...(app_password && { app_password }),
     ...(computer.store && { store: true }),
   };

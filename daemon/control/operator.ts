@@ -45,6 +45,11 @@ export function operatorHandlers(
   };
   return {
     operator_role: (params, { signal }) => client.read('operator_role', {}, waitOf(params, signal)),
+    operator_status: async (params, { signal }) => {
+      const wait = waitOf(params, signal);
+      const { server } = await client.read('operator_health', {}, wait);
+      return { ...(await client.read('tracker_status', {}, wait)), server };
+    },
     operator_people: ({ after, part, ...rest }, { signal }) =>
       client.readPage('operator_people', { after, limit, part }, waitOf(rest, signal)),
     operator_groups: ({ after, part, ...rest }, { signal }) =>

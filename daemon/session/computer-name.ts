@@ -1,27 +1,41 @@
 // The name by which people know this computer, in `mt computers` and in a folder's status.
+
 import { hostname } from 'node:os';
-import { isMtError } from '../../codec/errors.ts';
+import { isMtError, nullOn } from '../../codec/errors.ts';
 import { PROOF_PROTOCOL } from '../../codec/tracker/proof.ts';
+import packageJson from '../../package.json' with { type: 'json' };
 import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
 import type { TrackerClient } from '../trackers/client.ts';
+
+/** Older trackers would ignore the release. */
+const VERSION_PROTOCOL = 8;
 
 export function computerName(): string {
   return hostname().slice(0, 64);
 }
 
-/** Tells the trackers the name once for each login, and again when it has changed. After a failure, the next resume tries again. */
+/**
+ * Tells the trackers the name and the release once for each login, and again when either has changed. After a failure, and while the
+ * trackers are too old for the release, the next resume tries again.
+ */
 export async function announceName(
   { client, settings }: { readonly client: TrackerClient; readonly settings: SettingsStore },
   { token }: StoredSession,
   signal: AbortSignal,
 ): Promise<void> {
-  const name = computerName();
-  const announced = `${token} ${name}`;
-  if (settings.get('announced_name') === announced || (client.connection?.version ?? 0) < PROOF_PROTOCOL) return;
-  try {
-    await client.command('name_computer', { name }, { session: token, signal });
+  const protocol = client.connection?.version ?? 0;
+  if (protocol < PROOF_PROTOCOL) return;
+  const announce = async (about: { name: string; version?: string }): Promise<void> => {
+    const announced = [token, ...Object.values(about)].join(' ');
+    if (settings.get('announced_name') === announced) return;
+    await client.command('name_computer', about, { session: token, signal });
     settings.set('announced_name', announced);
+  };
+  const name = computerName();
+  try {
+    await announce(protocol < VERSION_PROTOCOL ? { name } : { name, version: packageJson.version });
   } catch (error) {
     if (!isMtError(error)) throw error;
+    if (error.code === 'PROTOCOL_VERSION') await announce({ name }).catch(nullOn());
   }
 }

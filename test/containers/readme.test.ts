@@ -85,7 +85,7 @@ testOrSkip(test, 'three machines, word by word', reason, async () => {
 /** The README's first steps, on two computers with nothing but the package: a file saved on one appears on the other. */
 async function syncedFolder(machines: Machines): Promise<void> {
   const [start, join, group, invite] = shellBlocks('README.md', '## A synced folder')[0]!;
-  const [joinByCode, sync] = shellBlocks('README.md', '# mini-torrent')[0]!;
+  const [joinByCode, sync] = shellBlocks('README.md', '# mini-torrent')[1]!;
   const [first, second] = ['192.0.2.11', '192.0.2.12'] as const;
   machines.add(first);
   machines.add(second);

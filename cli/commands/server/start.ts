@@ -118,6 +118,7 @@ It returns when they are ready. The store keeps every team group. The first star
         'The options of mt gateway --at-login are not taken over. If it had any, give them to mt server start.',
       );
     await this.#chooseRegistration(registration);
+    const isNew = isFounding();
     const launch = { options, ...(flags.yes && { is_confirmed: true }) };
     if (foreground) {
       if (atLogin !== undefined) this.note(this.#setAtLogin(atLogin));
@@ -131,7 +132,8 @@ It returns when they are ready. The store keeps every team group. The first star
       state === 'failed' || (name === 'tracker' && state !== 'running');
     if (status.programs.some(isBroken)) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
     const ofServer = isFirst ? await this.#offerSecondFactor(status.warnings) : status.warnings;
-    const warnings = [...ofServer, ...(await packageWarnings())];
+    // On a new server, the next step gives it its operator.
+    const warnings = [...ofServer.filter(({ code }) => !isNew || code !== 'NO_OPERATOR'), ...(await packageWarnings())];
     this.done({ ...status, warnings }, text);
     for (const { message } of warnings) this.warning(message);
     await this.#warnOfDaemon();

@@ -1,16 +1,20 @@
+import * as Flags from '@oclif/core/flags';
 import { EXIT_OF, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { NO_AT_LOGIN } from '../../common/server-command.ts';
+import { healthFacts } from '../../render/health.ts';
 import { facts } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
 import { currentStatus, furtherWarnings } from '../../server/current-status.ts';
 import { readDocument, serverDir, storedOptions } from '../../server/files.ts';
 import { fullFolderWarnings } from '../../server/full-folders.ts';
+import { measure } from '../../server/measures.ts';
 import { flagsOf } from '../../server/messages.ts';
+import { offsiteHealth } from '../../server/offsite/health.ts';
 import { packageWarnings } from '../../server/packages.ts';
-import { type ProgramStatus, type ServerStatus, type StoreStatus, sentenceOf } from '../../server/status.ts';
+import { type FullStatus, type ProgramStatus, type StoreStatus, sentenceOf } from '../../server/status.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 export default class ShowServerStatus extends BaseCommand {
@@ -18,11 +22,14 @@ export default class ShowServerStatus extends BaseCommand {
 
 The exit number is 9 if a program has failed and is not restarted.`;
   static override examples = ['mt server status'];
-  static override flags = NO_AT_LOGIN;
+  static override flags = {
+    ...NO_AT_LOGIN,
+    'no-packages': Flags.boolean({ description: 'Do not verify the downloads of --packages, which reads all of them' }),
+  };
   static override errors = ['DAEMON_UNREACHABLE', 'TIMEOUT', 'PERMISSION', 'NEEDS_ATTENTION'] as const;
 
   override async run(): Promise<void> {
-    await this.parseLine(ShowServerStatus);
+    const { flags } = await this.parseLine(ShowServerStatus);
     const status = await currentStatus();
     if (status === null) {
       const failure = readDocument('failure');
@@ -32,11 +39,17 @@ The exit number is 9 if a program has failed and is not restarted.`;
     const hasFailed = status.programs.some(({ state }) => state === 'failed');
     if (hasFailed) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
     const stored = await withStoreWarnings(status, { signal: this.signal, asksStore: true });
-    const shown = {
+    const measured = measure(stored, Date.now());
+    const ofCopies = offsiteHealth();
+    const shown: FullStatus = {
       ...stored,
+      ...measured,
+      ...ofCopies,
       warnings: [
         ...stored.warnings,
-        ...(await packageWarnings()),
+        ...measured.warnings,
+        ...ofCopies.warnings,
+        ...(flags['no-packages'] ? [] : await packageWarnings()),
         ...(await fullFolderWarnings(status, () => this.client(), this.signal)),
       ],
     };
@@ -47,7 +60,7 @@ The exit number is 9 if a program has failed and is not restarted.`;
   }
 }
 
-function statusText(status: ServerStatus): string {
+function statusText(status: FullStatus): string {
   const { url, pid, programs, last_backup_at, backup_dir } = status;
   const line = ({ state, pid, restarts, message, version }: ProgramStatus): string =>
     [state, version && `version ${version}`, pid && `process ${pid}`, restarts && plural(restarts, 'restart')]
@@ -61,6 +74,7 @@ function statusText(status: ServerStatus): string {
     ...programs.map((program) => [program.name, line(program)] as const),
     ['store', storeText(status.store)],
     ['backup', `${last}; ${schedule}`],
+    ...healthFacts(status),
     ['options', options.join(' ') || 'none'],
     ['at login', serverStartsAtLogin() ? 'starts' : 'does not start (mt server start --at-login)'],
     ['logs', `${serverDir()}, or stderr with --foreground`],

@@ -2,7 +2,7 @@
 
 import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
 import { requireGroup } from '../../state/access/guards.ts';
-import { requireNoOperator, requireOperator, seesPaths } from '../../state/access/operator.ts';
+import { requireNoOperator, requireOperator, requireRole, seesPaths } from '../../state/access/operator.ts';
 import type { Actor } from '../../state/log/types.ts';
 import type { Session } from '../../state/model/records.ts';
 import {
@@ -78,11 +78,16 @@ const resetPassword: Handler<'operator_reset_password'> = async (context, caller
 };
 
 type Method =
-  | `operator_${'role' | 'people' | 'groups' | 'computers' | 'links' | 'confirm' | 'reset_password'}`
+  | `operator_${'role' | 'health' | 'people' | 'groups' | 'computers' | 'links' | 'confirm' | 'reset_password'}`
   | `plan_${'suspension' | 'forgetting' | 'leaving' | 'removal'}`;
 
 export const consoleHandlers: HandlerTable<Method> = {
   operator_role: reading(({ state }, actor) => roleOf(state(), actor)),
+  operator_health: async (context, { fingerprint }, { session }, { timeoutMs }) => {
+    await context.engine.readBarrier(timeoutMs);
+    requireRole(context.state(), { fingerprint, session });
+    return { server: (await context.server?.health?.get()) ?? null };
+  },
   operator_people: reading(({ state, medianClock }, actor, params) =>
     listPeople(state(), actor, params, medianClock.nowMs()),
   ),

@@ -1,5 +1,6 @@
 // Everything that the handlers of the server work with, and the type of a handler. The caller is a parameter, so one table of handlers
 // serves all connections.
+
 import type { Logger } from 'pino';
 import type * as v from 'valibot';
 import type { Address } from '../../../codec/ids.ts';
@@ -19,6 +20,7 @@ import type { AddressBudgets } from './address-budgets.ts';
 import type { KeptGroups } from './kept-groups.ts';
 import type { Passwords } from './passwords.ts';
 import type { PeerReports } from './peer-reports.ts';
+import type { ServerHealth } from './server-health.ts';
 import type { WatchHub } from './watch-hub.ts';
 import type { TreeWatches } from './watch-tree.ts';
 
@@ -36,7 +38,11 @@ export interface ServerContext {
   readonly keptGroups: KeptGroups;
   readonly relays: Relays;
   /** null unless `mt server` runs this tracker. */
-  readonly server: { readonly number: number; readonly hasTunnel: boolean } | null;
+  readonly server: {
+    readonly number: number;
+    readonly hasTunnel: boolean;
+    readonly health: ServerHealth | undefined;
+  } | null;
   readonly passwords: Passwords;
   readonly key: ClusterKey;
   readonly watches: WatchHub;

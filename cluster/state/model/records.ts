@@ -397,6 +397,8 @@ export class Daemon extends StateRecord implements DaemonKey {
   /** Since rules 4: the computer's name, and the Unix ms at which it last went offline. */
   name = '';
   seenAt = 0;
+  /** Since rules 7: its release, as it told with its name; '' for an earlier one. */
+  version = '';
 
   constructor(user: User, fingerprint: string) {
     super();
@@ -406,11 +408,12 @@ export class Daemon extends StateRecord implements DaemonKey {
 
   /** The records that name it bring it back. */
   override get isBlank(): boolean {
-    return this.shareCount + this.seenAt === 0 && this.name === '';
+    return this.shareCount + this.seenAt === 0 && this.name === '' && this.version === '';
   }
 
   row(): Row {
     const row = [TABLE.daemon, this.user.id, this.fingerprint, this.shareCount];
+    if (this.version !== '') return [...row, this.name, this.seenAt, this.version];
     return this.name === '' && this.seenAt === 0 ? row : [...row, this.name, this.seenAt];
   }
 }

@@ -114,6 +114,7 @@ export function appRowOf(state: State, app: AppPassword): TrackedComputer {
   const path = openApp(state, app)?.root ?? firstPath;
   return {
     ...{ user_id: user.id, fingerprint, name, logged_in: true, online: false, last_seen: app.usedAt, state: null },
+    kind: 'app_password',
     app_password: {
       ...{ group_id: group.id, path: pathProblem(path) === null ? path : firstPath },
       ...{ write: isWritable, expires_at: expiresAt || null, ...(app.terms.isAddOnly && { add: true }) },

@@ -107,6 +107,8 @@ function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number)
     last_seen: online ? nowMs : Math.max(daemon.seenAt, newest?.seenAt ?? 0, session?.since ?? 0) || user.seenAt,
     state: group && state.keepers.get(group, daemon) ? stateOf(daemon, group) : null,
     ...(user.isStore && { store: true as const }),
+    kind: user.isStore ? 'store' : (session?.gateway?.kind ?? 'computer'),
+    ...(daemon.version !== '' && { version: daemon.version }),
   };
 }
 

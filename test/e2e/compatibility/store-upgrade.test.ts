@@ -1,8 +1,11 @@
 // A real server of release 0.6.0 that syncs a group gets a store, while a laptop stays on that release.
+
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { VERSION } from '../../../cli/client/version.ts';
 import type { ServerStatus } from '../../../cli/server/status.ts';
+import type { ComputerRow } from '../../../codec/control/computer-api.ts';
 import { contentOf } from '../../harness/folders.ts';
 import { hostIn } from '../../harness/gateway.ts';
 import { writeFiles } from '../../harness/offsite.ts';
@@ -62,6 +65,11 @@ test(
     safety.equal([statSync(server.path('Team/plan.txt')).ino, (await server.ok('status')).bytes_downloaded], [ino, 0]);
     const { members } = await onLaptop<{ members: object[] }>('list_members', 'management');
     assert.is(members.length, 1);
+    const { computers } = await server.ok<{ computers: ComputerRow[] }>('computers', 'lab');
+    assert.equal(
+      computers.map(({ user_id, kind, version }) => `${user_id} ${kind} ${version}`),
+      ['bob computer null', `server computer ${VERSION}`],
+    );
 
     // The old laptop gets a file that only the store has.
     await onLaptop('sync', 'management', '--skip', 'minutes.txt');

@@ -70,7 +70,7 @@ test(
     await answer(server, `${join} --quiet`, newAccount('ann'));
     await ann.type(group!);
     const code = (await ann.type(invite!)).trim();
-    const [joinByCode, sync] = blocksOf('# mini-torrent')[0]!;
+    const [joinByCode, sync] = blocksOf('# mini-torrent')[1]!;
     await answer(laptop, `${joinByCode!.replace('<code>', code)} --quiet`, newAccount('bob'));
     await bob.type(`${sync} && mt wait lab`);
 

@@ -72,6 +72,7 @@ testOrSkip(
       const { url } = await server.ok<{ url: string }>(...START!, ...onLoopback(server, world).options);
       const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'ann', '--json'));
       await server.ok('login', 'ann', password);
+      await server.text('trackerd', 'users', 'operator', 'ann');
       await server.ok(...CREATE!);
       const { code } = await server.ok<{ code: string }>(...INVITE!);
       await Promise.all([bob.ok('join', code, 'bob', 'pw-bob'), cat.ok('join', code, 'cat', 'pw-cat')]);

@@ -26,11 +26,12 @@ import { suspendLinksOf } from '../gateway/links.ts';
 import { removeSharers } from './leaving.ts';
 
 export const computerRules = {
-  name_computer(tx, { name }) {
+  name_computer(tx, { name, version = '' }) {
     requirePeopleRules(tx.state, 'Naming a computer');
     const { daemon } = tx.session();
     tx.state.records.update(daemon);
     daemon.name = name;
+    daemon.version = version;
     return {};
   },
 

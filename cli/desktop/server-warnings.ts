@@ -1,0 +1,50 @@
+// Decides when to tell an operator of the server's warnings: once, and then daily. Advice about a policy is told once. Pure.
+import * as v from 'valibot';
+import { isPolicyAdvice, warningTitle } from '../../codec/causes/server-warnings.ts';
+import type { Health } from '../../codec/tracker/health.ts';
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 24 * 60 * MINUTE_MS;
+/** These also appear while the server restarts a program, or an operator admits a group. */
+const BRIEF = ['HEALTH_UNKNOWN', 'NOT_RUNNING', 'NOT_STORED', 'CERTIFICATE'];
+const BRIEF_MS = MINUTE_MS;
+/** As long as a large upload may take to reach the store. */
+const PASSING_MS = 60 * MINUTE_MS;
+
+/** Times are Unix ms. */
+export const knownWarningsSchema = v.array(
+  v.object({ code: v.string(), isPassing: v.boolean(), sinceMs: v.number(), announcedMs: v.nullable(v.number()) }),
+);
+export type KnownWarning = v.InferOutput<typeof knownWarningsSchema>[number];
+
+/** @returns what to remember, and the notifications that are due. */
+export function announceWarnings(
+  before: readonly KnownWarning[],
+  warnings: Health['warnings'],
+  nowMs: number,
+): { known: KnownWarning[]; due: string[] } {
+  const due = new Set<string>();
+  const known: KnownWarning[] = [];
+  for (const { code, is_passing: isPassing = false } of warnings) {
+    const isSame = (one: KnownWarning): boolean => one.code === code && one.isPassing === isPassing;
+    if (known.some(isSame)) continue;
+    const { announcedMs = null, sinceMs: firstMs = nowMs } = before.find(isSame) ?? {};
+    // Math.min and Math.abs allow for a clock that was set back.
+    const sinceMs = Math.min(firstMs, nowMs);
+    const delayMs = isPassing ? PASSING_MS : BRIEF.includes(code) ? BRIEF_MS : 0;
+    const isTold = announcedMs !== null && (isPolicyAdvice(code) || Math.abs(nowMs - announcedMs) < DAY_MS);
+    const isDue = !isTold && nowMs - sinceMs >= delayMs;
+    if (isDue) due.add(`${warningTitle(code)}. Open mini-torrent, and choose Server.`);
+    known.push({ code, isPassing, sinceMs, announcedMs: isDue ? nowMs : announcedMs });
+  }
+  // Unknown health ends no warning.
+  const isUnknown = warnings.some(({ code }) => code === 'HEALTH_UNKNOWN');
+  const kept = isUnknown ? before.filter(({ code }) => code !== 'HEALTH_UNKNOWN') : [];
+  return { known: [...known, ...kept], due: [...due] };
+}
+
+/** For the icon: the titles of the announced warnings that need the operator. */
+export function titlesOf(known: readonly KnownWarning[]): string[] {
+  const shown = known.filter(({ code, announcedMs }) => announcedMs !== null && !isPolicyAdvice(code));
+  return [...new Set(shown.map(({ code }) => warningTitle(code)))];
+}

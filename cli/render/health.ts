@@ -1,0 +1,21 @@
+// The lines that `mt server status` and `mt operator status` share.
+import type { Health } from '../../codec/tracker/health.ts';
+import { formatSize, formatTime } from './units.ts';
+
+type Shown = Pick<Health, 'offsite' | 'disk_free' | 'disk_size' | 'certificate_until'>;
+
+export function healthFacts({
+  offsite,
+  disk_free,
+  disk_size,
+  certificate_until,
+}: Shown): (readonly [string, string])[] {
+  const { state, last_complete_at: last } = offsite;
+  const copies = last === null ? state : `${state}; the last complete copy is of ${formatTime(last)}`;
+  const disk = disk_free === null ? 'unknown' : `${formatSize(disk_free)} of ${formatSize(disk_size!)} free`;
+  return [
+    ['off-site', copies],
+    ['disk', disk],
+    ...(certificate_until === null ? [] : [['certificate', `valid until ${formatTime(certificate_until)}`] as const]),
+  ];
+}

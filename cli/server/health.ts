@@ -1,0 +1,43 @@
+// Reads the server's health for its tracker. It runs `mt server status`, so operators get the same warnings as a shell, and a disk that
+// hangs cannot stop the supervisor. It runs only when an operator asks, and writes no file, so it works on a full disk.
+import { type Health, WARNING_LENGTH_MAX, WARNINGS_TOLD_MAX } from '../../codec/tracker/health.ts';
+import { runMt } from './run-mt.ts';
+import type { FullStatus, ServerWarning } from './status.ts';
+
+const STATUS_MS_MAX = 60_000;
+/** Checking the downloads hashes all of them. */
+const PACKAGES_CHECK_MS = 3_600_000;
+
+export class HealthReader {
+  readonly #socket: string;
+  #packages: { readonly atMs: number; readonly warnings: readonly ServerWarning[] } | null = null;
+
+  constructor(socket: string) {
+    this.#socket = socket;
+  }
+
+  /** @throws MtError */
+  async read(): Promise<Health> {
+    const atMs = performance.now();
+    const known = this.#packages && atMs - this.#packages.atMs < PACKAGES_CHECK_MS ? this.#packages.warnings : null;
+    const words = ['server', 'status', `--socket=${this.#socket}`, ...(known ? ['--no-packages'] : [])];
+    const at = Date.now();
+    const status = await runMt<FullStatus>(words, { signal: AbortSignal.timeout(STATUS_MS_MAX) });
+    if (!known) this.#packages = { atMs, warnings: status.warnings.filter(({ code }) => code === 'PACKAGES') };
+    const { version, disk_free, disk_size, certificate_until, last_backup_at, store, offsite } = status;
+    const warnings = [...status.warnings, ...(known ?? [])]
+      .slice(0, WARNINGS_TOLD_MAX)
+      .map((warning) => ({ ...warning, message: warning.message.slice(0, WARNING_LENGTH_MAX).toWellFormed() }));
+    return {
+      at,
+      version,
+      warnings,
+      disk_free,
+      disk_size,
+      certificate_until,
+      last_backup_at,
+      store: store && { path: store.path, state: store.state, size: store.size },
+      offsite,
+    };
+  }
+}

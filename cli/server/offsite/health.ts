@@ -1,0 +1,48 @@
+// The off-site copies in the server's status. Operators read it from anywhere, so it has no error's message: those name the repository.
+import type { ErrorCode } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { formatTime } from '../../render/units.ts';
+import { DAY_MS } from '../backup-names.ts';
+import { readDocument } from '../files.ts';
+import type { FullStatus } from '../status.ts';
+import { readRecord } from './record.ts';
+import { isOverdue, OVERDUE, offsiteStatus } from './status.ts';
+
+const NAMED_MAX = 20;
+const FAILURES: Partial<Record<ErrorCode, string>> = {
+  TIMEOUT: 'its storage cannot be reached',
+  BAD_CREDENTIALS: 'its storage refuses the key or the password',
+  PATH_NOT_FOUND: 'its repository is missing',
+  DISK_FULL: 'a disk or its storage is full',
+  PERMISSION: 'it may not write to its storage',
+  INTEGRITY: 'its repository is damaged',
+  INTERRUPTED: 'it was interrupted',
+};
+
+export function offsiteHealth(): Pick<FullStatus, 'offsite' | 'warnings'> {
+  const status = orNull(offsiteStatus);
+  // DAMAGED_FILE says why.
+  if (status === null) return { offsite: { state: 'failed', last_complete_at: null }, warnings: [] };
+  const { state, last_at, last_complete_at, damaged, groups, problem } = status;
+  const offsite = { state, last_complete_at };
+  const settings = readDocument('offsite');
+  if (!settings?.started_at) return { offsite, warnings: [] };
+  const { error } = readRecord(settings);
+  const lacking = groups.flatMap(({ group_id, reason }) => (reason && reason !== 'no_folder' ? group_id : []));
+  const why = error && FAILURES[error.code as ErrorCode];
+  const isFirstUnderWay = state === 'running' && Date.now() - settings.started_at < 2 * DAY_MS;
+  const finding = [
+    damaged && 'A check has found damage in the off-site copies.',
+    (error || (state === 'failed' && !damaged)) && `The last off-site copy has failed${why ? `: ${why}` : ''}.`,
+    last_at !== last_complete_at &&
+      `The last off-site copy ${lacking.length > 0 ? `lacks files of ${lacking.slice(0, NAMED_MAX).join(', ')}` : 'has no files'}.`,
+    isOverdue(status) && !isFirstUnderWay && `The off-site copies are late. ${OVERDUE}`,
+    problem && 'The off-site copies need attention.',
+  ].find(Boolean);
+  if (!finding) return { offsite, warnings: [] };
+  const last =
+    last_complete_at === null
+      ? 'None is complete yet.'
+      : `The last complete one is of ${formatTime(last_complete_at)}.`;
+  return { offsite, warnings: [{ code: 'OFFSITE', message: `${finding} ${last} On the server, see: mt offsite` }] };
+}

@@ -1,0 +1,44 @@
+// The health of the `mt server` that runs this tracker. Invariant: health that is older than HEALTH_AGE_MS_MAX is never returned.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { HEALTH_AGE_MS_MAX, type Health, unknownHealth } from '../../../codec/tracker/health.ts';
+
+/** Reading it starts a program, so however many operators ask, it is not read more often. */
+const FRESH_MS = 10_000;
+/** Up to this age it is returned at once, and read again for the next caller. */
+const USABLE_MS = 45_000;
+const WAIT_MS_MAX = 5_000;
+
+export class ServerHealth {
+  readonly #read: () => Promise<Health>;
+  readonly #nowMs: () => number;
+  #last: Health | null = null;
+  #triedAtMs = Number.NEGATIVE_INFINITY;
+  #reading: Promise<void> | null = null;
+
+  /** @param nowMs Unix ms, since the health has such a time, and the computer may sleep. */
+  constructor(read: () => Promise<Health>, nowMs: () => number = Date.now) {
+    this.#read = read;
+    this.#nowMs = nowMs;
+  }
+
+  async get(waitMsMax = WAIT_MS_MAX): Promise<Health> {
+    if (this.#reading === null && this.#since(this.#triedAtMs) >= FRESH_MS) this.#reading = this.#refresh();
+    if (this.#ageMs > USABLE_MS) await Promise.race([this.#reading, sleep(waitMsMax, null, { ref: false })]);
+    return this.#ageMs > HEALTH_AGE_MS_MAX ? unknownHealth(this.#last?.at ?? null) : this.#last!;
+  }
+
+  get #ageMs(): number {
+    return this.#since(this.#last?.at ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** A clock that was set back makes nothing fresh. */
+  #since(atMs: number): number {
+    return Math.abs(this.#nowMs() - atMs);
+  }
+
+  async #refresh(): Promise<void> {
+    this.#triedAtMs = this.#nowMs();
+    this.#last = await this.#read().catch(() => this.#last);
+    this.#reading = null;
+  }
+}
