@@ -3,6 +3,8 @@ import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { isGateway } from './api/mode.ts';
+import { HealthBanner } from './console/health.tsx';
+import { ServerView } from './console/server.tsx';
 import { firstRun, followFirstRun } from './folder/first-run.tsx';
 import { WaitingBar } from './folder/top-folder.tsx';
 import { AccountView } from './gateway/account.tsx';
@@ -16,6 +18,7 @@ import { DrawnPasswordView } from './people/drawn-password.tsx';
 import { FactorBanner } from './people/second-factor.tsx';
 import { drawnPassword, followDrawnPassword } from './state/drawn-password.ts';
 import { followNames, personName, serverName } from './state/names.ts';
+import { alarms, followOperator, isOperator } from './state/operator.ts';
 import { followFactor } from './state/second-factor.ts';
 import {
   downloads,
@@ -73,6 +76,9 @@ function Page() {
       </nav>
       <nav class="bar" aria-label="Views">
         <BarLink to="home" icon="group" text="Groups" isHere={view === 'home' || view === 'group'} />
+        {isOperator.value && (
+          <BarLink to="server" icon="server" text="Server" isHere={view === 'server'} count={alarms.value.length} />
+        )}
         {isGateway ? (
           <>
             <BarLink to="account" icon="people" text="Account" isHere={view === 'account'} />
@@ -94,6 +100,7 @@ function Page() {
       <main tabIndex={-1}>
         <TroubleBar />
         <FactorBanner />
+        {view !== 'server' && <HealthBanner />}
         {!isGateway && <UpdateOffer />}
         <Additions />
         {!isGateway && view !== 'computer' && <WaitingBar />}
@@ -103,6 +110,7 @@ function Page() {
         {view === 'transfers' && !isGateway && <TransfersView />}
         {view === 'computer' && !isGateway && <ComputerView />}
         {view === 'account' && isGateway && <AccountView />}
+        {view === 'server' && <ServerView />}
         {view === 'home' && <Home />}
         {isGateway && <Invited />}
         <AppSetUp />
@@ -190,6 +198,7 @@ userId.subscribe((user) => {
 });
 followDrawnPassword();
 followFactor();
+followOperator();
 if (isGateway) startSession();
 else if (hasKey) {
   followFirstRun();

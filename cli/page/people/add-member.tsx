@@ -12,7 +12,7 @@ const ROLES = {
   reader: 'Reader: changes nothing',
   admin: 'Admin: also manages people',
 } as const;
-type Role = keyof typeof ROLES;
+export type Role = keyof typeof ROLES;
 /** No id begins with it. */
 const SOMEBODY_ELSE = '*';
 
@@ -62,20 +62,26 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
         </label>
       )}
       {isTyping && <NameField text="User name" value={typed} onInput={type} />}
-      <label>
-        Role
-        <select value={role} onChange={({ currentTarget }) => setRole(currentTarget.value as Role)}>
-          {Object.entries(ROLES).map(([value, text]) => (
-            <option key={value} value={value}>
-              {text}
-            </option>
-          ))}
-        </select>
-      </label>
+      <RoleSelect value={role} onChange={setRole} />
       <p class="quiet">
         {user_id ? personLabel(user_id) : 'They'} can open all files and earlier versions at once, and will be told that
         you added them. Somebody without an account needs an invitation.
       </p>
     </FormDialog>
+  );
+}
+
+export function RoleSelect({ value, onChange }: { value: Role; onChange: (role: Role) => void }) {
+  return (
+    <label>
+      Role
+      <select value={value} onChange={({ currentTarget }) => onChange(currentTarget.value as Role)}>
+        {Object.entries(ROLES).map(([role, text]) => (
+          <option key={role} value={role}>
+            {text}
+          </option>
+        ))}
+      </select>
+    </label>
   );
 }

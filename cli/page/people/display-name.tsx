@@ -1,8 +1,9 @@
-// The field for a display name, and the dialog that changes the user's own or a group's.
+// The field for a display name, and the dialog that changes one.
 import { useState } from 'preact/hooks';
 import { displayNameProblem, tidyDisplayName } from '../../../codec/text/display-name.ts';
+import type { Named } from '../../../codec/tracker/people-api.ts';
 import { ask } from '../api/server.ts';
-import { displayNameOfGroup, displayNameOfPerson, refreshNames } from '../state/names.ts';
+import { displayNameOfGroup, displayNameOfPerson, refreshNames, serverName } from '../state/names.ts';
 import { refreshGroups, userId } from '../state/store.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -31,45 +32,55 @@ export function DisplayNameField({ onInput, ...more }: FieldProps) {
 
 export function OwnNameButton() {
   const id = userId.value ?? '';
-  const name = displayNameOfPerson(id);
   return (
-    <DialogButton text={name === null ? 'Add your name' : 'Change name'}>
-      {(close) => <NameDialog of={{ kind: 'user', id }} name={name} onClose={close} />}
-    </DialogButton>
+    <NameButton of={{ kind: 'user', id }} text={displayNameOfPerson(id) === null ? 'Add your name' : 'Change name'} />
   );
 }
 
-export function GroupNameButton({ groupId }: { groupId: string }) {
-  return (
-    <DialogButton text="Rename group">
-      {(close) => <NameDialog of={{ kind: 'group', id: groupId }} name={displayNameOfGroup(groupId)} onClose={close} />}
-    </DialogButton>
-  );
+interface NameProps {
+  readonly of: Named;
+  readonly onSaved?: () => void;
 }
 
-interface NameDialogProps {
-  readonly of: { readonly kind: 'user' | 'group'; readonly id: string };
-  readonly name: string | null;
-  readonly onClose: () => void;
+export function NameButton({ text, ...props }: NameProps & { readonly text: string }) {
+  return <DialogButton text={text}>{(close) => <NameDialog {...props} onClose={close} />}</DialogButton>;
 }
 
-function NameDialog({ of, name, onClose }: NameDialogProps) {
+function NameDialog({ of, onSaved, onClose }: NameProps & { readonly onClose: () => void }) {
+  const { name, title, placeholder, note } = wordsFor(of);
   const [typed, setTyped] = useState(name ?? '');
-  const isOwn = of.kind === 'user';
   const save = async () => {
     const display_name = tidyDisplayName(typed) || null;
     if (!(await attempt(() => ask('set_display_name', { of, display_name })))) return;
-    await (isOwn ? refreshNames() : refreshGroups());
+    await (of.kind === 'group' ? refreshGroups() : refreshNames());
     onClose();
+    onSaved?.();
   };
   return (
-    <FormDialog title={isOwn ? 'Your name' : `The name of ${of.id}`} action="Save" onSubmit={save} onClose={onClose}>
-      <DisplayNameField value={typed} onInput={setTyped} placeholder={isOwn ? 'First and last name' : of.id} />
-      <p class="quiet">
-        {isOwn
-          ? `Your colleagues see this name. You still log in as ${of.id}.`
-          : `Its id stays ${of.id}. Folders and links that exist keep their names.`}
-      </p>
+    <FormDialog title={title} action="Save" onSubmit={save} onClose={onClose}>
+      <DisplayNameField value={typed} onInput={setTyped} placeholder={placeholder} />
+      <p class="quiet">{note}</p>
     </FormDialog>
   );
+}
+
+function wordsFor(of: Named): { name: string | null; title: string; placeholder: string; note: string } {
+  if (of.kind === 'server') {
+    const note = 'Everybody sees it on the pages, also before logging in.';
+    return { name: serverName.value, title: 'The name of the server', placeholder: 'Your firm’s name', note };
+  }
+  const { id } = of;
+  if (of.kind === 'group') {
+    const note = `Its id stays ${id}. Folders and links that exist keep their names.`;
+    return { name: displayNameOfGroup(id), title: `The name of ${id}`, placeholder: id, note };
+  }
+  const isOwn = id === userId.value;
+  return {
+    name: displayNameOfPerson(id),
+    title: isOwn ? 'Your name' : `The name of ${id}`,
+    placeholder: 'First and last name',
+    note: isOwn
+      ? `Your colleagues see this name. You still log in as ${id}.`
+      : `Colleagues see this name. The user name stays ${id}.`,
+  };
 }

@@ -12,7 +12,7 @@ import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 
-const WEEK_MS = 7 * 24 * 60 * 60_000;
+export const INVITATION_LIFE_MS = 7 * 24 * 60 * 60_000;
 
 export function InviteButton({ groupId }: { groupId: string }) {
   return (
@@ -70,47 +70,48 @@ function InviteDialog({ groupId, further, onClose }: InviteProps) {
   useEffect(() => {
     void attempt(async () => {
       const more = further.length > 0 && { further_groups: [...further] };
-      setMade(await ask('invite', { group_id: groupId, ...more, uses: 1, life_ms: WEEK_MS }));
+      setMade(await ask('invite', { group_id: groupId, ...more, uses: 1, life_ms: INVITATION_LIFE_MS }));
     }).then((isMade) => setIsRefused(!isMade)); // the dialog shows the reason
   }, []);
   return (
     <Dialog title={`Invite into ${listOfNames([groupId, ...further].map(groupLabel))}`} onClose={onClose}>
-      {made === null ? (
-        !isRefused && <p>Making a code …</p>
-      ) : (
-        <>
-          <p>
-            Send this {made.url ? 'address' : 'code'} to one person, as you would send a password. It works once, for a
-            week.{' '}
-            {made.url ? 'They open it in a browser' : 'They open mini-torrent on their computer and paste it there'}, or
-            type <code>mt join</code> and paste it.
-          </p>
-          {made.here_only && (
-            <p>
-              <strong>
-                Your server can be reached from {isGateway ? 'its own' : 'this'} computer only, so{' '}
-                {made.url ? 'other computers can join only in a browser' : 'the code works only here'}.
-              </strong>
-            </p>
-          )}
-          {made.unanswered && (
-            <p>
-              <strong>No server answers at {made.unanswered.join(', ')}, where this code sends people.</strong>
-            </p>
-          )}
-          {made.url ? (
-            <>
-              <ShownSecret what="address" label="Invitation address" text={made.url} />
-              <label>
-                Invitation code, without the address
-                <input readOnly value={made.code} onFocus={({ currentTarget }) => currentTarget.select()} />
-              </label>
-            </>
-          ) : (
-            <ShownSecret what="code" label="Invitation code" text={made.code} />
-          )}
-        </>
-      )}
+      {made === null ? !isRefused && <p>Making a code …</p> : <MadeInvitation made={made} />}
     </Dialog>
+  );
+}
+
+export function MadeInvitation({ made }: { made: Result<ControlApi, 'invite'> }) {
+  return (
+    <>
+      <p>
+        Send this {made.url ? 'address' : 'code'} to one person, as you would send a password. It works once, for a
+        week. {made.url ? 'They open it in a browser' : 'They open mini-torrent on their computer and paste it there'},
+        or type <code>mt join</code> and paste it.
+      </p>
+      {made.here_only && (
+        <p>
+          <strong>
+            Your server can be reached from {isGateway ? 'its own' : 'this'} computer only, so{' '}
+            {made.url ? 'other computers can join only in a browser' : 'the code works only here'}.
+          </strong>
+        </p>
+      )}
+      {made.unanswered && (
+        <p>
+          <strong>No server answers at {made.unanswered.join(', ')}, where this code sends people.</strong>
+        </p>
+      )}
+      {made.url ? (
+        <>
+          <ShownSecret what="address" label="Invitation address" text={made.url} />
+          <label>
+            Invitation code, without the address
+            <input readOnly value={made.code} onFocus={({ currentTarget }) => currentTarget.select()} />
+          </label>
+        </>
+      ) : (
+        <ShownSecret what="code" label="Invitation code" text={made.code} />
+      )}
+    </>
   );
 }

@@ -15,7 +15,7 @@ import { Some } from '../widgets/some.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { AddMemberButton } from './add-member.tsx';
 import { Computers } from './computers.tsx';
-import { GroupNameButton } from './display-name.tsx';
+import { NameButton } from './display-name.tsx';
 import { InviteButton } from './invite.tsx';
 import { ManageButton } from './manage-member.tsx';
 
@@ -75,7 +75,7 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
       {isManager && <Invitations groupId={groupId} />}
       <Computers groupId={groupId} mayRetire={mayManage} />
       <div class="group-actions">
-        {isManager && <GroupNameButton groupId={groupId} />}
+        {isManager && <NameButton of={{ kind: 'group', id: groupId }} text="Rename group" />}
         <ConfirmButton
           action="Leave group"
           question={`Leave ${groupLabel(groupId)}? What you share there is no longer available to the others.`}

@@ -10,10 +10,12 @@ const NAMES_MS = 30_000;
 
 /** The user, and the members of the user's groups. */
 export const colleagues = signal<readonly { readonly user_id: string; readonly display_name: string | null }[]>([]);
+/** Every account, with its name. Only an operator's console fills it. */
+export const accounts = signal<ReadonlyMap<string, string | null>>(new Map());
 export const serverName = signal<string | null>(null);
 
 export function displayNameOfPerson(id: string | null): string | null {
-  return colleagues.value.find(({ user_id }) => user_id === id)?.display_name ?? null;
+  return colleagues.value.find(({ user_id }) => user_id === id)?.display_name ?? accounts.value.get(id ?? '') ?? null;
 }
 
 export function displayNameOfGroup(id: string): string | null {
@@ -53,6 +55,7 @@ export async function refreshNames(): Promise<void> {
 export function followNames(): void {
   userId.subscribe(() => {
     setIfNew(colleagues, []);
+    accounts.value = new Map();
     void refreshNames();
   });
   keepFresh(async () => (userId.value === null ? undefined : refreshNames()), NAMES_MS);

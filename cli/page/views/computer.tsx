@@ -15,6 +15,7 @@ import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { sharePath } from '../transfers/share.tsx';
 import { Chooser } from '../widgets/chooser.tsx';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
+import { Fact } from '../widgets/fact.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ChangePassword } from '../widgets/passwords.tsx';
@@ -180,15 +181,6 @@ function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<
         </Dialog>
       )}
     </>
-  );
-}
-
-function Fact({ text, value, isGood = true }: { text: string; value: string; isGood?: boolean }) {
-  return (
-    <div class={isGood ? 'fact' : 'fact is-bad'}>
-      <span class="quiet">{text}</span>
-      <b>{value}</b>
-    </div>
   );
 }
 

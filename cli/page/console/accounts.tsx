@@ -1,0 +1,55 @@
+// Every account of the server, for the names in the console's lists and for choosing a person.
+import type { Person } from '../../../codec/tracker/operator-rpc.ts';
+import { ask } from '../api/server.ts';
+import { accounts, personLabel, personName } from '../state/names.ts';
+import { userId } from '../state/store.ts';
+
+/** The lists show ids until it is done. */
+export async function loadAccounts(): Promise<void> {
+  const asker = userId.value;
+  const found = new Map<string, string | null>();
+  for await (const { user_id, display_name } of peopleWith('')) found.set(user_id, display_name);
+  if (asker === userId.value) accounts.value = found;
+}
+
+export async function findPerson(id: string): Promise<Person | null> {
+  // Ids come in order, and the id without its last letter comes before it.
+  for await (const person of peopleWith(id, id.slice(0, -1) || null)) if (person.user_id === id) return person;
+  return null;
+}
+
+async function* peopleWith(part: string, from: string | null = null): AsyncGenerator<Person> {
+  let after = from;
+  do {
+    const page: { people: Person[]; next: string | null } = await ask('operator_people', { after, part });
+    yield* page.people;
+    after = page.next;
+  } while (after !== null);
+}
+
+interface PersonSelectProps {
+  readonly text: string;
+  /** The text of the empty choice. Without it, somebody must be chosen. */
+  readonly nobody?: string;
+  readonly except: string;
+  readonly value: string;
+  readonly onChange: (id: string) => void;
+}
+
+export function PersonSelect({ text, nobody, except, value, onChange }: PersonSelectProps) {
+  const people = [...accounts.value.keys()].filter((id) => id !== except).map((id) => ({ id, name: personName(id) }));
+  people.sort((a, b) => a.name.localeCompare(b.name));
+  return (
+    <label>
+      {text}
+      <select required={!nobody} value={value} onChange={({ currentTarget }) => onChange(currentTarget.value)}>
+        <option value="">{nobody ?? 'Choose …'}</option>
+        {people.map(({ id }) => (
+          <option key={id} value={id}>
+            {personLabel(id)}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}

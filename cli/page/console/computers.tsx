@@ -1,0 +1,105 @@
+// The computers, browsers and app passwords of one person or of everybody, and the dialog for a lost or stolen one.
+import { useState } from 'preact/hooks';
+import type { ComputerRow } from '../../../codec/control/computer-api.ts';
+import { describeAppPassword, nameOf, presenceOf } from '../../render/computers.ts';
+import { ask } from '../api/server.ts';
+import { personLabel, personName } from '../state/names.ts';
+import { Icon } from '../widgets/icons.tsx';
+import { formatWhen } from '../widgets/when.ts';
+import { ActionButton, ActionDialog } from './action.tsx';
+import { counted, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
+import { Details, PagedList } from './pages.tsx';
+
+/** @param userId null: everybody's. */
+export function ComputerList({ userId }: { userId: string | null }) {
+  const load = async (after: string | null) => {
+    const { computers, next } = await ask('operator_computers', { user_id: userId, after });
+    return { rows: computers, next };
+  };
+  return (
+    <PagedList query={userId ?? ''} load={load} empty="None.">
+      {(computer) => (
+        <li key={`${computer.user_id}/${computer.computer_id}`}>
+          <Icon name={computer.app_password ? 'lock' : 'computer'} />
+          <span class="name">
+            {computer.store ? 'The server’s store' : nameOf(computer)}
+            <Details
+              parts={[userId === null && !computer.store && personLabel(computer.user_id), ...detailsOf(computer)]}
+            />
+          </span>
+          {!computer.store && !computer.this_computer && computer.kind !== 'spool' && (
+            <ActionButton text="Forget" of={`${nameOf(computer)} of ${computer.user_id}`}>
+              <ForgetDialog computer={computer} />
+            </ActionButton>
+          )}
+        </li>
+      )}
+    </PagedList>
+  );
+}
+
+function detailsOf(computer: ComputerRow): (string | false)[] {
+  const { this_computer, online, last_seen, kind, version } = computer;
+  const runsProgram = kind === 'computer' || kind === 'store';
+  return [
+    this_computer ? 'you are here' : presenceOf(computer),
+    describeAppPassword(computer),
+    !online && last_seen > 0 && `last seen ${formatWhen(last_seen)}`,
+    runsProgram && `version ${version ?? '0.6.0 or older'}`,
+  ];
+}
+
+function ForgetDialog({ computer }: { computer: ComputerRow }) {
+  const [stolen, setStolen] = useState(false);
+  const { user_id, computer_id, app_password } = computer;
+  const forgetting = { user_id, computer_id, stolen };
+  const name = personName(user_id);
+  const fields = (
+    <label class="check">
+      <input type="checkbox" checked={stolen} onChange={() => setStolen(!stolen)} />
+      It was stolen, or somebody else may have used it
+    </label>
+  );
+  return (
+    <ActionDialog
+      title={`Forget ${nameOf(computer)} of ${personLabel(user_id)}`}
+      action="Forget"
+      isDanger
+      fields={fields}
+      preview={() => ask('operator_forget', { ...forgetting, dry_run: true })}
+      previewKey={String(stolen)}
+      run={async (_, { logs_out_server }) => {
+        await ask('operator_forget', { ...forgetting, yes: logs_out_server });
+        return `${nameOf(computer)} can no longer open any group.`;
+      }}
+    >
+      {(plan) => (
+        <>
+          <p>
+            {app_password
+              ? 'This app password stops working.'
+              : `It is logged out, and gets nothing more from any group. The files that it has already stay on it. The other computers of ${name} keep working.`}
+          </p>
+          <Effects
+            lines={[
+              !app_password &&
+                counted(plan.ended_app_passwords, 'app password', [
+                  'that was made on it ends',
+                  'that were made on it end',
+                ]),
+              counted(plan.suspended_links, 'link', [
+                `is off until ${name} resumes it`,
+                `are off until ${name} resumes them`,
+              ]),
+              counted(plan.ended_browsers, 'browser', [`of ${name} is logged out`, `of ${name} are logged out`]),
+              counted(plan.ended_invitations, 'invitation', [`by ${name} ends`, `by ${name} end`]),
+              stolen && `The password of ${name} still works. If the thief may know it, reset it too.`,
+            ]}
+          />
+          <OnlyCopies copies={plan} fate="so colleagues cannot get them" />
+          <ServerLogout plan={plan} />
+        </>
+      )}
+    </ActionDialog>
+  );
+}

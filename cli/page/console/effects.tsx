@@ -1,0 +1,61 @@
+// The parts of a preview that several actions share.
+import type { LeavingPlan } from '../../../codec/tracker/operator-rpc.ts';
+import { plural } from '../../render/numbers.ts';
+import { groupName } from '../state/names.ts';
+
+const NAMED_MAX = 10;
+
+type Copies = Pick<LeavingPlan, 'only_copies' | 'unnamed'>;
+
+export function Effects({ lines }: { lines: readonly (string | false)[] }) {
+  const shown = lines.filter((line) => line !== false);
+  if (shown.length === 0) return null;
+  return (
+    <ul class="effects">
+      {shown.map((line) => (
+        <li key={line}>{line}</li>
+      ))}
+    </ul>
+  );
+}
+
+/** "1 link ends.", "2 links end.", or false for none. @param verbs for one, and for several. */
+export function counted(count: number, noun: string, verbs: readonly [string, string]): string | false {
+  return count > 0 && `${plural(count, noun)} ${verbs[count === 1 ? 0 : 1]}.`;
+}
+
+export function countCopies({ only_copies, unnamed = 0 }: Copies): number {
+  return only_copies.length + unnamed;
+}
+
+/** Only files of the operator's own groups are named. @param fate completes "1 file is on no other computer". */
+export function OnlyCopies({ copies, fate }: { copies: Copies; fate: string }) {
+  const count = countCopies(copies);
+  if (count === 0) return null;
+  const named = copies.only_copies.slice(0, NAMED_MAX);
+  return (
+    <div class="loss">
+      <p>
+        <b>
+          {plural(count, 'file')} {count === 1 ? 'is' : 'are'} on no other computer, {fate}.
+        </b>
+      </p>
+      <Effects
+        lines={[
+          ...named.map(({ group_id, path }) => `${groupName(group_id)}: ${path}`),
+          named.length > 0 && count > named.length && `and ${count - named.length} more`,
+        ]}
+      />
+    </div>
+  );
+}
+
+export function ServerLogout({ plan }: { plan: { readonly logs_out_server: boolean } }) {
+  if (!plan.logs_out_server) return null;
+  return (
+    <p class="loss">
+      <b>This person is logged in on the server itself.</b> The folders that they sync there stop, until somebody logs
+      in on the server again.
+    </p>
+  );
+}

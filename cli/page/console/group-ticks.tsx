@@ -1,0 +1,53 @@
+// The server's groups as tick boxes. With many groups, a search finds those that are not shown.
+import { useState } from 'preact/hooks';
+import { groupLabel, groupName } from '../state/names.ts';
+import { groups } from '../state/store.ts';
+import { SearchField } from './pages.tsx';
+
+/** Of the groups without a tick. */
+const SHOWN_MAX = 12;
+
+interface TicksProps {
+  readonly legend: string;
+  readonly ticked: readonly string[];
+  readonly tickedMax?: number;
+  /** Whose groups they are. Those that this account owns are marked. */
+  readonly userId?: string;
+  /** A box changes only when `ticked` does. */
+  readonly onToggle: (groupId: string) => void;
+}
+
+export function GroupTicks({ legend, ticked, tickedMax = Infinity, userId, onToggle }: TicksProps) {
+  const [wanted, setWanted] = useState('');
+  const all = groups.value ?? [];
+  const matches = ({ group_id, display_name = '' }: (typeof all)[number]) =>
+    `${group_id} ${display_name}`.toLowerCase().includes(wanted.trim().toLowerCase());
+  const others = all
+    .filter((group) => !ticked.includes(group.group_id) && matches(group))
+    .map(({ group_id }) => group_id);
+  const shown = [...ticked, ...others.slice(0, SHOWN_MAX)].sort((a, b) => groupName(a).localeCompare(groupName(b)));
+  const owned = all.filter(({ owner }) => owner === userId).map(({ group_id }) => group_id);
+  return (
+    <fieldset class="ticks">
+      <legend>{legend}</legend>
+      {all.length > SHOWN_MAX && <SearchField text="Find another group" value={wanted} onInput={setWanted} />}
+      {all.length === 0 && <p class="quiet">There are no groups yet.</p>}
+      {shown.map((id) => (
+        <label key={id} class="check">
+          <input
+            type="checkbox"
+            checked={ticked.includes(id)}
+            disabled={ticked.length >= tickedMax && !ticked.includes(id)}
+            onChange={({ currentTarget }) => {
+              currentTarget.checked = ticked.includes(id);
+              onToggle(id);
+            }}
+          />
+          {groupLabel(id)}
+          {owned.includes(id) && <span class="quiet">owner</span>}
+        </label>
+      ))}
+      {others.length > SHOWN_MAX && <p class="quiet">{others.length - SHOWN_MAX} more: type a part of the name.</p>}
+    </fieldset>
+  );
+}

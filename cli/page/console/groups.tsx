@@ -1,0 +1,97 @@
+// Every group, with its size and whether the server has its files.
+import { useState } from 'preact/hooks';
+import type { OperatorGroup } from '../../../codec/tracker/operator-rpc.ts';
+import { formatSize, plural } from '../../render/numbers.ts';
+import { ask } from '../api/server.ts';
+import { groupLabel, groupName, personLabel } from '../state/names.ts';
+import { ActionButton, ActionDialog } from './action.tsx';
+import { OwnerDialog } from './memberships.tsx';
+import { Details, PagedList, SearchField } from './pages.tsx';
+
+export function GroupsTab() {
+  const [typed, setTyped] = useState('');
+  const part = typed.trim();
+  const load = async (after: string | null) => {
+    const { groups, next } = await ask('operator_groups', { after, part });
+    return { rows: groups, next };
+  };
+  return (
+    <>
+      <div class="filters">
+        <SearchField text="Find a group" value={typed} onInput={setTyped} />
+      </div>
+      <PagedList
+        query={part}
+        load={load}
+        empty={part === '' ? 'There are no groups yet.' : 'No group has this in its name.'}
+      >
+        {(group) => <GroupRow key={group.group_id} group={group} />}
+      </PagedList>
+    </>
+  );
+}
+
+function GroupRow({ group }: { group: OperatorGroup }) {
+  const { group_id, display_name, owner, members, files, size, stored, on_server } = group;
+  const isSafe = stored === 'on' && on_server === 'all';
+  return (
+    <li class="is-wrapping">
+      <span class="name">
+        {display_name ?? group_id}
+        <Details
+          parts={[
+            display_name !== null && group_id,
+            `owned by ${personLabel(owner)}`,
+            plural(members, 'member'),
+            `${plural(files, 'file')}, ${formatSize(size)}`,
+          ]}
+        />
+        <span class={isSafe ? 'quiet' : 'quiet is-lacking'}>{describeStoring(group)}</span>
+      </span>
+      {stored === 'waiting' && (
+        <ActionButton text="Store" of={group_id} isMain>
+          <StoreDialog group={group} />
+        </ActionButton>
+      )}
+      <ActionButton text="Change owner" of={`of ${group_id}`}>
+        <OwnerDialog groupId={group_id} owner={owner} />
+      </ActionButton>
+    </li>
+  );
+}
+
+function describeStoring({ stored, on_server }: OperatorGroup): string {
+  if (stored === 'on')
+    return on_server === 'all'
+      ? 'The server has all of its files.'
+      : `The server lacks ${on_server === 'part' ? 'some of its files' : 'its files'}.`;
+  const why =
+    stored === 'off'
+      ? 'Its owner has turned storing off.'
+      : stored === null
+        ? 'Not stored: it is no team group.'
+        : 'Not stored yet.';
+  return on_server === 'all' || on_server === 'part'
+    ? `${why} A member’s folder on the server has ${on_server === 'all' ? 'its' : 'some'} files.`
+    : why;
+}
+
+function StoreDialog({ group: { group_id, size } }: { group: OperatorGroup }) {
+  const run = async (code: { otp?: string }) => {
+    const { stored } = await ask('operator_store', { group_id, ...code });
+    if (stored === 'on') return `The server stores ${groupName(group_id)}.`;
+    return {
+      shown: <p class="loss">The server has no store that runs, so it does not store this group yet. See Health.</p>,
+    };
+  };
+  return (
+    <ActionDialog title={`Store ${groupLabel(group_id)}`} action="Store" run={run}>
+      {() => (
+        <p>
+          The server fetches the group’s files ({formatSize(size)}), keeps their earlier versions, and includes them in
+          its off-site copy. You do not become a member.
+        </p>
+      )}
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,128 @@
+// The server's health: its warnings, then its disk, certificate, backups and store. And the banner that brings a warning to every view.
+import { isPolicyAdvice, warningTitle } from '../../../codec/control/health.ts';
+import { formatSize } from '../../render/numbers.ts';
+import { Loading } from '../state/live.tsx';
+import { alarms, type Health, health, healthProblem } from '../state/operator.ts';
+import { hrefTo } from '../state/store.ts';
+import { Fact } from '../widgets/fact.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { formatWhen } from '../widgets/when.ts';
+
+type Server = NonNullable<Health['server']>;
+
+const UNKNOWN = 'Unknown';
+const OFFSITE: Readonly<Record<string, string>> = {
+  off: 'Not set up',
+  running: 'Running now',
+  complete: 'Complete',
+  incomplete: 'Incomplete',
+  failed: 'Failed',
+};
+
+export function HealthBanner() {
+  const [first, ...others] = alarms.value;
+  if (first === undefined) return null;
+  return (
+    <div class="trouble" role="alert">
+      <Icon name="warning" />
+      <p>
+        <b>{warningTitle(first.code)}.</b>
+        {others.length > 0 && ` The server has ${others.length} more ${others.length === 1 ? 'warning' : 'warnings'}.`}
+      </p>
+      <a class="quiet-button" href={hrefTo('server')}>
+        Show
+      </a>
+    </div>
+  );
+}
+
+export function HealthView() {
+  if (health.value === null) {
+    return (
+      <>
+        {healthProblem.value !== null && <p class="verdict">The server’s health is unknown.</p>}
+        <Loading problem={healthProblem.value} />
+      </>
+    );
+  }
+  const { server, trackers, leader } = health.value;
+  const reachable = trackers.filter((tracker) => tracker.reachable).length;
+  return (
+    <>
+      {server === null ? (
+        <p class="verdict">
+          This server was not started with <code>mt server</code>, so its disk and backups are not shown here.
+        </p>
+      ) : (
+        <Warnings server={server} />
+      )}
+      <div class="facts">
+        {server !== null && <ServerFacts server={server} />}
+        {(server === null || trackers.length > 1) && (
+          <Fact
+            text="Trackers"
+            value={`${reachable} of ${trackers.length} answer`}
+            isGood={reachable === trackers.length && leader !== null}
+          />
+        )}
+      </div>
+    </>
+  );
+}
+
+/** A warning's message is for a shell on the server, where most are put right. */
+function Warnings({ server: { warnings, at } }: { server: Server }) {
+  const sorted = warnings.toSorted((a, b) => Number(isPolicyAdvice(a.code)) - Number(isPolicyAdvice(b.code)));
+  return (
+    <>
+      {alarms.value.length === 0 && at !== null && (
+        <p class="verdict">
+          <Icon name="check" />
+          The server has no trouble. It was checked {formatWhen(at)}.
+        </p>
+      )}
+      <ul class="cards warnings">
+        {sorted.map(({ code, message }) => (
+          <li key={`${code} ${message}`} class={isPolicyAdvice(code) ? 'is-advice' : 'is-alarm'}>
+            <Icon name="warning" />
+            <span class="name">
+              {warningTitle(code)}
+              <span class="quiet">{message}</span>
+            </span>
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+function ServerFacts({ server }: { server: Server }) {
+  const { at, disk_free, disk_size, certificate_until, last_backup_at, store, offsite, version } = server;
+  const none = (text: string) => (at === null ? UNKNOWN : text);
+  const when = (ms: number | null, never: string) => (ms === null ? none(never) : formatWhen(ms));
+  return (
+    <>
+      <Fact
+        text="Free on its disk"
+        value={
+          disk_free === null || disk_size === null ? UNKNOWN : `${formatSize(disk_free)} of ${formatSize(disk_size)}`
+        }
+      />
+      <Fact text="Stored files" value={store === null ? none('No store') : describeStore(store)} />
+      <Fact text="Last backup of accounts" value={when(last_backup_at, 'None yet')} />
+      <Fact
+        text="Off-site copy"
+        value={OFFSITE[offsite.state] ?? UNKNOWN}
+        isGood={offsite.state !== 'failed' && offsite.state !== 'incomplete'}
+      />
+      {offsite.state !== 'off' && <Fact text="Last complete copy" value={when(offsite.last_complete_at, 'None yet')} />}
+      <Fact text="Certificate until" value={when(certificate_until, 'None')} />
+      <Fact text="Version" value={version ?? UNKNOWN} />
+    </>
+  );
+}
+
+function describeStore({ state, size }: NonNullable<Server['store']>): string {
+  const amount = size === null ? UNKNOWN : formatSize(size);
+  return state === 'running' ? amount : `${amount} (${state.replaceAll('_', ' ')})`;
+}

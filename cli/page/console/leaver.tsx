@@ -1,0 +1,139 @@
+// The dialogs for somebody who leaves: suspend at once, then remove with a successor. Or resume.
+import { useState } from 'preact/hooks';
+import type { RemovalPlan } from '../../../codec/tracker/operator-rpc.ts';
+import { plural } from '../../render/numbers.ts';
+import { ask } from '../api/server.ts';
+import { accounts, groupLabel, personLabel, personName } from '../state/names.ts';
+import { go, groups } from '../state/store.ts';
+import { PersonSelect } from './accounts.tsx';
+import { ActionDialog } from './action.tsx';
+import { countCopies, counted, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
+import { LoginCode } from './resets.tsx';
+
+export function SuspendDialog({ id }: { id: string }) {
+  const name = personName(id);
+  return (
+    <ActionDialog
+      title={`Suspend ${personLabel(id)}`}
+      action="Suspend"
+      isDanger
+      preview={() => ask('operator_suspend', { user_id: id, dry_run: true })}
+      run={async (_, { logs_out_server }) => {
+        await ask('operator_suspend', { user_id: id, yes: logs_out_server });
+        return `${name} is suspended.`;
+      }}
+    >
+      {(plan) => (
+        <>
+          <p>{name} can no longer log in or open any group. No file is deleted, and you can undo this with Resume.</p>
+          <Effects
+            lines={[
+              counted(plan.computers, 'login', ['on a computer or browser ends', 'on computers and browsers end']),
+              counted(plan.suspended_links, 'link', [
+                'stops working for its visitors',
+                'stop working for their visitors',
+              ]),
+              counted(plan.app_passwords, 'app password', ['ends', 'end']),
+              counted(plan.invitations, 'invitation', ['ends', 'end']),
+              plan.owned_groups > 0 &&
+                `${name} still owns ${plural(plan.owned_groups, 'group')}, until you name a successor.`,
+              'Files that are on their computers already stay there.',
+            ]}
+          />
+          <OnlyCopies
+            copies={{ only_copies: [], unnamed: plan.only_copies }}
+            fate="so colleagues cannot get them meanwhile"
+          />
+          <ServerLogout plan={plan} />
+        </>
+      )}
+    </ActionDialog>
+  );
+}
+
+export function ResumeDialog({ id }: { id: string }) {
+  const name = personName(id);
+  const run = async (code: { otp?: string }) => {
+    const { login_code, url } = await ask('operator_resume', { user_id: id, ...code });
+    return login_code === undefined
+      ? `${name} can log in again.`
+      : { shown: <LoginCode id={id} code={url ?? login_code} /> };
+  };
+  return (
+    <ActionDialog title={`Resume ${personLabel(id)}`} action="Resume" run={run}>
+      {() => (
+        <p>
+          {name} can log in again with the same password, and open the same groups. Their links stay off until they
+          resume each one.
+        </p>
+      )}
+    </ActionDialog>
+  );
+}
+
+export function RemoveDialog({ id }: { id: string }) {
+  const [chosen, setChosen] = useState('');
+  const name = personName(id);
+  const removal = { user_id: id, successor: chosen || null };
+  const run = async (code: { otp?: string }, plan: RemovalPlan) => {
+    const yes = plan.logs_out_server || plan.groups.some((group) => group.ends || countCopies(group) > 0);
+    await ask('operator_remove', { ...removal, yes, ...code });
+    accounts.value = new Map([...accounts.value].filter(([other]) => other !== id));
+    go('server', 'people');
+    return `Removed ${name}.`;
+  };
+  const fields = groups.value?.some(({ owner }) => owner === id) && (
+    <PersonSelect
+      text="Successor, who gets their groups"
+      nobody="Nobody in particular"
+      except={id}
+      value={chosen}
+      onChange={setChosen}
+    />
+  );
+  return (
+    <ActionDialog
+      title={`Remove ${personLabel(id)}`}
+      action="Remove"
+      isDanger
+      fields={fields}
+      preview={() => ask('operator_remove', { ...removal, dry_run: true })}
+      previewKey={chosen}
+      run={run}
+    >
+      {(plan) => (
+        <>
+          <p>The account of {name} is deleted for good. Their files pass to the owner of each group.</p>
+          <Effects lines={plan.groups.map((group) => !group.ends && describeLeaving(group))} />
+          {plan.groups
+            .filter(({ ends }) => ends)
+            .map(({ group_id, links }) => (
+              <p key={group_id} class="loss">
+                <b>
+                  {groupLabel(group_id)} is deleted, with its files{links > 0 && ` and ${plural(links, 'link')}`}.
+                </b>{' '}
+                Nobody else is in it. To keep it, choose a successor.
+              </p>
+            ))}
+          {plan.groups.map((group) => (
+            <OnlyCopies
+              key={group.group_id}
+              copies={group}
+              fate={`and will be lost from ${groupLabel(group.group_id)}`}
+            />
+          ))}
+          <ServerLogout plan={plan} />
+        </>
+      )}
+    </ActionDialog>
+  );
+}
+
+function describeLeaving({ group_id, new_owner, links }: RemovalPlan['groups'][number]): string {
+  const group = groupLabel(group_id);
+  const fate =
+    new_owner === null
+      ? `They leave ${group}.`
+      : `${personLabel(new_owner)} becomes the owner of ${group}, and can open its files.`;
+  return `${fate} ${counted(links, 'link', ['stays off until the owner resumes it', 'stay off until the owner resumes them']) || ''}`;
+}

@@ -1,0 +1,67 @@
+// The links of one person or of everybody. An operator sees no link's address, and paths only in their own groups.
+import type { OperatorLink } from '../../../codec/tracker/operator-rpc.ts';
+import { ask } from '../api/server.ts';
+import { groupLabel, groupName, personLabel } from '../state/names.ts';
+import { formatWhen } from '../widgets/when.ts';
+import { ActionButton, ActionDialog } from './action.tsx';
+import { Details, PagedList } from './pages.tsx';
+
+const KINDS: Readonly<Record<OperatorLink['kind'], string>> = {
+  fixed: 'shows one version',
+  newest: 'shows the newest version',
+  live: 'shows later changes too',
+  upload: 'takes uploads',
+};
+
+/** @param userId null: everybody's. */
+export function LinkList({ userId }: { userId: string | null }) {
+  const load = async (after: string | null) => {
+    const { links, next } = await ask('operator_links', { user_id: userId, after });
+    return { rows: links, next };
+  };
+  return (
+    <PagedList query={userId ?? ''} load={load} empty="None.">
+      {(link) => (
+        <li key={link.link_id}>
+          <span class="name">
+            {titleOf(link)}
+            <Details
+              parts={[
+                userId === null && personLabel(link.user_id),
+                KINDS[link.kind],
+                `until ${formatWhen(link.expires_at)}`,
+                link.link_id,
+              ]}
+            />
+          </span>
+          {link.suspended && <span class="mark">Suspended</span>}
+          <ActionButton text="Revoke" of={`the link ${link.link_id}`}>
+            <RevokeDialog link={link} />
+          </ActionButton>
+        </li>
+      )}
+    </PagedList>
+  );
+}
+
+function titleOf({ group_id, path }: OperatorLink): string {
+  if (path === null) return `A link in ${groupName(group_id)}`;
+  return path === '' ? `All of ${groupName(group_id)}` : `${groupName(group_id)}: ${path}`;
+}
+
+function RevokeDialog({ link: { link_id, user_id, group_id } }: { link: OperatorLink }) {
+  const run = async () => {
+    await ask('operator_revoke_link', { link_id });
+    return 'The link no longer works.';
+  };
+  return (
+    <ActionDialog title={`Revoke the link ${link_id}`} action="Revoke" isDanger run={run}>
+      {() => (
+        <p>
+          {personLabel(user_id)} made this link in {groupLabel(group_id)}. It stops working for everybody who has its
+          address, and cannot be turned on again. No file is deleted.
+        </p>
+      )}
+    </ActionDialog>
+  );
+}

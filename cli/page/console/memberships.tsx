@@ -1,0 +1,103 @@
+// The dialogs that add a person to any group, take one out, or change a group's owner.
+import { useState } from 'preact/hooks';
+import { listOfNames } from '../../render/people.ts';
+import { ask } from '../api/server.ts';
+import { type Role, RoleSelect } from '../people/add-member.tsx';
+import { groupLabel, groupName, personLabel, personName } from '../state/names.ts';
+import { userId } from '../state/store.ts';
+import { PersonSelect } from './accounts.tsx';
+import { ActionDialog } from './action.tsx';
+import { countCopies, counted, Effects, OnlyCopies } from './effects.tsx';
+
+interface Membership {
+  readonly groupId: string;
+  readonly id: string;
+}
+
+export function AddDialog({ groupId, id }: Membership) {
+  const [role, setRole] = useState<Role>('member');
+  const run = async (code: { otp?: string }) => {
+    await ask('operator_add_member', { group_id: groupId, user_id: id, role, ...code });
+    return `Added ${personName(id)} to ${groupName(groupId)}.`;
+  };
+  return (
+    <ActionDialog
+      title={`Add ${personLabel(id)} to ${groupLabel(groupId)}`}
+      action="Add"
+      fields={<RoleSelect value={role} onChange={setRole} />}
+      run={run}
+    >
+      {() => (
+        <p>
+          {id === userId.value ? 'You' : personName(id)} can then open all of its files and their earlier versions. The
+          group’s History and the audit trail show it.
+        </p>
+      )}
+    </ActionDialog>
+  );
+}
+
+export function TakeOutDialog({ groupId, id }: Membership) {
+  const member = { group_id: groupId, user_id: id };
+  const name = personName(id);
+  return (
+    <ActionDialog
+      title={`Remove ${personLabel(id)} from ${groupLabel(groupId)}`}
+      action="Remove"
+      isDanger
+      preview={() => ask('operator_remove_member', { ...member, dry_run: true })}
+      run={async (code, plan) => {
+        await ask('operator_remove_member', { ...member, yes: countCopies(plan) > 0, ...code });
+        return `Removed ${name} from ${groupName(groupId)}.`;
+      }}
+    >
+      {(plan) => (
+        <>
+          <p>{name} can no longer open this group. Files that are on their computers already stay there.</p>
+          <Effects
+            lines={[
+              counted(plan.ended_links, 'link', ['that they made ends', 'that they made end']),
+              plan.still_in.length > 0
+                ? `They stay in ${listOfNames(plan.still_in.map(groupName))}.`
+                : 'They keep their account, without a group.',
+            ]}
+          />
+          <OnlyCopies copies={plan} fate="and will be lost" />
+        </>
+      )}
+    </ActionDialog>
+  );
+}
+
+/** @param isLeaving the operator wanted to take the owner out, which needs another owner first. */
+export function OwnerDialog({
+  groupId,
+  owner,
+  isLeaving = false,
+}: {
+  groupId: string;
+  owner: string;
+  isLeaving?: boolean;
+}) {
+  const [chosen, setChosen] = useState('');
+  const run = async (code: { otp?: string }) => {
+    await ask('operator_add_member', { group_id: groupId, user_id: chosen, role: 'owner', ...code });
+    return `${personName(chosen)} owns ${groupName(groupId)} now.`;
+  };
+  const fields = (
+    <>
+      {isLeaving && <p>{personName(owner)} owns this group, so it needs another owner first.</p>}
+      <PersonSelect text="New owner" except={owner} value={chosen} onChange={setChosen} />
+    </>
+  );
+  return (
+    <ActionDialog title={`Change the owner of ${groupLabel(groupId)}`} action="Change owner" fields={fields} run={run}>
+      {() => (
+        <p>
+          {chosen ? personLabel(chosen) : 'The new owner'} can then open all of its files, and decides who is in it.{' '}
+          {personName(owner)} stays a member.
+        </p>
+      )}
+    </ActionDialog>
+  );
+}

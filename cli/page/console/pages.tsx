@@ -1,0 +1,107 @@
+// A listing of the console, which comes in pages. It is not polled: it loads when its query changes, and after each change.
+import { signal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { AnswerError } from '../api/server.ts';
+import { Loading } from '../state/live.tsx';
+import { Icon } from '../widgets/icons.tsx';
+
+/** Counts the changes that the console has made. One change, such as a suspension, shows in several listings. */
+export const changeCount = signal(0);
+
+interface Page<R> {
+  readonly rows: readonly R[];
+  readonly next: string | null;
+}
+
+interface PagedListProps<R> {
+  /** Names the query. The listing starts again when it changes. */
+  readonly query: string;
+  readonly load: (after: string | null) => Promise<Page<R>>;
+  readonly empty: string;
+  /** A row, as an `<li>` with a key. */
+  readonly children: (row: R) => ComponentChildren;
+}
+
+export function PagedList<R>({ query, load, empty, children }: PagedListProps<R>) {
+  const [shown, setShown] = useState<Page<R> | null>(null);
+  const [problem, setProblem] = useState<AnswerError | null>(null);
+  /** An answer to an earlier request is dropped. */
+  const requestCount = useRef(0);
+  const shownQuery = useRef(query);
+
+  /** Loads pages behind `start`, at least one, until there are `wanted` rows. */
+  const extend = async (start: Page<R>, wanted: number) => {
+    const request = ++requestCount.current;
+    try {
+      let all = start;
+      do {
+        const page = await load(all.next);
+        if (request !== requestCount.current) return;
+        all = { rows: [...all.rows, ...page.rows], next: page.next };
+      } while (all.next !== null && all.rows.length < wanted);
+      setShown(all);
+      setProblem(null);
+    } catch (error) {
+      if (request === requestCount.current && error instanceof AnswerError) setProblem(error);
+    }
+  };
+  const reload = () => {
+    const wanted = shownQuery.current === query ? (shown?.rows.length ?? 0) : 0;
+    shownQuery.current = query;
+    return extend({ rows: [], next: null }, Math.max(wanted, 1));
+  };
+  useEffect(() => void reload(), [query, changeCount.value]);
+
+  if (problem !== null) {
+    return (
+      <>
+        <Loading problem={problem} />
+        <button type="button" class="quiet-button more" onClick={reload}>
+          Try again
+        </button>
+      </>
+    );
+  }
+  if (shown === null) return <Loading problem={null} />;
+  if (shown.rows.length === 0) return <p class="quiet none">{empty}</p>;
+  return (
+    <>
+      <ul class="cards">{shown.rows.map(children)}</ul>
+      {shown.next !== null && (
+        <button type="button" class="quiet-button more" onClick={() => extend(shown, shown.rows.length + 1)}>
+          Show more
+        </button>
+      )}
+    </>
+  );
+}
+
+export function SearchField({
+  text,
+  value,
+  onInput,
+}: {
+  text: string;
+  value: string;
+  onInput: (typed: string) => void;
+}) {
+  return (
+    <label class="search">
+      <Icon name="search" />
+      <input
+        type="search"
+        maxLength={64}
+        placeholder={text}
+        aria-label={text}
+        value={value}
+        onInput={({ currentTarget }) => onInput(currentTarget.value)}
+      />
+    </label>
+  );
+}
+
+/** The second line of a row. */
+export function Details({ parts }: { parts: readonly (string | false | null | undefined)[] }) {
+  return <span class="quiet">{parts.filter(Boolean).join(' · ')}</span>;
+}

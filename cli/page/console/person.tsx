@@ -1,0 +1,108 @@
+// One person: what an operator can do to the account, and its groups, computers and links.
+import { useEffect, useState } from 'preact/hooks';
+import type { Person } from '../../../codec/tracker/operator-rpc.ts';
+import type { AnswerError } from '../api/server.ts';
+import { NameButton } from '../people/display-name.tsx';
+import { Loading } from '../state/live.tsx';
+import { accounts } from '../state/names.ts';
+import { groups, hrefTo } from '../state/store.ts';
+import { Icon } from '../widgets/icons.tsx';
+import { formatWhen } from '../widgets/when.ts';
+import { findPerson } from './accounts.tsx';
+import { ActionButton, openAction } from './action.tsx';
+import { ComputerList } from './computers.tsx';
+import { GroupTicks } from './group-ticks.tsx';
+import { RemoveDialog, ResumeDialog, SuspendDialog } from './leaver.tsx';
+import { LinkList } from './links.tsx';
+import { AddDialog, OwnerDialog, TakeOutDialog } from './memberships.tsx';
+import { changeCount, Details } from './pages.tsx';
+import { detailsOf } from './people.tsx';
+import { ResetAppDialog, ResetPasswordDialog } from './resets.tsx';
+
+export function PersonView({ id }: { id: string }) {
+  const [person, setPerson] = useState<Person | null | undefined>(undefined);
+  const [problem, setProblem] = useState<AnswerError | null>(null);
+  useEffect(() => {
+    let isWanted = true;
+    const take = (found: Person | null) => {
+      if (!isWanted) return;
+      setPerson(found);
+      setProblem(null);
+      if (found) accounts.value = new Map(accounts.value).set(id, found.display_name);
+    };
+    findPerson(id).then(take, setProblem);
+    return () => {
+      isWanted = false;
+    };
+  }, [changeCount.value]);
+  if (person === undefined || problem !== null) return <Loading problem={problem} />;
+  if (person === null) return <p class="quiet none">There is no account {id}.</p>;
+  const toggle = (groupId: string) => {
+    const isOwner = groups.value?.some(({ group_id, owner }) => group_id === groupId && owner === id);
+    if (isOwner) openAction(<OwnerDialog groupId={groupId} owner={id} isLeaving />);
+    else if (person.groups.includes(groupId)) openAction(<TakeOutDialog groupId={groupId} id={id} />);
+    else openAction(<AddDialog groupId={groupId} id={id} />);
+  };
+  return (
+    <div class="person">
+      <header>
+        <a class="plain" href={hrefTo('server', 'people')} aria-label="All people">
+          <Icon name="back" />
+        </a>
+        <div>
+          <h2>{person.display_name ?? id}</h2>
+          <Details parts={detailsOf(person)} />
+        </div>
+      </header>
+      {person.suspended_at !== null && (
+        <p class="loss">
+          <b>Suspended since {formatWhen(person.suspended_at)}.</b> This account cannot log in, and its links do not
+          work.
+        </p>
+      )}
+      <Actions person={person} />
+      <GroupTicks legend="Groups" ticked={person.groups} userId={id} onToggle={toggle} />
+      <h3>Computers, browsers and app passwords</h3>
+      <ComputerList userId={id} />
+      <h3>Links</h3>
+      <LinkList userId={id} />
+    </div>
+  );
+}
+
+function Actions({ person: { user_id: id, operator, app, suspended_at } }: { person: Person }) {
+  const nameButton = <NameButton of={{ kind: 'user', id }} text="Change name" onSaved={() => changeCount.value++} />;
+  if (operator) {
+    return (
+      <div class="person-actions">
+        {nameButton}
+        <p class="quiet">An operator’s account is reset, suspended or removed only in a shell on the server.</p>
+      </div>
+    );
+  }
+  return (
+    <div class="person-actions">
+      {suspended_at === null ? (
+        <ActionButton text="Suspend">
+          <SuspendDialog id={id} />
+        </ActionButton>
+      ) : (
+        <ActionButton text="Resume">
+          <ResumeDialog id={id} />
+        </ActionButton>
+      )}
+      <ActionButton text="Reset password">
+        <ResetPasswordDialog id={id} />
+      </ActionButton>
+      {app && (
+        <ActionButton text="Reset second factor">
+          <ResetAppDialog id={id} />
+        </ActionButton>
+      )}
+      {nameButton}
+      <ActionButton text="Remove">
+        <RemoveDialog id={id} />
+      </ActionButton>
+    </div>
+  );
+}

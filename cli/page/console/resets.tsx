@@ -1,0 +1,109 @@
+// The dialogs for a forgotten password and a lost phone. Their secrets are shown once.
+import { ask } from '../api/server.ts';
+import { personLabel, personName } from '../state/names.ts';
+import { ShownSecret } from '../widgets/shown-secret.tsx';
+import { ActionDialog } from './action.tsx';
+import { counted, Effects, ServerLogout } from './effects.tsx';
+
+/** A reset logs out the same computers as a suspension. */
+const previewLogout = (id: string) => ask('operator_suspend', { user_id: id, dry_run: true });
+const logoutLine = (count: number) =>
+  counted(count, 'login', ['on a computer or browser ends', 'on computers and browsers end']);
+
+export function ResetPasswordDialog({ id }: { id: string }) {
+  const name = personName(id);
+  return (
+    <ActionDialog
+      title={`Reset the password of ${personLabel(id)}`}
+      action="Reset password"
+      preview={() => previewLogout(id)}
+      run={async (code, plan) => {
+        const made = await ask('operator_reset_password', { user_id: id, yes: plan.logs_out_server, ...code });
+        const shown = (
+          <>
+            <p>
+              Tell {name} this password, in person or by phone. It is not shown again. They log in as {id}, and then
+              choose their own.
+            </p>
+            <label>
+              New password
+              <input
+                class="hash"
+                readOnly
+                value={made.password}
+                onFocus={({ currentTarget }) => currentTarget.select()}
+              />
+            </label>
+            <Effects
+              lines={[
+                counted(made.suspended_links ?? 0, 'link', [
+                  'is off until they resume it',
+                  'are off until they resume them',
+                ]),
+              ]}
+            />
+            {made.login_code !== undefined && <LoginCode id={id} code={made.url ?? made.login_code} />}
+          </>
+        );
+        return { shown };
+      }}
+    >
+      {(plan) => (
+        <>
+          <p>
+            You get a new password for {name}, and the old one stops working. Their folders sync again once they have
+            logged in.
+          </p>
+          <Effects
+            lines={[
+              logoutLine(plan.computers),
+              counted(plan.app_passwords, 'app password', ['ends', 'end']),
+              counted(plan.invitations, 'invitation', ['ends', 'end']),
+              plan.suspended_links > 0 &&
+                'Their links that show later changes or take uploads are off, until they resume them.',
+            ]}
+          />
+          <ServerLogout plan={plan} />
+        </>
+      )}
+    </ActionDialog>
+  );
+}
+
+export function ResetAppDialog({ id }: { id: string }) {
+  return (
+    <ActionDialog
+      title={`Reset the second factor of ${personLabel(id)}`}
+      action="Reset"
+      preview={() => previewLogout(id)}
+      run={async (code, plan) => {
+        const made = await ask('operator_reset_second_factor', { user_id: id, yes: plan.logs_out_server, ...code });
+        return { shown: <LoginCode id={id} code={made.url ?? made.login_code} /> };
+      }}
+    >
+      {(plan) => (
+        <>
+          <p>
+            The authenticator app and the recovery codes of {personName(id)} stop working. You get a login code for
+            them. First make sure that it is really they who ask.
+          </p>
+          <Effects lines={[logoutLine(plan.computers), 'Their password stays.']} />
+          <ServerLogout plan={plan} />
+        </>
+      )}
+    </ActionDialog>
+  );
+}
+
+/** @param code with the gateway's address, if there is one. */
+export function LoginCode({ id, code }: { id: string; code: string }) {
+  return (
+    <>
+      <p>
+        Send {personName(id)} this login code. With their password it logs them in once, within a day. They should then
+        set up an authenticator app.
+      </p>
+      <ShownSecret what="code" label="Login code" text={code} />
+    </>
+  );
+}

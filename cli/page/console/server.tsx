@@ -1,0 +1,71 @@
+// The operator's console: its header and its tabs. The trackers check the role at every call, so hiding a tab protects nothing.
+import { useEffect } from 'preact/hooks';
+import { openAppSetUp } from '../people/app-set-up.tsx';
+import { NameButton } from '../people/display-name.tsx';
+import { Loading } from '../state/live.tsx';
+import { serverName } from '../state/names.ts';
+import { role } from '../state/operator.ts';
+import { hrefTo, place, userId } from '../state/store.ts';
+import { loadAccounts } from './accounts.tsx';
+import { closeAction, OpenedAction } from './action.tsx';
+import { ComputerList } from './computers.tsx';
+import { GroupsTab } from './groups.tsx';
+import { HealthView } from './health.tsx';
+import { LinkList } from './links.tsx';
+import { PeopleTab } from './people.tsx';
+import { PersonView } from './person.tsx';
+
+const TABS = { health: 'Health', people: 'People', computers: 'Computers', groups: 'Groups', links: 'Links' };
+
+export function ServerView() {
+  const hasApp = role.value?.operator === true && role.value.app;
+  const [, wanted = 'health', personId] = place.value;
+  const tab = hasApp && Object.hasOwn(TABS, wanted) ? wanted : 'health';
+  useEffect(() => void (hasApp && loadAccounts().catch(() => {})), [hasApp, personId]);
+  useEffect(() => closeAction, []);
+  if (role.value === null) return <Loading problem={null} />;
+  if (!role.value.operator) return <p class="empty">Only an operator of the server can open this.</p>;
+  return (
+    <section class="console">
+      <header class="head">
+        <div>
+          <h1>Server</h1>
+          <p class="quiet">{serverName.value}</p>
+        </div>
+        {hasApp && tab === 'health' && <NameButton of={{ kind: 'server' }} text="Name the server" />}
+      </header>
+      {hasApp ? (
+        <nav class="tabs" aria-label="Views of the server">
+          {Object.entries(TABS).map(([name, text]) => (
+            <a key={name} href={hrefTo('server', name)} aria-current={tab === name ? 'page' : undefined}>
+              {text}
+            </a>
+          ))}
+        </nav>
+      ) : (
+        <AppNeeded />
+      )}
+      {tab === 'health' && <HealthView />}
+      {tab === 'people' && (personId === undefined ? <PeopleTab /> : <PersonView key={personId} id={personId} />)}
+      {tab === 'computers' && <ComputerList userId={null} />}
+      {tab === 'groups' && <GroupsTab />}
+      {tab === 'links' && <LinkList userId={null} />}
+      <OpenedAction />
+    </section>
+  );
+}
+
+function AppNeeded() {
+  return (
+    <div class="reminder">
+      <p>
+        <b>To manage people here, you need an authenticator app.</b> It counts only if you set it up after logging in at
+        the address that the server printed. For a new address, run{' '}
+        <code>mt trackerd users operator {userId.value}</code> on the server.
+      </p>
+      <button type="button" onClick={openAppSetUp}>
+        Set up an app
+      </button>
+    </div>
+  );
+}

@@ -1,0 +1,56 @@
+// The user's role on the server, and for an operator the server's health.
+import { computed, signal } from '@preact/signals';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { isPolicyAdvice } from '../../../codec/control/health.ts';
+import type { Result } from '../../../codec/wire/rpc-types.ts';
+import { AnswerError, ask } from '../api/server.ts';
+import { factorStatus } from './second-factor.ts';
+import { keepFresh, setIfNew, userId } from './store.ts';
+
+const ROLE_MS = 60_000;
+const HEALTH_MS = 10_000;
+
+export type Health = Result<ControlApi, 'operator_status'>;
+
+/** Null until it is known, and with trackers that have no operators. */
+export const role = signal<Result<ControlApi, 'operator_role'> | null>(null);
+export const isOperator = computed(() => role.value?.operator === true);
+/** Null also after a failed request, so that an old answer never shows as good. */
+export const health = signal<Health | null>(null);
+export const healthProblem = signal<AnswerError | null>(null);
+/** The warnings that are more than advice about a policy. */
+export const alarms = computed(() => health.value?.server?.warnings.filter(({ code }) => !isPolicyAdvice(code)) ?? []);
+
+async function refreshRole(): Promise<void> {
+  const user = userId.value;
+  const answer = user === null ? null : await ask('operator_role', {}).catch(() => null);
+  if (answer !== null && user === userId.value) setIfNew(role, answer);
+}
+
+async function refreshHealth(): Promise<void> {
+  try {
+    const answer = await ask('operator_status', {});
+    if (isOperator.value) setIfNew(health, answer);
+    healthProblem.value = null;
+  } catch (error) {
+    health.value = null;
+    if (error instanceof AnswerError) healthProblem.value = error;
+  }
+}
+
+export function followOperator(): void {
+  let stopRole = (): void => {};
+  let stopHealth = (): void => {};
+  userId.subscribe((user) => {
+    stopRole();
+    role.value = null;
+    if (user !== null) stopRole = keepFresh(refreshRole, ROLE_MS);
+  });
+  // Setting up an app opens the other tabs.
+  factorStatus.subscribe(() => isOperator.value && void refreshRole());
+  isOperator.subscribe((is) => {
+    stopHealth();
+    health.value = null;
+    if (is) stopHealth = keepFresh(refreshHealth, HEALTH_MS);
+  });
+}
