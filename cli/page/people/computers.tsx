@@ -7,7 +7,7 @@ import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
 import { CopyList } from '../state/last-copies.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
-import { personLabel } from '../state/names.ts';
+import { groupName, personLabel, personName } from '../state/names.ts';
 import { userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -92,6 +92,7 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
   const params = { group_id: groupId, computer_id: computer.computer_id };
   const [suspended, setSuspended] = useState<readonly SuspendedLink[] | null>(null);
   const { answer, problem } = useAnswer('list_only_copies', suspended ? null : params, COMPUTERS_MS);
+  const isOwn = computer.user_id === userId.value;
   const forget = async () => {
     const retire = async () => {
       const { suspended_links: links } = await ask('forget_computer', params);
@@ -120,11 +121,17 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
   return (
     <Dialog title={`Forget ${titleOf(computer)}`} onClose={onClose}>
       <p>
-        {computer.user_id === userId.value ? 'It is logged out.' : `It can no longer read ${groupId}.`} Nobody waits for
-        it or counts its copies, until {untilReturn(computer, 'somebody logs in on it again')}. The files on its disk
-        stay there. App passwords that it made end. Links that it made are suspended, if they show later changes or take
-        uploads.
+        {isOwn ? 'It is logged out.' : `It can no longer read ${groupName(groupId!)}.`} Nobody waits for it or counts
+        its copies, until {untilReturn(computer, 'somebody logs in on it again')}. The files on its disk stay there. App
+        passwords that it made{isOwn ? '' : ' for this group'} end. Links that it made{isOwn ? '' : ' in this group'}{' '}
+        are suspended, if they show later changes or take uploads.
       </p>
+      {!isOwn && (
+        <p>
+          <b>It keeps its other groups, and their app passwords.</b> If it was stolen, {personName(computer.user_id)} or
+          an operator must forget it everywhere. Operators do that under Server.
+        </p>
+      )}
       {answer === null && <Loading problem={problem} />}
       <CopyList
         copies={answer?.only_copies ?? []}

@@ -1,11 +1,15 @@
 // What the owner or an admin can do to a member: change the role, hand the group over, remove.
 
+import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
+import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { lastGroupSentence } from '../../render/accounts.ts';
 import { plural } from '../../render/numbers.ts';
+import { listOfNames } from '../../render/people.ts';
 import { ask } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
 import { useAnswer } from '../state/live.tsx';
+import { groupName } from '../state/names.ts';
 import { refreshGroups } from '../state/store.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt, tellFailed } from '../widgets/notices.tsx';
@@ -39,8 +43,10 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
   const makeAdmin = () => attempt(() => ask('make_admin', ofMember), `${user_id} is an admin now.`).then(onDone);
   const act = async (method: 'remove_member' | 'transfer_ownership', done: string) => {
     const send = async () => {
+      const answered: Partial<Result<ControlApi, 'remove_member'>> = await ask(method, ofMember);
       // This kind of notice stays until it is closed.
-      if ('was_last_group' in (await ask(method, ofMember))) tellFailed(lastGroupSentence(user_id));
+      if ('was_last_group' in answered) tellFailed(lastGroupSentence(user_id));
+      if (answered.still_in) tellFailed(`${user_id} is still in ${listOfNames(answered.still_in.map(groupName))}.`);
     };
     if (!(await attempt(send, done))) return;
     onClose();
@@ -79,7 +85,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
         </>
       )}
       <p>
-        Files that only {user_id} shares leave the group with {user_id}.
+        Files that only {user_id} shares leave the group with {user_id}, and the links that {user_id} made in it end.
         {codes > 0 &&
           ` ${plural(codes, 'invitation')} can still be used afterwards, ${answer?.removals_hold ? 'under another name' : `also by ${user_id}`}. Revoke any whose code ${user_id} has.`}
       </p>

@@ -18,7 +18,7 @@ export interface Visit {
 /** Opens the page of this daemon, and closes it with the browser when `body` ends. */
 export async function visit(
   world: World,
-  daemon: Daemon,
+  daemon: Pick<Daemon, 'name' | 'socket'>,
   body: (visit: Visit) => Promise<void>,
   options: BrowserContextOptions = {},
 ): Promise<void> {
