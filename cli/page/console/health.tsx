@@ -1,5 +1,5 @@
 // The server's health: its warnings, then its disk, certificate, backups and store. And the banner that brings a warning to every view.
-import { isPolicyAdvice, warningTitle } from '../../../codec/control/health.ts';
+import { isPolicyAdvice, warningTitle } from '../../../codec/causes/server-warnings.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { Loading } from '../state/live.tsx';
 import { alarms, type Health, health, healthProblem } from '../state/operator.ts';
@@ -97,8 +97,8 @@ function Warnings({ server: { warnings, at } }: { server: Server }) {
 }
 
 function ServerFacts({ server }: { server: Server }) {
-  const { at, disk_free, disk_size, certificate_until, last_backup_at, store, offsite, version } = server;
-  const none = (text: string) => (at === null ? UNKNOWN : text);
+  const { disk_free, disk_size, certificate_until, last_backup_at, store, offsite, version } = server;
+  const none = (text: string) => (version === null ? UNKNOWN : text);
   const when = (ms: number | null, never: string) => (ms === null ? none(never) : formatWhen(ms));
   return (
     <>
@@ -116,7 +116,7 @@ function ServerFacts({ server }: { server: Server }) {
         isGood={offsite.state !== 'failed' && offsite.state !== 'incomplete'}
       />
       {offsite.state !== 'off' && <Fact text="Last complete copy" value={when(offsite.last_complete_at, 'None yet')} />}
-      <Fact text="Certificate until" value={when(certificate_until, 'None')} />
+      {certificate_until !== null && <Fact text="Certificate until" value={formatWhen(certificate_until)} />}
       <Fact text="Version" value={version ?? UNKNOWN} />
     </>
   );

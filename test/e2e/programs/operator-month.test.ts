@@ -171,7 +171,7 @@ async function firstDay({ ann }: Firm): Promise<Phone> {
   safety.is(await ann.page.getByRole('link', { name: 'People' }).count(), 0);
   await ann.inspect('01-no-app');
   await ann.click('Set up an app');
-  const phone = new Phone((await ann.page.locator('.pairing code').innerText()).replaceAll(' ', ''));
+  const phone = new Phone((await ann.page.locator('.pairing code').textContent())!.replaceAll(' ', ''));
   await ann.field('Code that the app shows').fill(await phone.code());
   await ann.field('Password').fill(PASSWORD);
   await ann.click('Turn on');
