@@ -117,7 +117,7 @@ testOrSkip(
     const open = (address: string) => Tab.open(browser, address, complaints);
     const firm = { server, bob, cat, ann: await open(granted.url), open, url };
     const phone = await firstDay(firm);
-    await newHire(firm, phone);
+    await newHire(firm);
     await breakOffsiteCopy(server);
     await forgottenPassword(firm);
     await stolenLaptop(firm);
@@ -137,7 +137,19 @@ testOrSkip(
       await desk.openPerson(/^Dora/);
       await desk.click('Suspend');
       await desk.see('1 login on a computer or browser ends.');
-      await desk.inspect('own-page');
+      await desk.click('Suspend');
+      // No code was typed on this computer, and giving access needs one.
+      await desk.click('Resume');
+      await desk.see('can log in again with the same password');
+      await desk.click('Resume');
+      const code = desk.field('Code of the app, or a recovery code');
+      await code.fill(phone.wrongCode());
+      await desk.click('Resume');
+      await page.locator('.refusal').waitFor();
+      await desk.inspect('20-code');
+      await code.fill(await phone.code());
+      await desk.click('Resume');
+      await desk.see('Dora Novak can log in again.');
     });
   }),
 );
@@ -191,19 +203,13 @@ async function firstDay({ ann }: Firm): Promise<Phone> {
   return phone;
 }
 
-async function newHire({ ann, open }: Firm, phone: Phone): Promise<void> {
+async function newHire({ ann, open }: Firm): Promise<void> {
   await ann.follow('People');
   await ann.see(ODD_NAME);
   await ann.inspect('05-people');
   await ann.click('Invite');
   for (const group of ['everybody', 'Projects (projects)', 'Accounting (accounting)']) await ann.field(group).check();
-  await ann.click('Make invitation');
-  const code = ann.field('Code of the app, or a recovery code');
-  await code.fill(phone.wrongCode());
-  await ann.click('Make invitation');
-  await ann.page.locator('.refusal').waitFor();
   await ann.inspect('06-invite');
-  await code.fill(await phone.code());
   await ann.click('Make invitation');
   const dora = await open(await ann.field('Invitation address').inputValue());
   await ann.click('Close');
