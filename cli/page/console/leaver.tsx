@@ -133,7 +133,7 @@ function describeLeaving({ group_id, new_owner, links }: RemovalPlan['groups'][n
   const group = groupLabel(group_id);
   const fate =
     new_owner === null
-      ? `They leave ${group}.`
+      ? `They leave the group ${group}.`
       : `${personLabel(new_owner)} becomes the owner of ${group}, and can open its files.`;
   return `${fate} ${counted(links, 'link', ['stays off until the owner resumes it', 'stay off until the owner resumes them']) || ''}`;
 }

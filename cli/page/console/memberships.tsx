@@ -58,7 +58,7 @@ export function TakeOutDialog({ groupId, id }: Membership) {
             lines={[
               counted(plan.ended_links, 'link', ['that they made ends', 'that they made end']),
               plan.still_in.length > 0
-                ? `They stay in ${listOfNames(plan.still_in.map(groupName))}.`
+                ? `They stay a member of ${listOfNames(plan.still_in.map(groupName))}.`
                 : 'They keep their account, without a group.',
             ]}
           />

@@ -1,7 +1,7 @@
 // The user's role on the server, and for an operator the server's health.
 import { computed, signal } from '@preact/signals';
-import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { isPolicyAdvice } from '../../../codec/causes/server-warnings.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { AnswerError, ask } from '../api/server.ts';
 import { factorStatus } from './second-factor.ts';

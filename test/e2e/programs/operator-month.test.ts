@@ -1,6 +1,6 @@
 // An operator's month in a real browser, 390 px wide and with axe. After the set-up she types no command: only colleagues do, on their laptops.
 // With SHOTS=directory it also checks 1,280 px and the dark scheme, and saves screenshots.
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { suite } from 'uvu';
@@ -28,7 +28,7 @@ class Tab {
 
   constructor(page: Page) {
     this.page = page;
-    page.setDefaultTimeout(Number(process.env.T ?? 120_000));
+    page.setDefaultTimeout(120_000);
   }
 
   static async open(browser: Browser, url: string, complaints: string[]): Promise<Tab> {
@@ -70,8 +70,6 @@ class Tab {
   async inspect(view: string): Promise<void> {
     const { page } = this;
     const { SHOTS } = process.env;
-    for (const notice of await page.getByRole('button', { name: 'Close this notice' }).all())
-      if (SHOTS) await notice.click({ timeout: 500 }).catch(() => {});
     for (const size of SHOTS ? [LAPTOP, PHONE] : [PHONE]) {
       await page.setViewportSize(size);
       for (const colorScheme of SHOTS ? (['dark', 'light'] as const) : (['light'] as const)) {
@@ -96,7 +94,7 @@ interface Firm {
 
 testOrSkip(
   test,
-  'a new hire, a forgotten password, a theft, a leaver, a failed copy and the export',
+  'a new hire, a forgotten password, a theft, a leaver, and a failed copy',
   findBrowser() === null ? 'there is no browser here (install chromium)' : whyNo('oathtool', 'restic'),
   withComputers(async (add, world) => {
     const [server, bob, cat] = [add('server'), add('bob'), add('cat')];
@@ -123,7 +121,6 @@ testOrSkip(
     await stolenLaptop(firm);
     await leaver(firm);
     await failedCopy(firm);
-    await audit(firm);
     assert.equal(
       complaints.filter((text) => !/status of 401/.test(text)),
       [],
@@ -244,7 +241,7 @@ async function forgottenPassword({ ann, open, url }: Firm): Promise<void> {
 
   // She was given one group too many, and lacks another.
   await ann.field(/^Accounting/).click();
-  await ann.see('They stay in everybody and Projects.');
+  await ann.see('They stay a member of everybody and Projects.');
   await ann.inspect('09-take-out');
   await ann.click('Remove');
   await ann.see('2 groups');
@@ -318,7 +315,5 @@ async function failedCopy({ ann }: Firm): Promise<void> {
   await ann.page.locator('.fact').getByText('Failed').waitFor();
   await ann.inspect('18-failed');
 }
-
-async function audit({ ann }: Firm): Promise<void> {}
 
 test.run();
