@@ -446,4 +446,52 @@ testOrSkip(
   ),
 );
 
+testOrSkip(test, 'an operator accepts only a loss that the preview has named', reason, () => {
+  const previewed = Promise.withResolvers<void>();
+  const bob = {
+    user_id: 'bob',
+    display_name: null,
+    operator: false,
+    app: false,
+    suspended_at: null,
+    groups: [],
+    last_seen: null,
+  };
+  let isAlone = false;
+  const accepted: (boolean | undefined)[] = [];
+  return inLab(
+    [],
+    {
+      operator_role: () => ({ operator: true, app: true }),
+      operator_people: () => ({ people: [bob], next: null }),
+      operator_remove: async ({ dry_run, yes }) => {
+        await previewed.promise;
+        if (!dry_run) accepted.push(yes);
+        if (!dry_run && !yes) throw new MtError('NEEDS_ATTENTION', 'This would end club');
+        return {
+          groups: [{ group_id: 'club', new_owner: null, ends: isAlone, only_copies: [], links: 0 }],
+          logs_out_server: false,
+        };
+      },
+    },
+    async ({ tab }) => {
+      await tab.getByRole('link', { name: 'Server' }).click();
+      await tab.getByText('The server’s health is unknown.').waitFor();
+      await tab.getByRole('link', { name: 'People' }).click();
+      await tab.getByRole('link', { name: /^bob/ }).click();
+      await tab.getByRole('button', { name: 'Remove' }).click();
+      const remove = tab.getByRole('dialog').getByRole('button', { name: 'Remove' });
+      safety.ok(await remove.isDisabled());
+      previewed.resolve();
+      await tab.getByText('They leave the group club.').waitFor();
+      isAlone = true;
+      await remove.click();
+      await tab.getByText('club is deleted, with its files.').waitFor();
+      await remove.click();
+      await tab.getByText('Removed bob.').waitFor();
+      safety.equal(accepted, [false, true]);
+    },
+  )();
+});
+
 test.run();
