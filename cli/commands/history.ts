@@ -78,6 +78,10 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
       this.note(
         `Some fetches of large batches were counted without their names. They show in: mt history ${group_id} --fetches`,
       );
+    if (flags.fetches)
+      this.note(
+        'Downloads through a link, or of the whole group as one archive, are only in the audit trail. A gateway of release 0.6.0 reports no download.',
+      );
     if (!flags.follow)
       return this.answer({ events: first.map(withPath), history_since }, () => linesOf(first).join('\n'));
     for (;;) {

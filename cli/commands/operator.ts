@@ -12,6 +12,7 @@ You need the operator's role (mt trackerd users operator, on the server) and an 
     'computers',
     'groups',
     'links',
+    'audit',
     'suspend',
     'resume',
     'remove',

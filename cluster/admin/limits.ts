@@ -7,6 +7,7 @@ import { type FactorPolicy, METADATA_PER_USER_MIN } from '../../codec/cluster/ad
 import { MtError } from '../../codec/errors.ts';
 import { fingerprintSchema, printable } from '../../codec/ids.ts';
 import { parseCount, parseSize } from '../../codec/text/typed-size.ts';
+import { auditDaysSchema } from '../../codec/tracker/audit-rpc.ts';
 import { parseOptions, parseRegistration, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
@@ -20,6 +21,7 @@ const OWN = {
   'metadata-per-user': { type: 'string' },
   'entries-total': { type: 'string' },
   'history-per-group': { type: 'string' },
+  'audit-days': { type: 'string' },
   registration: { type: 'string' },
   'second-factor': { type: 'string' },
   'gateway-url': { type: 'string' },
@@ -27,7 +29,7 @@ const OWN = {
 } as const;
 
 export const limits: Subcommand = {
-  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--history-per-group SIZE] [--registration open|invited] [--second-factor required|optional] [--gateway-url URL|none] [--gateway-key FINGERPRINT]   ${CLUSTER_USAGE}`,
+  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--history-per-group SIZE] [--audit-days N] [--registration open|invited] [--second-factor required|optional] [--gateway-url URL|none] [--gateway-key FINGERPRINT]   ${CLUSTER_USAGE}`,
   summary:
     'show or set what one user and one group may have, whether accounts need an invitation or a second factor, and where links lead',
   async run(argv, env) {
@@ -38,7 +40,10 @@ export const limits: Subcommand = {
     const { 'gateway-url': url, 'gateway-key': key } = values;
     if (key !== undefined && (url ?? 'none') === 'none') throw usage('--gateway-key needs --gateway-url URL');
     const second_factor = parseFactorPolicy(values['second-factor']);
+    const audit_days = countOf('audit-days', values['audit-days']);
+    if (audit_days !== null && !v.is(auditDaysSchema, audit_days)) throw usage('--audit-days takes 1 to 36500');
     const change = {
+      ...(audit_days !== null && { audit_days }),
       groups_per_user: countOf('groups-per-user', values['groups-per-user']),
       files_per_user: countOf('files-per-user', values['files-per-user']),
       metadata_per_user: parseBytes('metadata-per-user', values['metadata-per-user']),
@@ -51,6 +56,7 @@ export const limits: Subcommand = {
     };
     const now = await withCluster(values, env, async (cluster) => {
       if (second_factor !== null) requireProtocol8(cluster, 'A second factor');
+      if (audit_days !== null) requireProtocol8(cluster, 'The audit trail');
       const inForce = await cluster.call('limits', change, { timeoutMs: ADMIN_MS });
       const users = inForce.second_factor && (await listUsers(cluster));
       return { ...inForce, without_app: users?.filter(({ app }) => !app).map(({ user_id }) => user_id) };
@@ -63,6 +69,7 @@ export const limits: Subcommand = {
       ...(now.history_per_group === undefined
         ? []
         : [`The history of one group: 30 days, within ${Math.floor(now.history_per_group / 1024)} KiB`]),
+      ...(now.audit_days === undefined ? [] : [`The audit trail keeps ${now.audit_days} days`]),
       now.registration === 'open' ? 'Everybody may make an account' : 'New accounts need an invitation',
       ...(now.without_app === undefined ? [] : factorSentences(now.second_factor!, now.without_app)),
       ...(now.gateway_url === undefined ? [] : [`Links lead to the gateway at ${now.gateway_url}`]),

@@ -3,6 +3,7 @@
 // log that can rebuild it is reported, and is no failure.
 
 import { closing } from '../../codec/closing.ts';
+import { MtError } from '../../codec/errors.ts';
 import { sha256 } from '../node/base/digest.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import type { EntryRow } from '../state/model/entry.ts';
@@ -19,15 +20,48 @@ import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
 
 export const verify: Subcommand = {
-  usage: '[tracker_number] [--data-dir DIR]',
-  summary: "check a data directory: checksums, hash chain, snapshot, manifests, the replayed state's hash",
+  usage: '[tracker_number] [--data-dir DIR] [--expect INDEX:HASH]',
+  summary:
+    "check a data directory: checksums, hash chain, snapshot, manifests, the replayed state's hash; with --expect, against the head of an audit export",
   async run(argv, env) {
-    const { values, positionals } = parseOptions(argv, { 'data-dir': { type: 'string' } });
+    const { values, positionals } = parseOptions(argv, { 'data-dir': { type: 'string' }, expect: { type: 'string' } });
     if (positionals.length > 1) throw usage('Too many arguments');
-    const { report } = await withArchive(chooseDataDir(values['data-dir'], positionals[0], env), verifyArchive);
+    const head = values.expect === undefined ? null : parseHead(values.expect);
+    const report = await withArchive(chooseDataDir(values['data-dir'], positionals[0], env), (archive) => {
+      const verified = verifyArchive(archive).report;
+      return head ? `${verified}\n${requireHead(archive, head)}` : verified;
+    });
     process.stdout.write(`${report}\n`);
   },
 };
+
+interface Head {
+  readonly index: number;
+  readonly hash: string;
+}
+
+function parseHead(typed: string): Head {
+  const [, index, hash] = /^([1-9]\d{0,14}):([0-9a-f]{64})$/.exec(typed.trim().toLowerCase()) ?? [];
+  if (hash === undefined) throw usage('--expect takes the head at the end of an audit export: INDEX:HASH');
+  return { index: Number(index), hash };
+}
+
+/** A stored chain hash proves nothing by itself, so the chain is computed from the first entry. @throws MtError INTEGRITY */
+function requireHead(archive: Archive, { index, hash }: Head): string {
+  const [row] = archive.log.rows(index, index + 1);
+  if (row === undefined || archive.history.first() !== 1) {
+    const what = row === undefined ? `has no entry ${index}` : 'lacks its first entries';
+    const advice = 'Check a backup that is newer than the export, of a tracker that has the whole history.';
+    throw new MtError('INTEGRITY', `This log ${what}, so it does not confirm the export`, advice);
+  }
+  verifyHistory(archive, index);
+  if (row.chain.toString('hex') === hash) return `the log through ${index} is the one of the export`;
+  throw new MtError(
+    'INTEGRITY',
+    `The log through entry ${index} is not the one of the export`,
+    'It was rewritten or restored from an older backup, or it belongs to another server.',
+  );
+}
 
 export interface Verified {
   readonly report: string;

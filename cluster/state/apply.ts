@@ -18,6 +18,7 @@ import { displayNameRules } from './rules/accounts/display-names.ts';
 import { invitationRules } from './rules/accounts/invitations.ts';
 import { loginCodeRules } from './rules/accounts/login-codes.ts';
 import { secondFactorRules } from './rules/accounts/second-factor.ts';
+import { auditRules, rememberForAudit } from './rules/cluster/audit.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
 import { consoleRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
@@ -72,6 +73,7 @@ const RULES: Rules = {
   ...spoolRules,
   ...operatorRules,
   ...consoleRules,
+  ...auditRules,
   ...clusterRules,
   register_client: registerClient,
   reports: applyReports,
@@ -117,6 +119,7 @@ function applyCommand(state: State, command: Command): Applied {
     rememberEvents(tx, command);
     enforceHistoryQuotas(state);
   }
+  rememberForAudit(tx, command);
   if (admission) remember(state, admission.client, command.seq, reply);
   return command.type === 'reports' ? { ...result(tx, reply), byEvent: tx.causes } : result(tx, reply);
 }

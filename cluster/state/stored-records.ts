@@ -293,7 +293,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.policy,
-    ['count', 'flag', 'count', 'count', 'flag'],
+    ['count', 'flag', 'count', 'count', 'flag', 'count'],
     ({ state }, [, ...fields]) => added(new Policy(...fields), (one) => state.setPolicy(one)),
     2,
   ),

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
+import { auditDaysSchema } from '../tracker/audit-rpc.ts';
 import { gatewayUrlSchema } from '../tracker/link-api.ts';
 import { removalPlanSchema, suspensionPlanSchema } from '../tracker/operator-rpc.ts';
 import { addingEntries, namingEntries, optionalName } from '../tracker/people-api.ts';
@@ -80,6 +81,7 @@ export const adminApi = {
       entries_total: v.optional(userLimit),
       history_per_group: v.optional(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN))),
       second_factor: v.optional(factorPolicySchema),
+      audit_days: v.optional(auditDaysSchema),
       /** Where links lead; '' for nowhere. */
       gateway_url: v.optional(v.union([gatewayUrlSchema, v.literal('')])),
       /** With `gateway_url`: the key of that gateway. */
@@ -96,6 +98,7 @@ export const adminApi = {
       history_per_group: v.optional(countSchema),
       /** Since protocol 8. */
       second_factor: v.optional(factorPolicySchema),
+      audit_days: v.optional(countSchema),
       /** Absent: none. */
       gateway_url: v.optional(gatewayUrlSchema),
     }),

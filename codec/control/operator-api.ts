@@ -2,6 +2,7 @@
 
 import * as v from 'valibot';
 import { idSchema, passwordSchema } from '../ids.ts';
+import { auditFilterEntries } from '../tracker/audit-rpc.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import { healthSchema } from '../tracker/health.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
@@ -20,6 +21,7 @@ import {
 } from '../tracker/operator-rpc.ts';
 import { storedSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
+import { auditEventSchema } from './audit-api.ts';
 import { COMPUTER_ID_LENGTH, computerRowSchema } from './computer-api.ts';
 import { change, read } from './control-method.ts';
 import { invitationEntries, madeInvitationSchema } from './invitation-api.ts';
@@ -49,6 +51,8 @@ export const operatorApi = {
   operator_groups: page(ofPart, { groups: v.array(groupRowSchema) }),
   operator_computers: page({ user_id: v.nullable(idSchema) }, { computers: v.array(computerRowSchema) }),
   operator_links: page({ user_id: v.nullable(idSchema) }, { links: v.array(linkRowSchema) }),
+  /** `head`: `INDEX:HASH` of the log. A page may be short although more follow. */
+  operator_audit: page(auditFilterEntries, { events: v.array(auditEventSchema), head: v.string() }),
 
   operator_suspend: change({ ...ofUser, ...planned }, suspensionPlanSchema),
   operator_forget: change(

@@ -60,6 +60,9 @@ export const linkRowSchema = v.strictObject({
   received: v.nullable(
     v.strictObject({ files: countSchema, bytes: countSchema, files_max: countSchema, bytes_max: countSchema }),
   ),
+  /** Since rules 7, as the gateway has reported them. `last_used_at`: Unix ms of the latest download. */
+  downloads: v.optional(countSchema),
+  last_used_at: v.optional(v.nullable(countSchema)),
   // Trackers before protocol 6 tell none of the following.
   kind: v.optional(v.picklist(['fixed', 'newest', 'live'])),
   /** `gone`: no computer has any file of a fixed link. Only a listing with `check` finds that out. */

@@ -26,6 +26,7 @@ import {
 } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
 import { appMethods } from './app-rpc.ts';
+import { auditMethods } from './audit-rpc.ts';
 import { batchReads } from './batch.ts';
 import { computerReads } from './computer-rpc.ts';
 import { factorMethods, hashedCodeSchema, withOtp } from './factor-rpc.ts';
@@ -202,6 +203,7 @@ export const trackerApi = {
   password_status: { params: v.strictObject({ session: tokenSchema }), result: passwordStatusSchema },
   ...factorMethods(requestIdSchema),
   ...operatorMethods(requestIdSchema),
+  ...auditMethods(requestIdSchema),
   ...methodsOf(loggedCommands, ofSession),
 
   /** Makes this daemon a seeder. `new_file` is false when the group had this very content under this name already. */

@@ -1,10 +1,12 @@
 // Control methods of an operator, which a gateway offers too. The trackers check the role at every call. Passwords and
 // login codes are drawn here, so that no reply of the trackers contains one.
 import { drawPassword } from '../../codec/auth/drawn-password.ts';
+import type { AuditEvent } from '../../codec/control/audit-api.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { operatorApi } from '../../codec/control/operator-api.ts';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
+import type { AuditRow } from '../../codec/tracker/audit-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { computerIdOf, computerRowOf } from './computers.ts';
@@ -56,6 +58,10 @@ export function operatorHandlers(
       client.readPage('operator_groups', { after, limit, part }, waitOf(rest, signal)),
     operator_links: ({ after, user_id, ...rest }, { signal }) =>
       client.readPage('operator_links', { after, limit, user_id }, waitOf(rest, signal)),
+    operator_audit: async ({ timeout_ms, ...params }, { signal }) => {
+      const page = await client.readPage('operator_audit', { ...params, limit }, waitOf({ timeout_ms }, signal));
+      return { ...page, events: page.events.map(auditEventOf) };
+    },
     operator_computers: async ({ after, user_id, ...rest }, { signal }) => {
       const { computers, next } = await client.readPage(
         'operator_computers',
@@ -177,4 +183,20 @@ function requireAccepted({ yes }: Asked, { logs_out_server, groups = [] }: Conse
   if (yes || effects.length === 0) return;
   const advice = withCommand('Nothing was changed. To go ahead, add ', '--yes', '.');
   throw new MtError('NEEDS_ATTENTION', `This would ${effects.join(', and ')}`, advice);
+}
+
+/** People know a computer by its id, and not by its key. */
+function auditEventOf({ index, at, by, fingerprint, detail: all, ...rest }: AuditRow): AuditEvent {
+  const idOf = (user_id: string | null, key: unknown) =>
+    user_id !== null && typeof key === 'string' ? computerIdOf({ user_id, fingerprint: key }) : null;
+  const { fingerprint: concerned, ...detail } = all;
+  const computer_id = idOf(rest.user_id, concerned);
+  return {
+    index,
+    at,
+    by,
+    computer: idOf(by, fingerprint),
+    ...rest,
+    detail: { ...detail, ...(computer_id && { computer_id }) },
+  };
 }

@@ -34,6 +34,7 @@ import { listenForBrowsers } from './acme/https-port.ts';
 import { Renewer } from './acme/renewer.ts';
 import { DavRoutes } from './dav/routes.ts';
 import { dropCopies } from './dav/staged-files.ts';
+import { DownloadReports } from './http/download-reports.ts';
 import { Downloads } from './http/downloads.ts';
 import { makeRouter } from './http/routes.ts';
 import { HttpServer } from './http/server.ts';
@@ -114,7 +115,8 @@ export async function startGateway(
   const drain = new Drain({ spool, client, peers, presence, askForProof, log, onStranded });
   const cache = new SliceCache({ directory: files.cache, sizeBytesMax: args.cacheBytes, log, isOptional: true });
   const reader = new Reader(cache);
-  const downloads = new Downloads(reader, new Bundles(reader), spool);
+  const reports = new DownloadReports(client, log);
+  const downloads = new Downloads(reader, new Bundles(reader), spool, reports);
   const decoding = new Thumbnails(reader, log);
   const thumbnails = new ThumbnailRoutes(decoding, downloads);
   const browsers = new Browsers({ client, trackers, peers, log });
@@ -170,6 +172,7 @@ export async function startGateway(
       reader.close();
       decoding.close();
       presence.close();
+      await reports.close();
       await Promise.all([drain.close(), sweeping, browsers.close(), peers.close(), client.close()]);
       await spool.close();
       dataDir.close();

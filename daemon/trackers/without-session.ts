@@ -10,7 +10,7 @@ export const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   'read_server_name',
   'tracker_status',
   'read_clocks',
-  ...['browser_login', 'browser_join', 'open_link', 'unlock_link', 'link_upload'],
+  ...['browser_login', 'browser_join', 'open_link', 'unlock_link', 'link_upload', 'report_downloads'],
   ...['link_find_entry', 'link_list_directory', 'link_locate_file', 'link_get_manifest', 'link_call_peer'],
   'link_locate_batch',
   ...['open_app', 'app_stat', 'app_edit', 'app_upload'],

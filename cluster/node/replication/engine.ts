@@ -29,6 +29,8 @@ export interface Engine {
   /** The listener receives every applied command once, in order, and null when a Raft snapshot has replaced the state. */
   watch(listener: (applied: Applied | null) => void): () => void;
   status(): EngineStatus;
+  /** The log's hash chain at an entry that is applied, and not older than the state's. */
+  chainAt(index: number): Uint8Array;
 }
 
 export interface EngineStatus {

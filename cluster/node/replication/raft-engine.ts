@@ -153,6 +153,10 @@ export class RaftEngine implements Engine, DriverHost {
     return () => this.#watchers.delete(listener);
   }
 
+  chainAt(index: number): Uint8Array {
+    return this.#options.store.log.chainAt(index);
+  }
+
   status(): EngineStatus {
     const { role, term, lastIndex, commitIndex, membership } = this.driver.status();
     return {

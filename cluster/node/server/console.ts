@@ -1,10 +1,13 @@
 // The methods of an operator's session that are no plain command of the log: listings, plans, and those with a code or a password.
 
+import { AUDIT_SINCE } from '../../../codec/tracker/audit-rpc.ts';
 import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
 import { requireGroup } from '../../state/access/guards.ts';
 import { requireNoOperator, requireOperator, requireRole, seesPaths } from '../../state/access/operator.ts';
+import { toHex } from '../../state/base/bytes.ts';
 import type { Actor } from '../../state/log/types.ts';
 import type { Session } from '../../state/model/records.ts';
+import { listAudit } from '../../state/queries/audit-queries.ts';
 import {
   listAllComputers,
   listAllGroups,
@@ -21,6 +24,7 @@ import {
   type Viewer,
 } from '../../state/queries/departures.ts';
 import type { IsServer } from '../../state/queries/receivers.ts';
+import { requireReporter } from '../../state/rules/cluster/audit.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { verdictOn } from './one-time-codes.ts';
@@ -77,7 +81,28 @@ const resetPassword: Handler<'operator_reset_password'> = async (context, caller
   return proposeAs(context.engine, speaker, 'operator_reset_password', payload, { timeoutMs });
 };
 
+const reportDownloads: Handler<'report_downloads'> = async (
+  context,
+  { fingerprint },
+  { request, downloads },
+  { timeoutMs },
+) => {
+  await requireRules(context, AUDIT_SINCE, 'The audit trail', timeoutMs);
+  await context.engine.readBarrier(timeoutMs);
+  // Nobody else may fill the log.
+  requireReporter(context.state(), fingerprint);
+  return proposeAs(
+    context.engine,
+    { request, session: null, fingerprint },
+    'report_downloads',
+    { downloads },
+    { timeoutMs },
+  );
+};
+
 type Method =
+  | 'operator_audit'
+  | 'report_downloads'
   | `operator_${'role' | 'health' | 'people' | 'groups' | 'computers' | 'links' | 'confirm' | 'reset_password'}`
   | `plan_${'suspension' | 'forgetting' | 'leaving' | 'removal'}`;
 
@@ -97,6 +122,11 @@ export const consoleHandlers: HandlerTable<Method> = {
   operator_computers: reading(({ state, medianClock }, actor, params) =>
     listAllComputers(state(), actor, params, medianClock.nowMs()),
   ),
+  operator_audit: reading(({ state, engine }, actor, params) => {
+    const { index } = state();
+    return { ...listAudit(state(), actor, params), head: `${index}:${toHex(engine.chainAt(index))}` };
+  }),
+  report_downloads: reportDownloads,
   operator_links: reading(({ state, medianClock }, actor, params) =>
     listAllLinks(state(), actor, params, medianClock.nowMs()),
   ),

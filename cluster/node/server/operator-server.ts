@@ -2,6 +2,7 @@
 // tracker serves them.
 
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
+import { AUDIT_SINCE } from '../../../codec/tracker/audit-rpc.ts';
 import { FACTOR_SINCE } from '../../../codec/tracker/factor-rpc.ts';
 import { GATEWAY_KEYS_SINCE, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
@@ -208,6 +209,7 @@ function limitsNow({ state }: Log): UserLimits {
     second_factor: policy.requiresSecondFactor ? 'required' : 'optional',
     ...(policy.entriesTotal > 0 && { entries_total: policy.entriesTotal }),
     ...(!hasOldRules(state()) && { history_per_group: policy.historyPerGroup }),
+    ...(state().version >= AUDIT_SINCE && { audit_days: policy.auditDays }),
     ...(gateway.url !== null && { gateway_url: gateway.url }),
   };
 }
@@ -220,6 +222,7 @@ async function setLimits(
     entries_total,
     history_per_group,
     second_factor,
+    audit_days,
     ...counts
   }: UserLimitsChange,
   now: UserLimits,
@@ -252,6 +255,11 @@ async function setLimits(
     await requireRules(context, FACTOR_SINCE, 'A second factor', timeoutMs);
     payload.requires_second_factor = second_factor === 'required';
     set.second_factor = second_factor;
+  }
+  if (audit_days !== undefined) {
+    await requireRules(context, AUDIT_SINCE, 'The audit trail', timeoutMs);
+    payload.audit_days = audit_days;
+    set.audit_days = audit_days;
   }
   await proposeForCluster(context, 'set_limits', payload, timeoutMs);
   return set;

@@ -156,3 +156,6 @@ export const EXPIRED_PER_COMMAND_MAX = 1_000;
 /** The commits in one `reports` entry, and the contents that they name in all: about 30 ms of work each. */
 export const REPORTS_MAX = 500;
 export const REPORTED_CONTENTS_MAX = 2_000;
+
+/** The audit trail's rows for one session, app password or link. Its further downloads of that day are only counted. */
+export const DOWNLOADS_NAMED_PER_DAY_MAX = 1_000;

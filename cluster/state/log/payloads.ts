@@ -17,6 +17,7 @@ import {
 } from '../../../codec/ids.ts';
 import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from '../../../codec/limits.ts';
 import { appEditSchema, appUploadEntries, createAppPasswordEntries } from '../../../codec/tracker/app-rpc.ts';
+import { AUDIT_SINCE, auditDaysSchema, downloadReportEntries } from '../../../codec/tracker/audit-rpc.ts';
 import {
   appSecretSchema,
   FACTOR_SINCE,
@@ -244,7 +245,10 @@ export const payloads = {
     entries_total: since(3, v.optional(countSchema)),
     history_per_group: since(4, v.optional(countSchema)),
     requires_second_factor: since(FACTOR_SINCE, v.optional(v.boolean())),
+    audit_days: since(AUDIT_SINCE, v.optional(auditDaysSchema)),
   }),
+  /** From a gateway, under its own key. */
+  report_downloads: since(AUDIT_SINCE, v.strictObject(downloadReportEntries)),
   /** From an operator, who holds the cluster key. */
   add_user: since(6, operatorsPasswordSchema),
   remove_user: since(2, v.strictObject({ user_id: idSchema, successor: since(OPERATORS_SINCE, v.optional(idSchema)) })),

@@ -251,6 +251,7 @@ export type StateEvent =
       readonly entries_total?: number | undefined;
       readonly history_per_group?: number | undefined;
       readonly requires_second_factor?: boolean | undefined;
+      readonly audit_days?: number | undefined;
     }
   | { readonly type: 'upgraded'; readonly version: number };
 

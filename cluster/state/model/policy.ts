@@ -1,5 +1,6 @@
 // The state's record of the operator's settings.
 
+import { AUDIT_DAYS_DEFAULT } from '../../../codec/tracker/audit-rpc.ts';
 import { HISTORY_PER_GROUP_DEFAULT, METADATA_PER_USER_DEFAULT } from '../base/limits.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
@@ -16,6 +17,8 @@ export class Policy extends StateRecord {
   readonly historyPerGroup: number;
   /** Every account needs a second proof beside its password. Since rules 7. */
   readonly requiresSecondFactor: boolean;
+  /** How long the audit trail keeps a row. Since rules 7. */
+  readonly auditDays: number;
 
   constructor(
     metadataPerUser: number,
@@ -23,6 +26,7 @@ export class Policy extends StateRecord {
     entriesTotal = 0,
     historyPerGroup = HISTORY_PER_GROUP_DEFAULT,
     requiresSecondFactor = false,
+    auditDays = AUDIT_DAYS_DEFAULT,
   ) {
     super();
     this.metadataPerUser = metadataPerUser;
@@ -30,10 +34,12 @@ export class Policy extends StateRecord {
     this.entriesTotal = entriesTotal;
     this.historyPerGroup = historyPerGroup;
     this.requiresSecondFactor = requiresSecondFactor;
+    this.auditDays = auditDays;
   }
 
   row(): Row {
     const row = [TABLE.policy, this.metadataPerUser, this.byInvitation, this.entriesTotal, this.historyPerGroup];
+    if (this.auditDays !== AUDIT_DAYS_DEFAULT) return [...row, this.requiresSecondFactor, this.auditDays];
     return this.requiresSecondFactor ? [...row, true] : row;
   }
 }

@@ -19,6 +19,7 @@ import type { Database } from '../storage/database.ts';
 import { RecordStore } from '../storage/record-store.ts';
 import { Storage } from '../storage/storage.ts';
 import { AppPasswords } from './app-passwords.ts';
+import { Audit } from './audit.ts';
 import { Callers } from './callers.ts';
 import { Directories } from './directories.ts';
 import { DisplayNames } from './display-names.ts';
@@ -82,6 +83,7 @@ export class State extends Callers {
   readonly factors: SecondFactors;
   readonly operators: Operators;
   readonly displayNames: DisplayNames;
+  readonly audit: Audit;
 
   limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_AT_FIRST, filesPerUser: FILES_PER_USER_DEFAULT };
   /** Null: as DEFAULT_POLICY says. */
@@ -137,6 +139,7 @@ export class State extends Callers {
     this.factors = new SecondFactors(this.records);
     this.operators = new Operators(this.records);
     this.displayNames = new DisplayNames(this.records);
+    this.audit = new Audit(this.storage);
   }
 
   /** Runs one command, or one step of a conversion. After an exception the state must be loaded anew. */

@@ -1,6 +1,7 @@
 // What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, the files that one shows, and the uploads that
 // wait at a gateway.
 
+import { AUDIT_SINCE } from '../../../codec/tracker/audit-rpc.ts';
 import { LIVE_LINKS_SINCE, type LinkedFile, type LinkRow } from '../../../codec/tracker/link-api.ts';
 import { mayLink, requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
@@ -41,7 +42,9 @@ export function listLinks(
     if (links.length === PAGE_LINKS_MAX || readCount >= PATHS_READ_MAX) break;
     const checked =
       params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(shortfallOf)) : null;
-    links.push({ ...rowOf(link), ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });
+    const total = state.audit.totalOf(link.terms.id);
+    const use = state.version >= AUDIT_SINCE && { downloads: total?.count ?? 0, last_used_at: total?.at ?? null };
+    links.push({ ...rowOf(link), ...use, ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });
     readCount += checked?.readCount ?? 0;
   }
   return {

@@ -50,7 +50,7 @@ export class Storage {
 
   /** Creates the tables in an empty database. */
   create(): void {
-    const definitions = this.tables.map(({ definition }) => definition);
+    const definitions = this.tables.flatMap(({ definition, isLate }) => (isLate ? [] : definition));
     this.database.exec(['CREATE TABLE head (json TEXT, checksum INTEGER);', ...definitions].join('\n'));
   }
 

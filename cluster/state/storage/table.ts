@@ -30,6 +30,8 @@ export interface Schema {
   readonly indexes: Readonly<Record<string, string>>;
   /** The latest written rows stay in memory, so nobody may change a row object. The scrub still reads the file. */
   readonly keepsRecent?: true;
+  /** The states of earlier releases lack it, and may be opened read-only. So it is created with its first row. */
+  readonly isLate?: true;
 }
 
 export type RowOf<S extends Schema> = {
@@ -72,6 +74,7 @@ export class Table<S extends Schema = Schema> {
   readonly #blank: Receipt & Fields;
   readonly #statements = new StatementCache((sql) => this.#storage.database.prepare(sql));
   readonly #recent: RecentRows<Stored<S>> | undefined;
+  #exists: boolean | undefined;
 
   constructor(storage: Storage, schema: S) {
     const columns = { ...schema.columns, ...schema.local };
@@ -89,6 +92,15 @@ export class Table<S extends Schema = Schema> {
     this.#selected = [...selected, 'checksum', 'rowid'].join(', ');
   }
 
+  get isLate(): boolean {
+    return this.#schema.isLate === true;
+  }
+
+  get exists(): boolean {
+    this.#exists ??= !this.isLate || this.#storage.query(`PRAGMA table_info(${this.name})`).length > 0;
+    return this.#exists;
+  }
+
   /** The SQL that creates it. */
   get definition(): string {
     const columns = this.#names.map((name, i) => `${name} ${SQL_TYPES[this.#kinds[i]!]}`);
@@ -104,6 +116,8 @@ export class Table<S extends Schema = Schema> {
   insert(row: RowOf<S>): Stored<S> {
     const stored = row as Stored<S>;
     const values = this.#seal(stored);
+    if (!this.exists) this.#storage.database.exec(this.definition);
+    this.#exists = true;
     const insert = this.#statements.byKey(
       'insert',
       () => `INSERT INTO ${this.name} VALUES (NULL, ${this.#kinds.map(placeholderOf).join(', ')}, ?)`,
@@ -202,6 +216,7 @@ export class Table<S extends Schema = Schema> {
   }
 
   #read(index: string | null, condition: string, parameters: readonly Parameter[]): unknown[][] {
+    if (!this.exists) return [];
     const statement = this.#statements.byKey(
       condition,
       () => `SELECT ${this.#selected} FROM ${this.#from(index)} WHERE ${condition}`,

@@ -2,6 +2,8 @@
 // password opens one directory, and may write. Windows needs `OPTIONS /` to claim WebDAV, and GNOME then mounts `/`, so that lists `dav`.
 import * as v from 'valibot';
 import { parseAppPassword } from '../../../codec/auth/app-password.ts';
+import { fingerprintOf } from '../../../codec/auth/identity.ts';
+import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import type { FileTree } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
@@ -11,6 +13,7 @@ import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import type { Sqlite } from '../../store/store.ts';
 import type { Browser } from '../access/browser.ts';
 import type { RouteContext } from '../http/context.ts';
+import { type Audited, memberOf, type Place } from '../http/downloads.ts';
 import { askForPassword, forMember, logFailure, refuse, sentenceOf } from '../http/errors.ts';
 import { basicCredentialsOf, type Exchange, pathOf, whileAllowed } from '../http/exchange.ts';
 import { AT_ONCE, Slots, TIMES } from '../http/limits.ts';
@@ -101,7 +104,8 @@ export class DavRoutes {
   }
 
   /** Asks the trackers before the body is read, so that the request can be repeated after a new login. */
-  async #readAsMember(exchange: Exchange, { client, access, userId }: Browser): Promise<void> {
+  async #readAsMember(exchange: Exchange, browser: Browser): Promise<void> {
+    const { client, access } = browser;
     const groupId = groupIdOf(exchange);
     const wait = { signal: exchange.signal, timeoutMs: TIMES.trackersMs };
     if (groupId === '') {
@@ -109,11 +113,11 @@ export class DavRoutes {
       const groupIds = groups.flatMap(({ group_id, standing }) =>
         standing === 'owner' || standing === 'member' ? group_id : [],
       );
-      return await this.#read(exchange, userId, shareOfGroups(exchange, groupIds));
+      return await this.#read(exchange, memberOf(browser), null, shareOfGroups(exchange, groupIds));
     }
     await access.paths.findEntry({ groupId, path: '', revision: null }, wait);
     const tree = this.#context.downloads.treeOf({ access, groupId, revision: null });
-    await this.#read(exchange, userId, { tree, base: `/dav/${groupId}` });
+    await this.#read(exchange, memberOf(browser), { groupId }, { tree, base: `/dav/${groupId}` });
   }
 
   /** The trackers are asked at each request, and every few seconds of a long one. An app password needs no slow hash, and no throttle of its own. */
@@ -139,7 +143,8 @@ export class DavRoutes {
           await app.edit({ op: 'note_use' }).catch((error: unknown) => logFailure(context.log, error));
         const files = new StagedFiles(app);
         const request = () => new WriteRequest(exchange, app, files, this.#locks);
-        if (!write) return await this.#readAsApp(exchange, app, treeOfApp(app, files), () => discoverLocks(request()));
+        if (!write)
+          return await this.#readAsApp(exchange, app, secret, treeOfApp(app, files), () => discoverLocks(request()));
         if (!PROGRAM_ORIGIN.test(exchange.request.headers.origin ?? '')) guard.requireOwnOrigin(exchange, true);
         this.#failedPuts.refuseCleanUp(exchange);
         await this.#slots.use(view.user_id, () => write(request()));
@@ -150,6 +155,7 @@ export class DavRoutes {
   async #readAsApp(
     exchange: Exchange,
     { view, base }: App,
+    secret: LinkPass['secret'],
     tree: FileTree,
     locksOf: () => Promise<string>,
   ): Promise<void> {
@@ -159,22 +165,23 @@ export class DavRoutes {
       throw new MtError('FORBIDDEN', 'This app password is for another group');
     if (may_write && exchange.request.method === 'OPTIONS') return answerOptions(exchange.response, ALL_METHODS);
     const share = groupId === '' ? shareOfGroups(exchange, [group_id]) : { tree, base, ...(may_write && { locksOf }) };
-    await this.#read(exchange, user_id, share);
+    const credential = { kind: 'app', user_id, fingerprint: fingerprintOf(linkKeyOf(secret)) } as const;
+    await this.#read(exchange, { kind: 'member', id: user_id, credential }, { groupId: group_id }, share);
   }
 
-  async #read(exchange: Exchange, userId: string, { tree, ...rest }: WebDavShare): Promise<void> {
+  async #read(exchange: Exchange, by: Audited, from: Place | null, { tree, ...rest }: WebDavShare): Promise<void> {
     const { downloads, log, spool } = this.#context;
     const { request, response } = exchange;
     exchange.welcome();
     if (request.method === 'PROPFIND') exchange.askForBody();
     const share = {
       ...rest,
-      tree: downloads.counted(tree),
+      tree: downloads.counted(exchange, by, from, tree),
       explain,
       quota: () => spool.quotaOf(groupIdOf(exchange)),
       onError: (error: MtError) => logFailure(log, error),
     };
-    await downloads.inSlot(exchange, { kind: 'member', id: userId }, () => serveWebDav(request, response, share));
+    await downloads.inSlot(exchange, by, () => serveWebDav(request, response, share));
   }
 }
 

@@ -6,11 +6,14 @@ import { mediaTypeOf, PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts'
 import { cutConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import { type Archive, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
+import type { ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
 import type { Bundles } from '../../reader/bundles.ts';
 import { GroupTree, type GroupTreeOptions } from '../../reader/group-tree.ts';
 import type { Reader } from '../../reader/reader.ts';
+import type { Browser } from '../access/browser.ts';
 import type { Spool } from '../spool/spool.ts';
 import { requireAsAsked } from './archives.ts';
+import type { DownloadReports } from './download-reports.ts';
 import { type Exchange, isResuming, whileAllowed } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { SmallFiles } from './small-files.ts';
@@ -22,10 +25,15 @@ export interface Downloader<Kind = 'link' | 'member' | 'stranger'> {
   readonly id: string;
 }
 
+/** A downloader whose downloads are in the audit trail. */
+export interface Audited extends Downloader {
+  readonly credential: ReportedDownload['credential'];
+}
+
 export type TreeChoice = Pick<GroupTreeOptions, 'access' | 'groupId' | 'revision' | 'root'>;
 
 export interface Download {
-  readonly by: Downloader;
+  readonly by: Audited;
   readonly from: TreeChoice;
   readonly node: TreeNode;
   /** Without `.zip`. */
@@ -38,11 +46,21 @@ export interface Download {
   readonly onProgress?: (sentBytes: number, sizeBytes: number) => void;
 }
 
+/** Where a tree's paths begin. */
+export type Place = Pick<TreeChoice, 'groupId' | 'root'>;
+type Reported = Pick<Download, 'by' | 'node'> & { readonly from: Place };
+
+export function memberOf({ userId, client }: Browser): Audited {
+  const credential = { kind: 'browser', user_id: userId, fingerprint: client.identity.fingerprint } as const;
+  return { kind: 'member', id: userId, credential };
+}
+
 export class Downloads {
   sentBytes = 0;
   readonly #reader: Reader;
   readonly #bundles: Bundles;
   readonly #spool: Spool;
+  readonly #reports: DownloadReports;
   readonly #slots = {
     link: new Slots(AT_ONCE.linkDownloads),
     member: new Slots(AT_ONCE.memberDownloads),
@@ -51,7 +69,8 @@ export class Downloads {
   readonly #resumed = new Slots(AT_ONCE.resumedArchives);
   readonly #running = new Map<Exchange, { readonly by: Downloader; readonly ended: Promise<unknown> }>();
 
-  constructor(reader: Reader, bundles: Bundles, spool: Spool) {
+  constructor(reader: Reader, bundles: Bundles, spool: Spool, reports: DownloadReports) {
+    this.#reports = reports;
     this.#spool = spool;
     this.#reader = reader;
     this.#bundles = bundles;
@@ -66,11 +85,14 @@ export class Downloads {
   }
 
   /** For WebDAV, which sends files itself. */
-  counted(tree: FileTree): FileTree {
+  counted(exchange: Exchange, by: Audited, from: Place | null, tree: FileTree): FileTree {
     return {
       find: (path, signal) => tree.find(path, signal),
       list: (path, cursor, signal) => tree.list(path, cursor, signal),
-      read: (file, range, sink, signal) => tree.read(file, range, this.#counting(sink), signal),
+      read: (file, range, sink, signal) => {
+        const reporting = from ? this.#reporting(exchange, { by, from, node: file }, range.first, sink) : sink;
+        return tree.read(file, range, this.#counting(reporting), signal);
+      },
     };
   }
 
@@ -91,7 +113,11 @@ export class Downloads {
     return this.inSlot(exchange, by, async () => {
       if (node.kind === 'directory') return await this.#sendArchive(exchange, download);
       describe(exchange, 'application/octet-stream', attachment(name));
-      await this.#sendFile(exchange, servableOf(this.treeOf(from), node), download.onProgress);
+      await this.#sendFile(
+        exchange,
+        this.#reported(exchange, download, servableOf(this.treeOf(from), node)),
+        download.onProgress,
+      );
     });
   }
 
@@ -104,10 +130,10 @@ export class Downloads {
   }
 
   /** @param name decides the type. The file of a link to one file has no path. */
-  sendPreview(exchange: Exchange, by: Downloader, tree: FileTree, node: FileNode, name = node.path): Promise<void> {
+  sendPreview(exchange: Exchange, by: Audited, from: TreeChoice, node: FileNode, name = node.path): Promise<void> {
     return this.inSlot(exchange, by, async () => {
       describe(exchange, mediaTypeOf(name), 'inline');
-      await this.#sendFile(exchange, servableOf(tree, node));
+      await this.#sendFile(exchange, this.#reported(exchange, { by, from, node }, servableOf(this.treeOf(from), node)));
     });
   }
 
@@ -128,7 +154,7 @@ export class Downloads {
         requireAsAsked(archive, exchange.request.url!);
         if (!archive.missing) await requireUnchanged?.(archive);
         describe(exchange, 'application/zip', attachment(`${name}${archive.missing ? ' (incomplete)' : ''}.zip`));
-        await this.#sendFile(exchange, archive, onProgress);
+        await this.#sendFile(exchange, this.#reported(exchange, download, archive), onProgress);
       });
     await (isResuming(exchange) ? this.#resumed.use(exchange.visitor, send) : send()).finally(() => small.close());
   }
@@ -144,6 +170,26 @@ export class Downloads {
       return file.read(range, this.#counting(reporting), signal);
     };
     return sendFile(request, response, { ...file, read });
+  }
+
+  #reported(exchange: Exchange, what: Reported, file: Servable): Servable {
+    const read: Servable['read'] = (range, sink, signal) =>
+      file.read(range, this.#reporting(exchange, what, range.first, sink), signal);
+    return { ...file, read };
+  }
+
+  /** Reports a download with its first bytes. Any range counts, since the rest of a file tells as much as its start. */
+  #reporting({ visitor }: Exchange, { by, from, node }: Reported, first: number, sink: ByteSink): ByteSink {
+    let isReported = false;
+    return (bytes) => {
+      if (!isReported) {
+        const path = [from.root, node.path].filter(Boolean).join('/');
+        const count = first === 0 ? 1 : 0;
+        this.#reports.add({ credential: by.credential, group_id: from.groupId, path, address: visitor, count });
+      }
+      isReported = true;
+      return sink(bytes);
+    };
   }
 
   #counting(sink: ByteSink): ByteSink {

@@ -34,7 +34,7 @@ export async function serveContent(context: RouteContext, visit: Visit, access: 
   }
   const purged = link.purged ?? 0;
   const top = posix.basename(link.path) || link.group_id;
-  const by = { kind: 'link', id: link.link_id } as const;
+  const by = { kind: 'link', id: link.link_id, credential: { kind: 'link', link_id: link.link_id } } as const;
   const urlOf = (one: TreeNode) =>
     versionUrlOf(
       `/d/${address.word}`,
@@ -62,8 +62,7 @@ export async function serveContent(context: RouteContext, visit: Visit, access: 
     // In a link to one file, that file's path is empty, and would not say that it is a picture.
     if (queryOf(exchange).has('large'))
       return await thumbnails.sendLarge(exchange, { ...download, node: { ...node, path: name } });
-    if (queryOf(exchange).has('preview'))
-      return await downloads.sendPreview(exchange, by, downloads.treeOf(from), node, name);
+    if (queryOf(exchange).has('preview')) return await downloads.sendPreview(exchange, by, from, node, name);
     return await downloads.send(exchange, download);
   }
   const asked = Number(/^r(\d{1,15})$/.exec(version.word)?.[1] ?? Number.NaN);

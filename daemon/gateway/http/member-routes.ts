@@ -17,6 +17,7 @@ import type { Browser } from '../access/browser.ts';
 import { accountHandlers } from './account-api.ts';
 import { IncompleteArchive, restUrlOf } from './archives.ts';
 import type { RouteContext } from './context.ts';
+import { memberOf } from './downloads.ts';
 import { forMember, logFailure, refuse, sentenceOf } from './errors.ts';
 import { checked, type Exchange, numberSchema, pathOf, queryOf, readJson } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
@@ -191,10 +192,10 @@ export class MemberRoutes {
   /** A player asks for many ranges, and the tag keeps them all of one version. */
   async #sendPreview(exchange: Exchange, browser: Browser): Promise<undefined> {
     const { tag, ...wanted } = checked(Object.fromEntries(queryOf(exchange)), contentSchema);
-    const { tree, node } = await this.#find(exchange, browser, wanted);
+    const { from, node } = await this.#find(exchange, browser, wanted);
     if (node.kind !== 'file' || versionTagOf(node) !== tag)
       throw new MtError('NO_SUCH_FILE', 'The file has changed', 'Open it again.');
-    await this.#context.downloads.sendPreview(exchange, { kind: 'member', id: browser.userId }, tree, node);
+    await this.#context.downloads.sendPreview(exchange, memberOf(browser), from, node);
   }
 
   async #download(exchange: Exchange, browser: Browser): Promise<undefined> {
@@ -219,7 +220,7 @@ export class MemberRoutes {
     };
     try {
       await this.#context.downloads.send(exchange, {
-        by: { kind: 'member', id: browser.userId },
+        by: memberOf(browser),
         from,
         node,
         name: nameOf(wanted),

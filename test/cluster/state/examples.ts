@@ -176,6 +176,17 @@ const PAYLOADS: Payloads = {
   },
   operator_reset_second_factor: { user_id: 'zoe', login_code: { id: '5123456789ab', secret_hash: manifest_hash } },
   operator_remove: { user_id: 'zoe', successor: 'alice', yes: true },
+  report_downloads: {
+    downloads: [
+      {
+        credential: { kind: 'link', link_id: '0123456789ab' },
+        group_id: 'lab',
+        path: 'a',
+        address: '192.0.2.1',
+        count: 1,
+      },
+    ],
+  },
 };
 
 const CLUSTER: readonly CommandType[] = [
@@ -202,6 +213,7 @@ const CLUSTER: readonly CommandType[] = [
   'remove_user',
 ];
 const WITHOUT_SESSION: readonly CommandType[] = [
+  'report_downloads',
   'register_client',
   'create_user',
   'login',

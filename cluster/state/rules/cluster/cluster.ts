@@ -24,11 +24,18 @@ export const clusterRules = {
     state.limits = { groupsPerUser: groups_per_user, filesPerUser: files_per_user };
     const { metadata_per_user = state.policy.metadataPerUser, by_invitation = state.policy.byInvitation } = more;
     const { entries_total = state.policy.entriesTotal, history_per_group = state.policy.historyPerGroup } = more;
-    const { requires_second_factor = state.policy.requiresSecondFactor } = more;
+    const { requires_second_factor = state.policy.requiresSecondFactor, audit_days = state.policy.auditDays } = more;
     if (more.requires_second_factor) protectEverybody(tx);
     if (Object.keys(more).length > 0)
       state.setPolicy(
-        new Policy(metadata_per_user, by_invitation, entries_total, history_per_group, requires_second_factor),
+        new Policy(
+          metadata_per_user,
+          by_invitation,
+          entries_total,
+          history_per_group,
+          requires_second_factor,
+          audit_days,
+        ),
       );
     tx.emit({ type: 'limits_changed', groups_per_user, files_per_user, ...more });
     return {};

@@ -107,7 +107,7 @@ class Firm extends World {
     actor = this.actor('ops'),
   ): Promise<Result<TrackerApi, M>> {
     const context = {
-      engine: { readBarrier: async () => {} },
+      engine: { readBarrier: async () => {}, chainAt: () => new Uint8Array(32) },
       state: () => this.state,
       medianClock: { nowMs: () => this.at },
       reaches: { of: (session: string) => ({ is_server: session === this.session('dan') }) },
@@ -145,6 +145,7 @@ const READS = {
   operator_groups: {},
   operator_computers: { user_id: null },
   operator_links: { user_id: null },
+  operator_audit: { since: null, user_id: null, group_id: null },
   plan_suspension: BOB,
   plan_forgetting: { ...BOB, fingerprint: fingerprintOf('bob'), stolen: false },
   plan_leaving: { ...G, user_id: 'cat' },
@@ -286,7 +287,13 @@ test("the role shows no path until the operator joins the group, which the group
   );
   for (const role of ['reader', 'admin'] as const)
     ok(firm.run('ops', 'operator_add_member', { ...G, user_id: 'ops', role }));
-  assert.equal(await withPaths(), ['operator_computers', 'operator_links', 'plan_forgetting', 'plan_removal']);
+  assert.equal(await withPaths(), [
+    'operator_computers',
+    'operator_links',
+    'operator_audit',
+    'plan_forgetting',
+    'plan_removal',
+  ]);
   const history = [...firm.state.events.after(firm.state.groups.get('g')!, { log_index: 0, position: 0 })];
   safety.equal(
     history.filter(({ user }) => user === 'ops').map(({ type }) => type),

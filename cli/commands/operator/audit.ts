@@ -1,0 +1,83 @@
+import { once } from 'node:events';
+import * as Flags from '@oclif/core/flags';
+import type { AuditEvent } from '../../../codec/control/audit-api.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { requireId } from '../../../codec/ids.ts';
+import { pagesOf } from '../../../codec/pages.ts';
+import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
+import { parseTime } from '../../input/moment.ts';
+import { AUDIT_CSV_HEADER, auditCsvEnd, auditCsvLines, describeAudit } from '../../render/audit.ts';
+import { escapeForTerminal } from '../../render/escape.ts';
+import { formatTime } from '../../render/units.ts';
+
+/** The text before the first page, of each page, and after the last. */
+interface Format {
+  readonly start: string;
+  page(events: readonly AuditEvent[], isFirst: boolean): string;
+  end(head: string): string;
+}
+
+const FORMATS: Readonly<Record<'text' | 'csv' | 'json', Format>> = {
+  text: { start: '', page: (events) => events.map(lineOf).join(''), end: () => '' },
+  csv: { start: AUDIT_CSV_HEADER, page: auditCsvLines, end: auditCsvEnd },
+  json: {
+    start: '{"events":[',
+    page: (events, isFirst) => (isFirst ? '' : ',') + events.map((event) => JSON.stringify(event)).join(','),
+    end: (head) => `],"head":${JSON.stringify(head)}}\n`,
+  },
+};
+
+export default class OperatorAudit extends OperatorCommand {
+  static override description = `Shows the audit trail, oldest first.
+
+It has logins, every change of access, and downloads through the gateway. Paths are shown only in your own groups. The export ends with the log's head, against which mt trackerd verify --expect checks the trackers' data later.`;
+  static override examples = ['mt operator audit --since 7d --user bob', 'mt operator audit --csv > audit.csv'];
+  static override flags = {
+    since: Flags.string({ helpValue: 'WHEN', description: 'From this time on, such as 7d or 2026-01-31' }),
+    user: Flags.string({ helpValue: 'USER', description: 'Only what this account did, or was done to it' }),
+    group: Flags.string({ helpValue: 'GROUP', description: 'Only what concerns this group' }),
+    csv: Flags.boolean({ description: 'As CSV, for a spreadsheet' }),
+  };
+  static override errors = [...LISTING_ERRORS, 'INVALID_NAME', 'INVALID_ARGUMENT'] as const;
+
+  override async run(): Promise<void> {
+    const { flags } = await this.parseLine(OperatorAudit);
+    if (flags.csv && this.globals.json) throw new MtError('USAGE', 'Give either --csv or --json');
+    const filter = {
+      since: flags.since === undefined ? null : sinceOf(flags.since),
+      user_id: flags.user === undefined ? null : requireId('user', flags.user),
+      group_id: flags.group === undefined ? null : requireId('group', flags.group),
+    };
+    const format = FORMATS[this.globals.json ? 'json' : flags.csv ? 'csv' : 'text'];
+    let head: string | null = null;
+    let count = 0;
+    // Page by page, so that an export of any size takes little memory.
+    for await (const page of pagesOf((after: string | null) => this.ask('operator_audit', { ...filter, after }))) {
+      if (head === null) await write(format.start);
+      if (page.events.length > 0) await write(format.page(page.events, count === 0));
+      count += page.events.length;
+      head = page.head;
+    }
+    await write(format.end(head!));
+    if (format === FORMATS.text) this.note(count === 0 ? 'The audit trail has no such event.' : `Head: ${head}`);
+  }
+}
+
+function sinceOf(typed: string): number {
+  const atMs = parseTime(typed, Date.now());
+  if (atMs !== null) return Math.max(0, Math.floor(atMs));
+  throw new MtError(
+    'INVALID_ARGUMENT',
+    `"${typed}" is not a time`,
+    'Give an age such as 7d, or a date such as 2026-01-31.',
+  );
+}
+
+function lineOf(event: AuditEvent): string {
+  const from = event.address === null ? '' : `, from ${event.address}`;
+  return `${formatTime(event.at)}  ${escapeForTerminal(describeAudit(event) + from)}\n`;
+}
+
+async function write(text: string): Promise<void> {
+  if (!process.stdout.write(text)) await once(process.stdout, 'drain');
+}

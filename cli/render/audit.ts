@@ -1,0 +1,136 @@
+// The audit trail as sentences and as CSV, for `mt operator audit` and the pages.
+import type { AuditEvent } from '../../codec/control/audit-api.ts';
+import { plural } from './numbers.ts';
+
+interface Parts {
+  readonly user: string;
+  readonly group: string;
+  /** The path, or what stands for a hidden one. */
+  readonly path: string;
+  readonly detail: AuditEvent['detail'];
+  /** The actor is the account that it concerns. */
+  readonly isOwn: boolean;
+}
+
+const PROOFS: Readonly<Record<string, string>> = {
+  password: 'the password',
+  app: 'the password and the app',
+  recovery_code: 'the password and a recovery code',
+  login_code: 'the password and a login code',
+  invitation: 'an invitation',
+  store_code: 'its code',
+};
+const FACTOR_CHANGES: Readonly<Record<string, string>> = { on: 'set up', off: 'turned off', reset: 'reset' };
+const times = ({ count }: AuditEvent['detail']): string => (Number(count) > 1 ? ` ${count} times` : '');
+const named = ({ display_name }: AuditEvent['detail']): string => (display_name ? `to "${display_name}"` : 'to none');
+const through = ({ kind }: AuditEvent['detail']): string => (kind === 'app' ? ' with an app password' : '');
+
+/** What follows the actor. */
+const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
+  upgraded: () => 'was upgraded',
+  user_created: ({ user }) => `created the account ${user}`,
+  user_removed: ({ user }) => `removed the account ${user}`,
+  user_named: ({ user, detail }) => `changed the name of ${user} ${named(detail)}`,
+  user_suspended: ({ user }) => `suspended ${user}`,
+  user_resumed: ({ user }) => `ended the suspension of ${user}`,
+  operator_changed: ({ user, detail }) =>
+    detail.is_operator ? `made ${user} an operator` : `ended ${user}'s role as an operator`,
+  password_changed: ({ user, isOwn }) => (isOwn ? 'changed their password' : `reset the password of ${user}`),
+  second_factor_changed: ({ user, detail }) =>
+    `${FACTOR_CHANGES[String(detail.change)] ?? 'changed'} the authenticator app of ${user}`,
+  recovery_code_used: () => 'used a recovery code',
+  login_code_made: ({ user }) => `made a login code for ${user}`,
+  logged_in: ({ detail }) =>
+    `logged in${detail.kind === 'browser' ? ' in a browser' : ''} with ${PROOFS[String(detail.proof)] ?? detail.proof}`,
+  login_failed: ({ user, detail }) => `gave a wrong password for ${user}${times(detail)}`,
+  code_refused: ({ user, detail }) => `gave the right password and a wrong code for ${user}${times(detail)}`,
+  session_ended: ({ user, detail }) => (detail.reason === 'logout' ? 'logged out' : `ended a login of ${user}`),
+  computer_retired: ({ user, group }) => `retired a computer of ${user} from ${group}`,
+  group_created: ({ group }) => `created the group ${group}`,
+  group_ended: ({ group }) => `ended the group ${group}`,
+  group_named: ({ group, detail }) => `changed the name of ${group} ${named(detail)}`,
+  member_joined: ({ user, group, isOwn, detail }) =>
+    isOwn && !detail.role ? `joined ${group}` : `added ${user} to ${group}${detail.role ? ` as ${detail.role}` : ''}`,
+  member_left: ({ user, group, isOwn }) => (isOwn ? `left ${group}` : `removed ${user} from ${group}`),
+  owner_changed: ({ user, group }) => `made ${user} the owner of ${group}`,
+  role_changed: ({ user, group, detail }) => `gave ${user} the role ${detail.role} in ${group}`,
+  publisher_changed: ({ user, path }) => `made ${user} the publisher of ${path}`,
+  edits_allowed: ({ group, detail }) => `let ${detail.everyone ? 'every member' : 'only publishers'} edit in ${group}`,
+  storing_changed: ({ group, detail }) => `set the server's copy of ${group} to "${detail.stored}"`,
+  store_code_made: () => 'made a login code for the store',
+  invitation_made: ({ group, detail }) =>
+    `made an invitation${detail.group_ids || group ? ` to ${detail.group_ids ?? group}` : ''}`,
+  invitation_ended: ({ user }) => `ended an invitation of ${user}`,
+  link_made: ({ path, detail }) => `made the link ${detail.link_id} to ${path}`,
+  link_ended: ({ path, detail }) =>
+    `${detail.reason === 'suspended' ? 'suspended' : 'ended'} the link ${detail.link_id} to ${path}`,
+  links_allowed: ({ group, detail }) => `set who may make links in ${group} to "${detail.allow}"`,
+  app_password_made: ({ group }) => `made an app password for ${group}`,
+  app_password_ended: ({ user, group }) => `ended an app password of ${user} for ${group}`,
+  path_purged: ({ path }) => `purged ${path}`,
+  server_named: ({ detail }) => `changed the server's name ${named(detail)}`,
+  gateway_changed: ({ detail }) => `set the server's address to ${detail.url ?? 'none'}`,
+  limits_changed: () => "changed the server's limits or policies",
+  downloaded: ({ path, detail }) => `downloaded ${path}${through(detail)}${times(detail)}`,
+  downloads_counted: ({ group, detail }) =>
+    `downloaded ${plural(Number(detail.count), 'more file')} from ${group}${through(detail)}`,
+};
+
+/** A sentence without its full stop. A later release's type is shown by its name. */
+export function describeAudit(event: AuditEvent): string {
+  const { type, by, detail } = event;
+  const user = event.user_id ?? '';
+  const group = event.group_id ?? '';
+  const path =
+    detail.path === '/' ? `all of ${group}` : detail.path ? `"${detail.path}" in ${group}` : `an item in ${group}`;
+  const act = Object.hasOwn(ACTS, type)
+    ? ACTS[type]!({ user, group, path, detail, isOwn: by === user })
+    : [type, user, group].filter(Boolean).join(' ');
+  return `${actorOf(event)} ${act}`;
+}
+
+function actorOf({ by, type, detail }: AuditEvent): string {
+  if (by !== null) return by;
+  if (detail.kind === 'link') return `A visitor of the link ${detail.link_id}`;
+  if (type === 'login_failed' || type === 'code_refused') return 'Somebody';
+  return detail.cluster_key ? "Somebody with the server's key" : 'The server';
+}
+
+/** RFC 4180. The byte order mark makes Excel read UTF-8. */
+export const AUDIT_CSV_HEADER = '\ufeffindex,at,by,computer,address,type,user_id,group_id,detail,description\r\n';
+
+export function auditCsvLines(events: readonly AuditEvent[]): string {
+  return events
+    .map((event) => {
+      const { index, at, by, computer, address, type, user_id, group_id, detail } = event;
+      const time = new Date(at).toISOString();
+      return lineOf([
+        String(index),
+        time,
+        by,
+        computer,
+        address,
+        type,
+        user_id,
+        group_id,
+        JSON.stringify(detail),
+        describeAudit(event),
+      ]);
+    })
+    .join('');
+}
+
+/** The last line, which also shows that the export is complete. */
+export function auditCsvEnd(head: string): string {
+  return lineOf([null, null, null, null, null, 'head', null, null, head, null]);
+}
+
+function lineOf(cells: readonly (string | null)[]): string {
+  return `${cells.map((cell) => (cell === null ? '' : cellOf(cell))).join(',')}\r\n`;
+}
+
+/** A spreadsheet takes a cell that begins with one of these signs for a formula, in quotes too. */
+function cellOf(text: string): string {
+  const inert = /^[\s=+\-@]/.test(text) ? `'${text}` : text;
+  return /^[\w.:-]*$/.test(inert) ? inert : `"${inert.replaceAll('"', '""')}"`;
+}

@@ -1,0 +1,91 @@
+// The audit trail's rows (log rules 7). rules/cluster/audit.ts decides what becomes one. Only age removes a row, so nobody can push
+// another's out. Rows name accounts and groups as text, because they outlive both.
+
+import { LIMIT, storedName } from '../storage/database.ts';
+import type { Storage } from '../storage/storage.ts';
+import type { RowOf, Stored, Table } from '../storage/table.ts';
+
+const ORDER = 'at, log_index, position';
+
+/** A text that does not apply is ''. */
+const AUDIT = {
+  name: 'audit',
+  columns: {
+    /** Unix ms, and the same moment by `State.elapsed`. */
+    at: 'count',
+    elapsed: 'count',
+    log_index: 'count',
+    /** Its place among the command's rows. */
+    position: 'count',
+    /** '' for a link's total, which no listing shows. */
+    type: 'text',
+    actor: 'text',
+    fingerprint: 'text',
+    address: 'text',
+    user: 'text',
+    group_id: 'text',
+    /** The group's number, since another group may get its name; 0 for none. */
+    tree: 'count',
+    /** Apart from the detail, because only members see it. */
+    path: 'name',
+    /** JSON. */
+    detail: 'text',
+    /** Rows that stand for repeated events are found by this, and count them. */
+    tally: 'name',
+    count: 'count',
+  },
+  local: {},
+  indexes: {
+    age: ORDER,
+    actor: `actor, ${ORDER} WHERE actor > ''`,
+    user: `user, ${ORDER} WHERE user > ''`,
+    group_id: `group_id, ${ORDER} WHERE group_id > ''`,
+    tally: "tally WHERE tally > ''",
+  },
+  isLate: true,
+} as const;
+export type NewAuditRow = RowOf<typeof AUDIT>;
+export type StoredAuditRow = Stored<typeof AUDIT>;
+export type AuditKey = readonly [at: number, logIndex: number, position: number];
+export type AuditColumn = 'actor' | 'user' | 'group_id';
+
+export class Audit {
+  readonly table: Table<typeof AUDIT>;
+  readonly #storage: Storage;
+
+  constructor(storage: Storage) {
+    this.#storage = storage;
+    this.table = storage.table(AUDIT);
+  }
+
+  /** The next rows beyond a key, in one direction. @param only those with this value in an indexed column. */
+  beyond(key: AuditKey, isBackward: boolean, limit: number, only?: readonly [AuditColumn, string]): StoredAuditRow[] {
+    const range = isBackward
+      ? `(${ORDER}) < (?, ?, ?) ORDER BY at DESC, log_index DESC, position DESC ${LIMIT}`
+      : `(${ORDER}) > (?, ?, ?) ORDER BY ${ORDER} ${LIMIT}`;
+    if (!only) return this.table.select('age', range, ...key, limit);
+    const [column, value] = only;
+    return this.table.select(column, `${column} > '' AND ${column} = ? AND ${range}`, value, ...key, limit);
+  }
+
+  withTally(tally: string): StoredAuditRow | undefined {
+    return this.table.first('tally', "tally > '' AND tally = ?", storedName(tally));
+  }
+
+  /** @param start ASCII that ends with a blank. */
+  countTallies(start: string): number {
+    if (!this.table.exists) return 0;
+    return this.#storage.number(COUNT_TALLIES, start, `${start.slice(0, -1)}!`);
+  }
+
+  /** How often a link was used. */
+  totalOf(linkId: string): StoredAuditRow | undefined {
+    return this.withTally(totalTallyOf(linkId));
+  }
+}
+
+export function totalTallyOf(linkId: string): string {
+  return `total ${linkId}`;
+}
+
+const COUNT_TALLIES = "SELECT count(*) FROM audit INDEXED BY audit_tally WHERE tally > '' AND tally >= ? AND tally < ?";

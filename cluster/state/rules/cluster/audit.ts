@@ -1,0 +1,215 @@
+// What goes into the audit trail: every change of access with who made it, failed logins, and the downloads that a gateway reports.
+// Edits are in a group's history. The rows are replicated state, so each type lists its fields: a new field of an event changes no row.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
+import { AUDIT_SINCE, type AuditRow, type ReportedDownload } from '../../../../codec/tracker/audit-rpc.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { DOWNLOADS_NAMED_PER_DAY_MAX } from '../../base/limits.ts';
+import type { Command, StateEvent } from '../../log/types.ts';
+import { type NewAuditRow, totalTallyOf } from '../../model/audit.ts';
+import type { Group } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+/** A command that adds rows removes at most this many old ones, and as many more as it has added. */
+const EXPIRED_AT_ONCE = 64;
+
+type EventOf<T> = StateEvent extends infer E
+  ? E extends { type: infer U }
+    ? T extends U
+      ? E
+      : never
+    : never
+  : never;
+
+/** The events that become rows, with the fields of their detail. */
+const DETAILS: { readonly [T in StateEvent['type']]?: readonly (keyof EventOf<T>)[] } = {
+  upgraded: ['version'],
+  user_created: [],
+  user_removed: [],
+  user_named: ['display_name'],
+  user_suspended: [],
+  user_resumed: [],
+  operator_changed: ['is_operator'],
+  password_changed: [],
+  second_factor_changed: ['change'],
+  recovery_code_used: [],
+  login_code_made: [],
+  logged_in: [],
+  session_ended: ['reason', 'fingerprint'],
+  computer_retired: ['fingerprint'],
+  group_created: [],
+  group_ended: [],
+  group_named: ['display_name'],
+  member_joined: ['role'],
+  member_left: ['removed'],
+  owner_changed: ['previous'],
+  role_changed: ['role'],
+  publisher_changed: ['previous'],
+  edits_allowed: ['everyone'],
+  storing_changed: ['stored'],
+  store_code_made: [],
+  invitation_made: ['invitation_id', 'group_ids'],
+  invitation_ended: ['invitation_id', 'group_ids'],
+  link_made: ['link_id'],
+  link_ended: ['link_id', 'reason'],
+  links_allowed: ['allow'],
+  app_password_made: ['fingerprint'],
+  app_password_ended: ['fingerprint'],
+  path_purged: [],
+  server_named: ['display_name'],
+  gateway_changed: ['url'],
+  limits_changed: [
+    'groups_per_user',
+    'files_per_user',
+    'metadata_per_user',
+    'by_invitation',
+    'entries_total',
+    'history_per_group',
+    'requires_second_factor',
+    'audit_days',
+  ],
+};
+
+type Detail = AuditRow['detail'];
+type Fields = Partial<Omit<NewAuditRow, 'detail'>> & { readonly detail?: Detail };
+
+/** Adds one command's rows. */
+class Writer {
+  addedCount = 0;
+  readonly #state: State;
+
+  constructor(state: State) {
+    this.#state = state;
+  }
+
+  add({ detail = {}, ...fields }: Fields): void {
+    const { audit, now, elapsed, index } = this.#state;
+    const blank = { type: '', actor: '', fingerprint: '', address: '', user: '', group_id: '', tree: 0, path: '' };
+    const place = { at: now, elapsed, log_index: index, position: this.addedCount++ };
+    audit.table.insert({ ...blank, tally: '', count: 0, ...place, ...fields, detail: JSON.stringify(detail) });
+  }
+
+  /** Adds to the count of the row with this tally, or makes that row. */
+  tally(tally: string, count: number, fields: Fields, change: Partial<NewAuditRow> = {}): void {
+    const { audit } = this.#state;
+    const row = audit.withTally(tally);
+    if (row) audit.table.update(row, { ...row, ...change, count: row.count + count });
+    else this.add({ ...fields, tally, count: Math.max(count, 1) });
+  }
+
+  expire(): void {
+    const { audit, elapsed, policy } = this.#state;
+    const oldest = (count: number) => audit.beyond([-1, 0, 0], false, count);
+    const isOver = (row: NewAuditRow): boolean => elapsed - row.elapsed > policy.auditDays * DAY_MS;
+    if (!oldest(1).some(isOver)) return;
+    for (const row of oldest(EXPIRED_AT_ONCE + this.addedCount).filter(isOver)) audit.table.delete(row);
+  }
+}
+
+/** Call it after every command: a wrong password or code is an error with an event. */
+export function rememberForAudit({ state, events, causes }: Transaction, command: Command): void {
+  if (state.version < AUDIT_SINCE || (events.length === 0 && command.type !== 'expire')) return;
+  const writer = new Writer(state);
+  const login = loginOf(command);
+  const newcomer = events.find((event) => event.type === 'logged_in')?.user_id;
+  // A login is made by whoever logs in, and not by the account that this computer had until then.
+  const by = newcomer ?? (command.type === 'create_user' ? command.payload.user_id : state.stamp.by);
+  for (const event of events) {
+    if (event.type === 'login_failed' || event.type === 'code_refused') {
+      const { type, user_id: user } = event;
+      const tally = `${type} ${user} ${Math.floor(state.now / HOUR_MS)}`;
+      if (state.users.has(user)) writer.tally(tally, 1, { type, user, address: login.address });
+      continue;
+    }
+    const names = DETAILS[event.type] as readonly string[] | undefined;
+    if (!names || (event.type === 'session_ended' && event.reason === 'renewed')) continue;
+    const about = event as { user_id?: string; maker?: string; group_id?: string | null; file_name?: string };
+    const actor = causes.get(event) ?? by;
+    const isOfKey = command.actor.fingerprint === null && command.type !== 'expire' && command.type !== 'upgrade';
+    writer.add({
+      type: event.type,
+      actor,
+      fingerprint: actor !== '' && actor === by ? (command.actor.fingerprint ?? '') : '',
+      address: login.address,
+      user: about.user_id ?? about.maker ?? '',
+      group_id: about.group_id ?? '',
+      tree: state.groups.get(about.group_id ?? '')?.number ?? 0,
+      path: about.file_name === undefined ? '' : pathOfFileName(about.file_name) || '/',
+      detail: {
+        ...detailOf(event, names),
+        ...(event.type === 'logged_in' && login.detail),
+        ...(isOfKey && actor === '' && { cluster_key: true }),
+      },
+    });
+  }
+  if (writer.addedCount > 0 || command.type === 'expire') writer.expire();
+}
+
+function detailOf(event: StateEvent, names: readonly string[]): Detail {
+  const detail: Detail = {};
+  for (const name of names) {
+    const value = (event as unknown as Record<string, Detail[string] | readonly string[] | undefined>)[name];
+    if (value !== undefined) detail[name] = typeof value === 'object' && value !== null ? value.join(' ') : value;
+  }
+  return detail;
+}
+
+/** Where a login came from, and what it has shown. */
+function loginOf(command: Command): { address: string; detail: Detail } {
+  if (command.type === 'login_failed')
+    return { address: command.payload.visitor ?? command.payload.remote, detail: {} };
+  if (command.type === 'store_login') return { address: '', detail: { kind: 'store', proof: 'store_code' } };
+  if (command.type !== 'login' && command.type !== 'join') return { address: '', detail: {} };
+  const { browser, remote, code } = command.payload;
+  const hasLoginCode = command.type === 'login' && command.payload.login_code !== undefined;
+  const ofCode = code && (code.kind === 'app' ? 'app' : 'recovery_code');
+  const proof = ofCode ?? (hasLoginCode ? 'login_code' : command.type === 'join' ? 'invitation' : 'password');
+  return { address: browser?.visitor ?? remote, detail: { kind: browser ? 'browser' : 'computer', proof } };
+}
+
+/** @throws MtError FORBIDDEN */
+export function requireReporter({ gateway }: State, fingerprint: string | null): void {
+  if (fingerprint === null || !gateway.keys?.includes(fingerprint))
+    throw new MtError('FORBIDDEN', 'Only a gateway whose key is recorded reports downloads');
+}
+
+export const auditRules = {
+  /** The credential may have ended since the download, so it is taken on the gateway's word. */
+  report_downloads({ state, actor }, { downloads }) {
+    requireReporter(state, actor.fingerprint);
+    const writer = new Writer(state);
+    const namedCounts = new Map<string, number>();
+    for (const [position, download] of downloads.entries()) {
+      const { credential, group_id, path, count } = download;
+      const group = state.groups.get(group_id);
+      const fields = fieldsOf(download, group);
+      const isLink = credential.kind === 'link';
+      const ofDay = `download ${isLink ? credential.link_id : `${credential.user_id}:${credential.fingerprint}`} ${Math.floor(state.now / DAY_MS)} `;
+      const tally = `${ofDay}${Math.floor(state.now / HOUR_MS)} ${group_id} ${path}`;
+      const isNew = state.audit.withTally(tally) === undefined;
+      const namedCount = namedCounts.get(ofDay) ?? state.audit.countTallies(ofDay);
+      const isNamed = path !== null && (!isNew || namedCount < DOWNLOADS_NAMED_PER_DAY_MAX);
+      namedCounts.set(ofDay, namedCount + Number(isNamed && isNew));
+      if (isNamed) writer.tally(tally, count, { ...fields, type: 'downloaded', path: path || '/' });
+      else writer.tally(`more ${ofDay}${group_id}`, count, { ...fields, type: 'downloads_counted' });
+      if (isLink) writer.tally(totalTallyOf(credential.link_id), count, {}, { at: state.now, elapsed: state.elapsed });
+      // A link's visitors are left out of the group's history, whose room they would otherwise take.
+      else if (group && isNamed && isNew && path !== '') {
+        const event = { type: 'fetched', user: credential.user_id, file: fileNameOfPath(path), version: 0 };
+        state.events.add(group, { ...event, log_index: state.index, position, at: state.now, hidden: true });
+      }
+    }
+    writer.expire();
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+function fieldsOf({ credential, group_id, address }: ReportedDownload, group: Group | undefined): Fields {
+  const place = { group_id, tree: group?.number ?? 0, address };
+  if (credential.kind === 'link') return { ...place, detail: { kind: 'link', link_id: credential.link_id } };
+  const { kind, user_id, fingerprint } = credential;
+  return { ...place, actor: user_id, user: user_id, fingerprint, detail: { kind } };
+}

@@ -1,0 +1,7 @@
+// A row of the audit trail, as `mt operator audit` and the pages get it.
+import * as v from 'valibot';
+import { auditEventEntries } from '../tracker/audit-rpc.ts';
+
+/** `computer`: the id of the computer, browser or app password that `by` used. */
+export const auditEventSchema = v.strictObject({ ...auditEventEntries, computer: v.nullable(v.string()) });
+export type AuditEvent = v.InferOutput<typeof auditEventSchema>;

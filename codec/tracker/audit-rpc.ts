@@ -1,0 +1,67 @@
+// The audit trail at the trackers: an operator's listing, and a gateway's report of downloads. Part of tracker-rpc.ts.
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, fingerprintSchema, idSchema } from '../ids.ts';
+import { HOST_LENGTH_MAX } from '../limits.ts';
+import { listing } from './file-reads.ts';
+import { linkIdSchema } from './link-api.ts';
+
+/** The log rules that brought it. */
+export const AUDIT_SINCE = 7;
+export const AUDIT_DAYS_DEFAULT = 400;
+export const auditDaysSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(36_500));
+export const REPORTED_DOWNLOADS_MAX = 256;
+
+/** `user_id` selects what an account did and what was done to it. `since` is Unix ms. */
+export const auditFilterEntries = {
+  since: v.nullable(countSchema),
+  user_id: v.nullable(idSchema),
+  group_id: v.nullable(idSchema),
+  newest_first: v.optional(v.literal(true)),
+};
+
+export const auditEventEntries = {
+  /** Of the log's entry. */
+  index: countSchema,
+  /** Unix ms. */
+  at: countSchema,
+  /** Who did it. Null for the cluster key, the server itself, a link's visitor and a failed login. */
+  by: v.nullable(idSchema),
+  /** The IP address of a login or a download. */
+  address: v.nullable(v.string()),
+  /** docs/audit.md lists the types and their details. */
+  type: v.string(),
+  /** Whom it concerns. */
+  user_id: v.nullable(idSchema),
+  group_id: v.nullable(idSchema),
+  detail: v.record(v.string(), v.union([v.string(), v.number(), v.boolean(), v.null()])),
+};
+const auditRowSchema = v.strictObject({ ...auditEventEntries, fingerprint: v.nullable(fingerprintSchema) });
+export type AuditRow = v.InferOutput<typeof auditRowSchema>;
+
+const downloadSchema = v.strictObject({
+  credential: v.variant('kind', [
+    v.strictObject({ kind: v.literal('link'), link_id: linkIdSchema }),
+    v.strictObject({ kind: v.picklist(['browser', 'app']), user_id: idSchema, fingerprint: fingerprintSchema }),
+  ]),
+  group_id: idSchema,
+  /** '' for the whole group. Null: the gateway had no room to remember the paths. */
+  path: v.nullable(v.union([v.literal(''), groupPathSchema])),
+  address: v.pipe(v.string(), v.maxLength(HOST_LENGTH_MAX)),
+  /** The requests that began at the first byte. A player's further ranges add none. */
+  count: v.pipe(countSchema, v.maxValue(1_000_000)),
+});
+export type ReportedDownload = v.InferOutput<typeof downloadSchema>;
+export const downloadReportEntries = {
+  downloads: v.pipe(v.array(downloadSchema), v.maxLength(REPORTED_DOWNLOADS_MAX)),
+};
+
+/** @param request the schema of a request id. */
+export function auditMethods<R extends v.GenericSchema>(request: R) {
+  return {
+    /** `head`: the index and the chain hash of the log's last applied entry. */
+    operator_audit: listing(auditFilterEntries, { events: v.array(auditRowSchema), head: v.string() }),
+    /** Only from a gateway whose key is recorded. */
+    report_downloads: { params: v.strictObject({ request, ...downloadReportEntries }), result: v.strictObject({}) },
+  };
+}

@@ -1,0 +1,72 @@
+// Tells the trackers who has downloaded what, for the audit trail. It sends at most one command in a while, however many visitors come.
+// No download waits for a report, and what is unreported when the gateway crashes is lost.
+import type { Logger } from 'pino';
+import { isMtError, toMtError } from '../../../codec/errors.ts';
+import { REPORTED_DOWNLOADS_MAX, type ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
+import { every, type Ticker } from '../../system/ticks.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+
+const REPORT_MS = 2_000;
+const CALL_MS_MAX = 10_000;
+const CLOSE_MS_MAX = 1_000;
+/** Beyond this many, downloads are counted without their paths. Beyond twice as many, those of further credentials are lost. */
+const PENDING_MAX = 8_192;
+const REPORT_CHARACTERS_MAX = 16 * 1024;
+
+export class DownloadReports {
+  readonly #client: Pick<TrackerClient, 'command'>;
+  readonly #log: Logger;
+  readonly #pending = new Map<string, ReportedDownload>();
+  readonly #ticker: Ticker;
+  #sending: Promise<void> | null = null;
+  #loggedCode: string | null = null;
+
+  constructor(client: Pick<TrackerClient, 'command'>, log: Logger) {
+    this.#client = client;
+    this.#log = log;
+    this.#ticker = every(REPORT_MS, () => void this.#flush(CALL_MS_MAX));
+  }
+
+  add(download: ReportedDownload): void {
+    const keyOf = ({ credential, group_id, path }: ReportedDownload) => JSON.stringify([credential, group_id, path]);
+    const hasRoom = this.#pending.size < PENDING_MAX || this.#pending.has(keyOf(download));
+    const kept = hasRoom ? download : { ...download, path: null };
+    const known = this.#pending.get(keyOf(kept));
+    if (known) known.count += kept.count;
+    else if (this.#pending.size < 2 * PENDING_MAX) this.#pending.set(keyOf(kept), { ...kept });
+  }
+
+  async close(): Promise<void> {
+    this.#ticker.stop();
+    if (this.#sending === null) await this.#flush(CLOSE_MS_MAX);
+  }
+
+  #flush(timeoutMs: number): Promise<void> {
+    this.#sending ??= this.#send(timeoutMs).finally(() => {
+      this.#sending = null;
+    });
+    return this.#sending;
+  }
+
+  async #send(timeoutMs: number): Promise<void> {
+    const downloads: ReportedDownload[] = [];
+    let characters = 0;
+    for (const [key, download] of this.#pending) {
+      if (downloads.length === REPORTED_DOWNLOADS_MAX || characters > REPORT_CHARACTERS_MAX) break;
+      this.#pending.delete(key);
+      downloads.push(download);
+      characters += download.path?.length ?? 0;
+    }
+    if (downloads.length === 0) return;
+    try {
+      await this.#client.command('report_downloads', { downloads }, { timeoutMs });
+      this.#loggedCode = null;
+    } catch (error) {
+      const { code, message } = toMtError(error);
+      if (code !== this.#loggedCode) this.#log.warn({ code, why: message }, 'downloads are not in the audit trail yet');
+      this.#loggedCode = code;
+      // After an unknown outcome they may be counted twice, which is better than not at all. A malformed report would block the others.
+      if (!isMtError(error, 'PROTOCOL', 'INVALID_ARGUMENT', 'INVALID_NAME')) for (const one of downloads) this.add(one);
+    }
+  }
+}

@@ -1,0 +1,35 @@
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { auditCsvLines, describeAudit } from '../../../cli/render/audit.ts';
+import type { AuditEvent } from '../../../codec/control/audit-api.ts';
+
+const test = suite('audit trail as text');
+const event = (more: Partial<AuditEvent>): AuditEvent => ({
+  ...{ index: 7, at: 0, by: 'ann', computer: null, address: null },
+  ...{ type: 'downloaded', user_id: 'ann', group_id: 'lab', detail: {}, ...more },
+});
+
+test('a name stays text in its own cell', () => {
+  const line = auditCsvLines([event({ address: '=1+1', detail: { path: 'a,"b\n' } })]);
+  assert.is(
+    line,
+    `7,1970-01-01T00:00:00.000Z,ann,,"'=1+1",downloaded,ann,lab,"{""path"":""a,\\""b\\n""}","ann downloaded ""a,""b\n"" in lab"\r\n`,
+  );
+});
+
+test('a sentence says who acted, also without an account or a path', () => {
+  const sentences = [
+    event({ by: null, detail: { kind: 'link', link_id: 'ab', path: null, count: 3 } }),
+    event({ type: 'member_left', user_id: 'carl' }),
+    event({ type: 'user_created', by: null, detail: { cluster_key: true } }),
+    event({ type: 'constructor' }),
+  ].map(describeAudit);
+  assert.equal(sentences, [
+    'A visitor of the link ab downloaded an item in lab 3 times',
+    'ann removed carl from lab',
+    "Somebody with the server's key created the account ann",
+    'ann constructor ann lab',
+  ]);
+});
+
+test.run();
