@@ -205,12 +205,12 @@ async function syncthing(world: World): Promise<void> {
     for (const one of [server, ann, bob])
       await until('all are connected', async () => (await one.connectionCount()) === 2, WAIT);
     const processes = new Map(Object.entries({ server: server.pid, ann: ann.pid, bob: bob.pid }));
-    const bytes = writeFiles(ann.folder, 1).reduce((sum, index) => sum + contentOf(index, 1).length, 0);
+    writeFiles(ann.folder, 1);
     writeFiles(bob.folder, 1);
     const joinWith = async (laptop: Syncthing): Promise<void> => {
       await laptop.resume();
       for (const one of [laptop, server])
-        await until('it has the files', () => one.hasBytes(bytes).catch(() => false), WAIT);
+        await until('it has the files', () => one.hasFiles(FILES).catch(() => false), WAIT);
     };
     await measure(`publishing ${FILES} files`, processes, () => joinWith(ann));
     await measure('joining with the files on disk', processes, () => joinWith(bob));

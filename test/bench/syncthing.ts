@@ -3,6 +3,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { orNull } from '../../codec/or-null.ts';
 import { until } from '../harness/until.ts';
 
 const FOLDER = 'bench';
@@ -81,7 +82,10 @@ export class Syncthing {
 
   /** Resolves when it has ended, and writes to its folders no more. */
   async close(): Promise<void> {
+    const worker = this.pid;
     this.#child.kill('SIGKILL');
+    // It would outlive the process that watches it.
+    orNull(() => process.kill(worker, 'SIGKILL'));
     await once(this.#child, 'exit');
   }
 
@@ -93,6 +97,12 @@ export class Syncthing {
   async hasBytes(bytes: number): Promise<boolean> {
     const status = (await this.#ask('GET', `db/status?folder=${FOLDER}`)) as Record<string, unknown>;
     return status.state === 'idle' && status.localBytes === bytes && status.needBytes === 0;
+  }
+
+  /** Whether it is idle, and has all of a folder with this many files. Its count of bytes includes directories. */
+  async hasFiles(count: number): Promise<boolean> {
+    const status = (await this.#ask('GET', `db/status?folder=${FOLDER}`)) as Record<string, unknown>;
+    return status.state === 'idle' && status.localFiles === count && status.needTotalItems === 0;
   }
 
   async connectionCount(): Promise<number> {
