@@ -74,7 +74,7 @@ export function Login() {
       <form onSubmit={submit}>
         {isJoining && !opened && (
           <label>
-            Invitation code
+            Invitation code or login code
             <textarea
               required
               rows={3}
@@ -97,7 +97,7 @@ export function Login() {
       {!isJoining && !field && <ForgottenPassword />}
       <button type="button" class="link" onClick={toggle}>
         {code === null
-          ? 'I have an invitation code'
+          ? 'I have an invitation or login code'
           : isByLoginCode
             ? 'Use another account'
             : opened

@@ -82,11 +82,11 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
   return (
     <form ref={form} onSubmit={submit}>
       <label>
-        Invitation code
+        {isNew ? 'Invitation code or login code' : 'Invitation code'}
         <textarea
           required
           rows={3}
-          placeholder="Paste the code or the address of your invitation"
+          placeholder="Paste the code or its address"
           spellcheck={false}
           value={code}
           onInput={({ currentTarget }) => {

@@ -18,7 +18,9 @@ export function TroubleBar() {
   if (!isServerDown.value) {
     // A new installation can still move to another cluster, and has nothing to sync.
     const isLoggedOut = status.value?.user_id === null && status.value.can_move === false;
-    return isLoggedOut ? <Bar title="You are logged out" text="Nothing syncs until you log in." /> : null;
+    const text =
+      'Nothing syncs until you log in, and your files stay. If you did not log out, this computer may have been retired, or your password reset.';
+    return isLoggedOut ? <Bar title="You are logged out" text={text} /> : null;
   }
   if (isGateway) {
     const text = 'Files cannot be opened or sent until it is back. If this lasts, tell whoever runs it.';

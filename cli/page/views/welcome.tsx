@@ -16,7 +16,7 @@ const TITLES: Record<Way, string> = { join: 'Join a group', login: 'Log in', cre
 export function Welcome() {
   // Without a daemon only a code helps: it tells where the trackers are.
   const [firstWay] = useState<Way>(status.value === null ? 'join' : 'login');
-  const [choice, setChoice] = useState<{ way: Way; note?: string; title?: string } | null>(null);
+  const [choice, setChoice] = useState<{ way: Way; note?: string; isByLoginCode?: boolean } | null>(null);
   const way = choice?.way ?? (computer.value?.is_set_up ? 'login' : firstWay);
   const setWay = (chosen: Way) => setChoice({ way: chosen });
   const start = async () => {
@@ -38,18 +38,18 @@ export function Welcome() {
       <section class="welcome">
         <img src="/icon.svg" alt="" width="56" height="56" />
         <h1>mini-torrent</h1>
-        <WayButton text="I have an invitation code" onClick={() => setWay('join')} />
+        <WayButton text="I have an invitation or login code" onClick={() => setWay('join')} />
       </section>
     );
   }
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
-      <h1>{choice?.title ?? TITLES[way]}</h1>
+      <h1>{TITLES[choice?.isByLoginCode ? 'login' : way]}</h1>
       {choice?.note && <p>{choice.note}</p>}
       {way === 'join' ? (
         <JoinForm
-          onOpened={({ is_login_code }) => setChoice({ way: 'join', title: TITLES[is_login_code ? 'login' : 'join'] })}
+          onOpened={({ is_login_code }) => setChoice({ way: 'join', isByLoginCode: is_login_code === true })}
           onLoginNeeded={(why) => setChoice({ way: 'login', note: why })}
         />
       ) : (
@@ -57,10 +57,12 @@ export function Welcome() {
       )}
       {way === 'login' && <ForgottenPassword />}
       <nav aria-label="Other ways">
-        {way !== 'join' && <WayButton text="I have an invitation code" onClick={() => setWay('join')} />}
+        {way !== 'join' && <WayButton text="I have an invitation or login code" onClick={() => setWay('join')} />}
         {!hasDaemon && <WayButton text="I have used mini-torrent on this computer before" onClick={start} />}
         {hasDaemon && way !== 'login' && <WayButton text="I have an account" onClick={() => setWay('login')} />}
-        {hasDaemon && way !== 'create' && <WayButton text="Create an account" onClick={() => setWay('create')} />}
+        {hasDaemon && way !== 'create' && !choice?.isByLoginCode && (
+          <WayButton text="Create an account" onClick={() => setWay('create')} />
+        )}
       </nav>
     </section>
   );

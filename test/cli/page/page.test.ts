@@ -317,7 +317,7 @@ testOrSkip(test, 'a code that is over leads to the login', reason, () => {
   return withPage({ handlers }, async ({ page }) => {
     const tab = await browser.newPage();
     await tab.goto(page.url);
-    await tab.getByRole('button', { name: 'I have an invitation code' }).click();
+    await tab.getByRole('button', { name: 'I have an invitation or login code' }).click();
     await tab.getByLabel('Invitation code').fill('mt1code');
     await tab.getByRole('button', { name: 'Continue' }).click();
     await tab.getByText('This invitation has expired or was used up').waitFor();

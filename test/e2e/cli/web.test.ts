@@ -120,7 +120,7 @@ testOrSkip(
           await page.getByRole('link', { name: 'This computer' }).click();
           await page.getByRole('button', { name: 'Log out' }).click();
           await page.getByRole('dialog').getByRole('button', { name: 'Log out' }).click();
-          await page.getByRole('button', { name: 'I have an invitation code' }).click();
+          await page.getByRole('button', { name: 'I have an invitation or login code' }).click();
           await page.getByLabel('Invitation code').fill((await ann.ok<{ code: string }>('invite', 'lab')).code);
           await page.getByRole('button', { name: 'Continue' }).click();
           await page.getByText('ann invites you to the group lab').waitFor();

@@ -222,7 +222,7 @@ onPhone('uploads and downloads show their progress', async (page) => {
 onPhone('an invitation code creates an account', async (page) => {
   const { code } = await a.ok<{ code: string }>('invite');
   await page.goto('/');
-  await click(page, 'I have an invitation code');
+  await click(page, 'I have an invitation or login code');
   await page.getByLabel('Invitation code').fill(` ${code}\n`);
   await page.getByLabel('User name').fill('carol');
   await page.getByLabel('Password', { exact: true }).fill('1234567');

@@ -116,7 +116,7 @@ testOrSkip(
     }
     await saveScreenshot(page, 'spent-login');
     await desk.fails('INVALID_INVITATION', 'join', code, 'eve', PASSWORD);
-    await click('I have an invitation code');
+    await click('I have an invitation or login code');
     await enterWithCode(page, 'bob', PASSWORD);
     await see('Choose the folder');
     await page.reload();
