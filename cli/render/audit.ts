@@ -41,7 +41,7 @@ const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
   recovery_code_used: () => 'used a recovery code',
   login_code_made: ({ user }) => `made a login code for ${user}`,
   logged_in: ({ detail }) =>
-    `logged in${detail.kind === 'browser' ? ' in a browser' : ''} with ${PROOFS[String(detail.proof)] ?? detail.proof}`,
+    `logged in${detail.kind === 'browser' ? ' through a browser' : ''} with ${PROOFS[String(detail.proof)] ?? detail.proof}`,
   login_failed: ({ user, detail }) => `gave a wrong password for ${user}${times(detail)}`,
   code_refused: ({ user, detail }) => `gave the right password and a wrong code for ${user}${times(detail)}`,
   session_ended: ({ user, detail }) => (detail.reason === 'logout' ? 'logged out' : `ended a login of ${user}`),

@@ -11,6 +11,7 @@ export const AUDIT_SINCE = 7;
 export const AUDIT_DAYS_DEFAULT = 400;
 export const auditDaysSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(36_500));
 export const REPORTED_DOWNLOADS_MAX = 256;
+export const REPORTED_COUNT_MAX = 1_000_000;
 
 /** `user_id` selects what an account did and what was done to it. `since` is Unix ms. */
 export const auditFilterEntries = {
@@ -45,11 +46,11 @@ const downloadSchema = v.strictObject({
     v.strictObject({ kind: v.picklist(['browser', 'app']), user_id: idSchema, fingerprint: fingerprintSchema }),
   ]),
   group_id: idSchema,
-  /** '' for the whole group. Null: the gateway had no room to remember the paths. */
+  /** '' for the whole group. Null: the gateway had no room to remember the path, or it is inside a bundle and no valid path of a group. */
   path: v.nullable(v.union([v.literal(''), groupPathSchema])),
   address: v.pipe(v.string(), v.maxLength(HOST_LENGTH_MAX)),
   /** The requests that began at the first byte. A player's further ranges add none. */
-  count: v.pipe(countSchema, v.maxValue(1_000_000)),
+  count: v.pipe(countSchema, v.maxValue(REPORTED_COUNT_MAX)),
 });
 export type ReportedDownload = v.InferOutput<typeof downloadSchema>;
 export const downloadReportEntries = {

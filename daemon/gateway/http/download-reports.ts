@@ -1,8 +1,10 @@
 // Tells the trackers who has downloaded what, for the audit trail. It sends at most one command in a while, however many visitors come.
 // No download waits for a report, and what is unreported when the gateway crashes is lost.
 import type { Logger } from 'pino';
+import * as v from 'valibot';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
-import { REPORTED_DOWNLOADS_MAX, type ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
+import { groupPathSchema } from '../../../codec/group-path.ts';
+import { REPORTED_COUNT_MAX, REPORTED_DOWNLOADS_MAX, type ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
 import { every, type Ticker } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 
@@ -30,9 +32,11 @@ export class DownloadReports {
   add(download: ReportedDownload): void {
     const keyOf = ({ credential, group_id, path }: ReportedDownload) => JSON.stringify([credential, group_id, path]);
     const hasRoom = this.#pending.size < PENDING_MAX || this.#pending.has(keyOf(download));
-    const kept = hasRoom ? download : { ...download, path: null };
+    // One path that the trackers refuse would hide the other downloads of its report.
+    const isValid = download.path === '' || v.is(groupPathSchema, download.path);
+    const kept = hasRoom && isValid ? download : { ...download, path: null };
     const known = this.#pending.get(keyOf(kept));
-    if (known) known.count += kept.count;
+    if (known) known.count = Math.min(known.count + kept.count, REPORTED_COUNT_MAX);
     else if (this.#pending.size < 2 * PENDING_MAX) this.#pending.set(keyOf(kept), { ...kept });
   }
 

@@ -71,7 +71,14 @@ testOrSkip(
     );
     assert.match(
       (await ops.mt('operator', 'audit', '--user', 'bob', '--since', '1h')).stdout,
-      /bob logged in in a browser with the password, from 127\./,
+      /bob logged in through a browser with the password, from 127\./,
+    );
+
+    const bobs = (await audit('--user', 'bob')).events;
+    const { computer } = bobs.find(({ detail }) => detail.path === 'pub/page.txt')!;
+    assert.ok(
+      bobs.some((event) => event.type === 'logged_in' && event.computer === computer),
+      'a download leads to its login',
     );
 
     const csv = (await ops.mt('operator', 'audit', '--csv')).stdout;

@@ -114,9 +114,11 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
   if (state.version < AUDIT_SINCE || (events.length === 0 && command.type !== 'expire')) return;
   const writer = new Writer(state);
   const login = loginOf(command);
-  const newcomer = events.find((event) => event.type === 'logged_in')?.user_id;
+  const newcomer = events.find((event) => event.type === 'logged_in');
   // A login is made by whoever logs in, and not by the account that this computer had until then.
-  const by = newcomer ?? (command.type === 'create_user' ? command.payload.user_id : state.stamp.by);
+  const by = newcomer?.user_id ?? (command.type === 'create_user' ? command.payload.user_id : state.stamp.by);
+  // A browser's login is sent under the gateway's key.
+  const fingerprint = newcomer?.fingerprint ?? command.actor.fingerprint ?? '';
   for (const event of events) {
     if (event.type === 'login_failed' || event.type === 'code_refused') {
       const { type, user_id: user } = event;
@@ -132,7 +134,7 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
     writer.add({
       type: event.type,
       actor,
-      fingerprint: actor !== '' && actor === by ? (command.actor.fingerprint ?? '') : '',
+      fingerprint: actor !== '' && actor === by ? fingerprint : '',
       address: login.address,
       user: about.user_id ?? about.maker ?? '',
       group_id: about.group_id ?? '',
