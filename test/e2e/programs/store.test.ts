@@ -1,4 +1,5 @@
 // A firm whose server stores every team group, and a store that meets a full disk, an unmounted one and a kill.
+
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
@@ -9,6 +10,7 @@ import type { Restored } from '../../../cli/server/offsite/restore.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { findTool } from '../../../codec/system/base/tools.ts';
 import { shellBlocks } from '../../containers/guide.ts';
+import { contentOf } from '../../harness/folders.ts';
 import { downloadPath, hostIn, MIB, uploadPath, whyNo } from '../../harness/gateway.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { netnsRefusal } from '../../harness/netns.ts';
@@ -158,6 +160,38 @@ testOrSkip(
         lacking.groups.map(({ reason }) => reason),
         ['no_folder', 'not_here', 'not_here'],
       );
+    }),
+);
+
+testOrSkip(
+  test,
+  'a group that the server has twice is restored twice, and the store can move',
+  netnsRefusal() ?? whyNo('restic'),
+  () =>
+    withSite(findTool('restic')!, async (site) => {
+      const { server } = site;
+      await site.found();
+      await server.text('trackerd', 'groups', 'store', 'lab');
+      await server.ok('sync', 'lab', 'Team');
+      await server.ok('ignore', 'lab', '--local', 'salaries.txt');
+      writeFiles(server.path('Team'), { 'plan.txt': 'plan', 'salaries.txt': 'private' });
+      await server.ok('wait', 'lab', '--everyone');
+      await server.ok('server', 'stop');
+      await server.ok('server', 'start', '--store', 'Moved');
+      await untilHas(server.path('Moved/lab/plan.txt'), 'plan');
+      await site.start(site.path('bucket'));
+      await server.die();
+
+      const next = site.computer();
+      const { steps } = await next.ok<Restored>('offsite', 'restore', site.recoveryFile, 'back');
+      assert.ok(steps.includes(`mt sync lab ${next.path('back/lab')}`));
+      const contents = ['lab', 'lab+store', 'lab.unpublished'].map((name) => contentOf(next.path('back', name)));
+      safety.equal(contents, [{ 'plan.txt': 'plan' }, { 'plan.txt': 'plan' }, { 'salaries.txt': 'private' }]);
+      await next.ok('server', 'start');
+      await next.ok('login', 'ann', 'pw-ann');
+      assert.is(await next.text('cat', 'lab', 'plan.txt'), 'plan');
+      await next.ok('sync', 'lab', 'back/lab');
+      await next.ok('wait', 'lab', '--everyone');
     }),
 );
 
