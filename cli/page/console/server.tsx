@@ -8,6 +8,7 @@ import { role } from '../state/operator.ts';
 import { hrefTo, place, userId } from '../state/store.ts';
 import { loadAccounts } from './accounts.tsx';
 import { closeAction, OpenedAction } from './action.tsx';
+import { AuditTab } from './audit.tsx';
 import { ComputerList } from './computers.tsx';
 import { GroupsTab } from './groups.tsx';
 import { HealthView } from './health.tsx';
@@ -15,7 +16,14 @@ import { LinkList } from './links.tsx';
 import { PeopleTab } from './people.tsx';
 import { PersonView } from './person.tsx';
 
-const TABS = { health: 'Health', people: 'People', computers: 'Computers', groups: 'Groups', links: 'Links' };
+const TABS = {
+  health: 'Health',
+  people: 'People',
+  computers: 'Computers',
+  groups: 'Groups',
+  links: 'Links',
+  audit: 'Audit',
+};
 
 export function ServerView() {
   const hasApp = role.value?.operator === true && role.value.app;
@@ -50,6 +58,7 @@ export function ServerView() {
       {tab === 'computers' && <ComputerList userId={null} />}
       {tab === 'groups' && <GroupsTab />}
       {tab === 'links' && <LinkList userId={null} />}
+      {tab === 'audit' && <AuditTab />}
       <OpenedAction />
     </section>
   );

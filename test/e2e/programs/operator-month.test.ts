@@ -1,6 +1,6 @@
 // An operator's month in a real browser, 390 px wide and with axe. After the set-up she types no command: only colleagues do, on their laptops.
 // With SHOTS=directory it also checks 1,280 px and the dark scheme, and saves screenshots.
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { suite } from 'uvu';
@@ -94,7 +94,7 @@ interface Firm {
 
 testOrSkip(
   test,
-  'a new hire, a forgotten password, a theft, a leaver, and a failed copy',
+  'a new hire, a forgotten password, a theft, a leaver, a failed copy and the export',
   findBrowser() === null ? 'there is no browser here (install chromium)' : whyNo('oathtool', 'restic'),
   withComputers(async (add, world) => {
     const [server, bob, cat] = [add('server'), add('bob'), add('cat')];
@@ -121,6 +121,7 @@ testOrSkip(
     await stolenLaptop(firm);
     await leaver(firm);
     await failedCopy(firm);
+    await audit(firm);
     assert.equal(
       complaints.filter((text) => !/status of 401/.test(text)),
       [],
@@ -314,6 +315,27 @@ async function failedCopy({ ann }: Firm): Promise<void> {
   await ann.follow('Show');
   await ann.page.locator('.fact').getByText('Failed').waitFor();
   await ann.inspect('18-failed');
+}
+
+async function audit({ ann }: Firm): Promise<void> {
+  await ann.follow('Audit');
+  await ann.see('ann removed the account bob');
+  await ann.inspect('19-audit');
+  await ann.page.getByRole('combobox', { name: 'User name' }).fill('bob');
+  await ann.page.getByText('ann reset the password of dora').waitFor({ state: 'detached' });
+  await ann.see('ann suspended bob');
+  await ann.page.getByRole('combobox', { name: 'User name' }).fill('');
+  await ann.see('ann reset the password of dora');
+  await ann.click('Export CSV');
+  await ann.see('The file has');
+  await ann.inspect('19-export');
+  const [download] = await Promise.all([ann.page.waitForEvent('download'), ann.follow('Download')]);
+  const csv = readFileSync(await download.path(), 'utf8');
+  const month =
+    /dora joined projects.*ann reset the password of dora.*ann suspended bob.*ann made dora the owner of private/s;
+  assert.match(csv, month);
+  assert.match(csv, /,head,,,\d+:\w+,\r\n$/);
+  safety.not.match(csv, 'confidential', 'ann is in neither group');
 }
 
 test.run();
