@@ -20,8 +20,9 @@ function fill(start: string, text: string, indent: number): string {
 
 /** @param name of the table. */
 export function subcommandHelp(name: string): string {
-  const { usage, summary } = SUBCOMMANDS[name]!;
-  return `${fill(`Usage: mt trackerd ${name} `, usage, 8)}\n\n${fill('', summary, 0)}\n\nAll subcommands: mt trackerd --help\n`;
+  const { usage, summary, details = [] } = SUBCOMMANDS[name]!;
+  const text = [summary, ...details].map((paragraph) => fill('', paragraph, 0)).join('\n\n');
+  return `${fill(`Usage: mt trackerd ${name} `, usage, 8)}\n\n${text}\n\nAll subcommands: mt trackerd --help\n`;
 }
 
 export function helpText(): string {

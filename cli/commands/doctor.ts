@@ -5,6 +5,7 @@ import { socketPath } from '../client/socket-path.ts';
 import { unanswered } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
+import { checkApp } from '../doctor/accounts.ts';
 import * as checks from '../doctor/checks.ts';
 import { checkDecoder } from '../doctor/decoder.ts';
 import { checkFolders } from '../doctor/folders.ts';
@@ -115,7 +116,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     return [
       ...(user_id === null
         ? [] // the tracker knows only the addresses of logged-in daemons
-        : await this.#checkReach()),
+        : [...(await this.#checkReach()), ...checkApp(await this.ask('second_factor_status', {}).catch(unanswered))]),
       await attempt('clock', async () => checks.checkClocks(await this.ask('check_clocks', {}))),
     ];
   }

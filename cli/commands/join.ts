@@ -17,7 +17,7 @@ import type { Result } from '../../codec/wire/rpc-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
-import { replaceDrawnPassword } from '../common/drawn-password.ts';
+import { tryLogin } from '../common/drawn-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { type Credentials, OtpCommand } from '../common/otp-command.ts';
 import { passwordArg } from '../input/arguments.ts';
@@ -32,7 +32,6 @@ import {
   readPassword,
   readStdin,
   requireTerminal,
-  tryPassword,
 } from '../input/passwords.ts';
 import { groupIdsOf, invitationSentence, listOfNames } from '../render/people.ts';
 import { issueLoginCode, makeFirstOperator } from '../server/factor-policy.ts';
@@ -119,15 +118,11 @@ It starts the daemon, creates your account and makes you a member of the invitat
       return { user_id: user?.user_id ?? here!, group_id: null };
     };
     const joined = await (user
-      ? tryPassword(user.password, (password) => this.withProof({ ...user, password }, flags.otp, join))
+      ? tryLogin(this.ask.bind(this), { ...user, signal: this.signal }, (password) =>
+          this.withProof({ ...user, password }, flags.otp, join),
+        )
       : join(null));
     const { user_id, group_id } = joined;
-    if (user)
-      await replaceDrawnPassword(this.ask.bind(this), {
-        userId: user_id,
-        password: user.password,
-        signal: this.signal,
-      });
     const group_ids = groupIdsOf(joined);
     const there = flags.socket === undefined ? '' : ` --socket ${shellWord(flags.socket)}`;
     this.done(

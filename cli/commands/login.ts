@@ -1,11 +1,11 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
-import { replaceDrawnPassword } from '../common/drawn-password.ts';
+import { tryLogin } from '../common/drawn-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { OtpCommand } from '../common/otp-command.ts';
 import { passwordArg, userArg } from '../input/arguments.ts';
 import { otpFlag } from '../input/otp.ts';
-import { readPassword, tryPassword } from '../input/passwords.ts';
+import { readPassword } from '../input/passwords.ts';
 import { waitingRequests } from '../render/units.ts';
 
 export default class Login extends OtpCommand {
@@ -44,12 +44,11 @@ You are asked for your password, and on a new computer for your second factor, i
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    const { requests = 0 } = await tryPassword(password, (text) =>
+    const { requests = 0 } = await tryLogin(this.ask.bind(this), { user_id, password, signal: this.signal }, (text) =>
       this.withProof({ user_id, password: text }, flags.otp, async (user) =>
         user ? this.ask('login', user) : { requests: 0 },
       ),
     );
-    await replaceDrawnPassword(this.ask.bind(this), { userId: user_id, password, signal: this.signal });
     this.done({ user_id }, `Logged in as ${user_id}.`);
     if (requests > 0) this.note(waitingRequests(requests));
   }

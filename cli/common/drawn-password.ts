@@ -3,30 +3,40 @@ import { isMtError } from '../../codec/errors.ts';
 import { unchangedPassword } from '../../codec/text/new-password.ts';
 import type { Ask } from '../client/folders.ts';
 import { unanswered } from '../client/unanswered.ts';
-import { type Password, readPassword } from '../input/passwords.ts';
+import { type Password, readPassword, tryPassword } from '../input/passwords.ts';
 
 interface Login {
-  readonly userId: string;
+  readonly user_id: string;
   readonly password: Password;
   readonly signal: AbortSignal;
 }
 
-/** @throws MtError INTERRUPTED; the login stands then, and the next one asks again. */
-export async function replaceDrawnPassword(ask: Ask, login: Login): Promise<void> {
-  if (!login.password.isTyped) return;
+/**
+ * As `tryPassword`, for a request that logs in.
+ * @throws MtError INTERRUPTED; the login may stand then, and the next one asks again.
+ */
+export function tryLogin<T>(ask: Ask, login: Login, request: (password: string) => Promise<T>): Promise<T> {
+  return tryPassword(login.password, async (accepted) => {
+    const answer = await request(accepted);
+    if (login.password.askAgain) await replaceIfDrawn(ask, login, accepted);
+    return answer;
+  });
+}
+
+async function replaceIfDrawn(ask: Ask, login: Login, old_password: string): Promise<void> {
   const status = await ask('password_status', {}).catch(unanswered);
   if (!status?.is_drawn) return;
   process.stderr.write('This password was given to you. Choose one of your own now.\n');
-  await ask('change_password', { old_password: login.password.text, new_password: await askUntilGood(login) });
+  await ask('change_password', { old_password, new_password: await askUntilGood(login, old_password) });
   process.stderr.write('Password changed.\n');
 }
 
-async function askUntilGood({ userId, password, signal }: Login): Promise<string> {
+async function askUntilGood({ user_id: userId, signal }: Login, drawn: string): Promise<string> {
   for (;;) {
     try {
       const source = { fromStdin: false, noInput: false, isNew: true, userId, signal };
       const { text } = await readPassword('New password: ', source);
-      if (text === password.text) throw unchangedPassword();
+      if (text === drawn) throw unchangedPassword();
       return text;
     } catch (error) {
       if (!isMtError(error, 'INVALID_ARGUMENT')) throw error;

@@ -2,7 +2,7 @@
 // parent's name: commands/server/start.ts. The runner chooses it (command-table.ts), so the parent runs only if the line has none.
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import { nearestCommandWord } from '../input/did-you-mean.ts';
+import { nearestAction } from '../input/did-you-mean.ts';
 import { BaseCommand, type MtCommandClass } from './base-command.ts';
 
 export abstract class ParentCommand extends BaseCommand {
@@ -15,7 +15,7 @@ export abstract class ParentCommand extends BaseCommand {
 
 /** @param name as it is typed after `mt`, such as `server` or `help server`. */
 export function unknownAction(name: string, actions: readonly string[], word: string | undefined): MtError {
-  const near = word === undefined ? undefined : nearestCommandWord(word, actions);
+  const near = word === undefined ? undefined : nearestAction(word, actions);
   return new MtError(
     'USAGE',
     word === undefined ? `${name} needs an action` : `${name} has no action "${printable(word)}"`,

@@ -1,10 +1,18 @@
-// The check of `mt doctor` for the accounts of this computer's server.
+// The checks of `mt doctor` for the user's account, and for the accounts of this computer's server.
 import { nullOn } from '../../codec/errors.ts';
+import type { FactorStatus } from '../../codec/tracker/factor-rpc.ts';
 import { accountsWithoutGroup } from '../server/registration.ts';
 import type { ServerStatus } from '../server/status.ts';
 import { type Finding, warn } from './checks.ts';
 
 const NAMED_MAX = 20;
+
+/** @param status null if the daemon or the trackers are too old to know. */
+export function checkApp(status: FactorStatus | null): Finding[] {
+  if (!status?.blocked) return [];
+  const detail = 'the codes of your app are blocked after wrong ones, so somebody else probably has your password';
+  return [warn('second factor', 'NEEDS_ATTENTION', detail, 'Change it with: mt change_password')];
+}
 
 /** Other checks report a tracker that does not answer. */
 export async function checkAccounts({ programs }: ServerStatus): Promise<Finding[]> {

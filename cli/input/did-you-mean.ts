@@ -66,6 +66,18 @@ export function nearestCommandWord(word: string, candidates: readonly string[]):
   );
 }
 
+/**
+ * Like `nearestCommandWord`, for the actions of one command. Those are often opposites, such as `on` and `off`. So the
+ * only one that begins with `word` wins, and none is suggested if two are equally near.
+ */
+export function nearestAction(word: string, actions: readonly string[]): string | undefined {
+  const typed = plain(word);
+  const longer = actions.filter((action) => action.startsWith(typed));
+  if (longer.length === 1) return longer[0];
+  const near = nearestCommandWord(word, actions);
+  return near === nearestCommandWord(word, actions.toReversed()) ? near : undefined;
+}
+
 function plain(word: string): string {
   return word.toLowerCase().replaceAll('-', '_').slice(0, LETTERS_MAX);
 }

@@ -13,15 +13,18 @@ import { PASSWORD_BYTES_MAX } from '../../codec/limits.ts';
 import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../codec/text/new-password.ts';
 import { decodePassword, withoutMark } from '../../codec/text/typed-text.ts';
+import { print } from '../render/screen.ts';
 
+/** How often a prompt is shown. If it ended after a mistake, the user's next line would go to the shell. */
+const PROMPTS_MAX = 3;
 const PASS_IT = 'In a script, add --password-stdin and write the password to stdin.';
 
 export interface Password {
   readonly text: string;
   /** How earlier releases read the same bytes: with trailing blank lines, or a byte order mark. An account from then has such a password. */
   readonly former: readonly string[];
-  /** It was typed at a prompt. */
-  readonly isTyped?: true;
+  /** Set if it was typed at a prompt. */
+  readonly askAgain?: () => Promise<Password>;
 }
 
 export interface PasswordSource {
@@ -53,13 +56,28 @@ export async function readPassword(prompt: string, source: PasswordSource): Prom
   }
   requireTerminal('A password', source.noInput, PASS_IT);
   await source.beforeAsking?.();
+  return askPassword(prompt, source);
+}
+
+async function askPassword(prompt: string, source: PasswordSource): Promise<Password> {
+  for (let count = 1; ; count++) {
+    try {
+      return { ...(await askOnce(prompt, source)), askAgain: () => askPassword(prompt, source) };
+    } catch (error) {
+      if (!isMtError(error, 'INVALID_ARGUMENT') || count === PROMPTS_MAX) throw error;
+      print(process.stderr, `${error.message}.`);
+    }
+  }
+}
+
+async function askOnce(prompt: string, source: PasswordSource): Promise<Password> {
   const password = passwordOf(await askHidden(prompt, source.signal));
   const weakness = source.isNew && (await checkNewPassword(password.text, source.userId ?? null, readCommonPasswords));
   if (weakness) throw weakness;
   if (source.isNew && (await askHidden('Repeat the password: ', source.signal)) !== password.text) {
     throw new MtError('INVALID_ARGUMENT', 'The two passwords are not the same', 'Run the command again.');
   }
-  return { ...password, isTyped: true };
+  return password;
 }
 
 function readCommonPasswords(): string {
@@ -117,16 +135,24 @@ export async function readCodeAndPassword(): Promise<{ code: string; password: P
   return { code: text.slice(0, end), password };
 }
 
-/** Runs a request that checks a password, and once more with each former reading if the trackers refuse the right one. */
-export async function tryPassword<T>(
-  { text, former }: Password,
-  request: (password: string) => Promise<T>,
-): Promise<T> {
-  try {
-    return await request(text);
-  } catch (error) {
-    if (former.length === 0 || !isMtError(error, 'BAD_CREDENTIALS')) throw error;
-    return tryPassword({ text: former[0]!, former: former.slice(1) }, request);
+/**
+ * Runs a request that checks a password. If the trackers refuse it, a typed one is asked for again, and any other is
+ * tried in each former reading.
+ */
+export async function tryPassword<T>(first: Password, request: (password: string) => Promise<T>): Promise<T> {
+  let password = first;
+  for (let count = 1; ; count++) {
+    try {
+      return await request(password.text);
+    } catch (error) {
+      if (!isMtError(error, 'BAD_CREDENTIALS')) throw error;
+      const [text, ...former] = password.former;
+      if (text !== undefined) password = { text, former };
+      else if (password.askAgain && count < PROMPTS_MAX) {
+        print(process.stderr, `${error.message}.`);
+        password = await password.askAgain();
+      } else throw error;
+    }
   }
 }
 

@@ -184,7 +184,8 @@ function remainingSteps(
           `Resume the links that show later content or take uploads (${suspended_links} suspended), if they are still wanted: mt link <group_id> lists them, and --resume <link_id> resumes one.`,
         ]),
     'Browsers log in again, and WebDAV apps need new app passwords.',
-    'Repeat what has withdrawn access since the backup: removals, roles, passwords, revoked links and invitations, purges.',
+    'Repeat what has withdrawn access since the backup: removals, suspensions, roles, passwords, revoked links and invitations, purges.',
+    'Retire again each computer that was retired since the backup, such as a stolen one. Until then it has its access back.',
     'Second factors are as they were then too: an app that was set up since is missing, and used recovery codes work again.',
   ];
 }

@@ -3,6 +3,8 @@ export interface Subcommand {
   /** Without `mt-trackerd <name>`. */
   readonly usage: string;
   readonly summary: string;
+  /** Further paragraphs of its own help. */
+  readonly details?: readonly string[];
   /** Writes its answer to stdout. @throws MtError */
   run(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> | void;
 }

@@ -4,9 +4,10 @@
 import { buffer } from 'node:stream/consumers';
 import { drawPassword } from '../../codec/auth/drawn-password.ts';
 import type { AdminApi, IssuedCode } from '../../codec/cluster/admin-api.ts';
-import { requireId, requirePassword } from '../../codec/ids.ts';
+import { MtError } from '../../codec/errors.ts';
+import { printable, requireId, requirePassword } from '../../codec/ids.ts';
 import { decodePassword } from '../../codec/text/typed-text.ts';
-import { removalLines, suspensionLines } from '../../codec/tracker/departure-text.ts';
+import { appStaysLine, removalLines, suspensionLines } from '../../codec/tracker/departure-text.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
@@ -93,6 +94,11 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<Answer>>> = {
 export const users: Subcommand = {
   usage: `list | add USER [--password-stdin] | suspend USER | resume USER | remove USER [--successor USER] [--dry-run] | reset_password USER [--password-stdin] | reset_second_factor USER | login_code USER | operator USER [--off]   ${CLUSTER_USAGE}`,
   summary: "show, add, suspend or remove accounts, help a user to log in again, or give the operator's role",
+  details: [
+    'reset_password logs the account out everywhere, ends its app passwords and invitations, and suspends its links that show later content or take uploads. Its authenticator app stays.',
+    'reset_second_factor removes the app and the recovery codes, logs the account out everywhere, and prints a login code. The password and the app passwords stay.',
+    "login_code ends nothing. Its code replaces the app's code at one login.",
+  ],
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
     const [verb = '', name, ...more] = positionals;
@@ -105,10 +111,10 @@ export const users: Subcommand = {
       const rows = await withCluster(values, env, listUsers);
       return say({ users: rows }, inColumns(HEAD, rows.map(inWords)));
     }
-    if (more.length > 0 || name === undefined)
+    if (verb !== '' && verb !== 'list' && !Object.hasOwn(VERBS, verb)) throw unknownVerb(verb);
+    if (more.length > 0 || name === undefined || !Object.hasOwn(VERBS, verb))
       throw usage(`Say what to do: users list, or one of these with a user's name: ${Object.keys(VERBS).join(', ')}`);
     const user_id = requireId('user', name);
-    if (!Object.hasOwn(VERBS, verb)) throw usage(`users ${verb}: there is no such thing`);
     const call: Request['call'] = (method, params, isNew) =>
       withCluster(values, env, (cluster) => {
         if (isNew) requireProtocol8(cluster, `users ${verb}`);
@@ -118,6 +124,13 @@ export const users: Subcommand = {
     say({ user_id, ...json }, lines.join('\n'));
   },
 };
+
+function unknownVerb(word: string): MtError {
+  const all = ['list', ...Object.keys(VERBS)];
+  const near = all.filter((verb) => verb.split('_')[0] === word.split(/[-_]/)[0]);
+  const choice = (near.length > 0 ? near : all).join(', ');
+  return new MtError('USAGE', `users has no action "${printable(word)}"`, `Choose one of: ${choice}`);
+}
 
 async function setPassword({ user_id, flags, call }: Request, method: 'add_user' | 'reset_password'): Promise<Answer> {
   const is_drawn = flags['password-stdin'] !== true;
@@ -129,6 +142,9 @@ async function setPassword({ user_id, flags, call }: Request, method: 'add_user'
   const next = `${user_id} ${state} ${howToLogIn(user_id, login_code)}`;
   const lines = [
     is_drawn ? `New password of ${user_id}: ${password}\n${next}` : `The password of ${user_id} is set. ${next}`,
+    ...(method === 'reset_password' && !login_code
+      ? [appStaysLine(`mt trackerd users reset_second_factor ${user_id}`)]
+      : []),
     ...(ended.ended_invitations ? [`Invitations that have ended: ${ended.ended_invitations}.`] : []),
     ...(ended.suspended_links
       ? [`Links that are suspended: ${ended.suspended_links}. mt link <group_id> lists them, and --resume resumes one.`]

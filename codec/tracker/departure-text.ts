@@ -41,3 +41,8 @@ export function onlyCopyLines({ only_copies, unnamed = 0 }: Pick<LeavingPlan, 'o
 export function countLines(counts: readonly (readonly [what: string, count: number | undefined])[]): string[] {
   return counts.flatMap(([what, count]) => (count ? `${what}: ${count}` : []));
 }
+
+/** After a reset of the password. @param command resets the second factor. */
+export function appStaysLine(command: string): string {
+  return `If the account has an authenticator app, the login needs its code too. If that is lost: ${command}`;
+}

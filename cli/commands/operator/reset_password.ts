@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
-import { countLines } from '../../../codec/tracker/departure-text.ts';
+import { appStaysLine, countLines } from '../../../codec/tracker/departure-text.ts';
 import {
   ACTION_ERRORS,
   loginLines,
@@ -47,6 +47,7 @@ It prints the password once, and its user chooses another at the next login. The
         ['Links that are suspended', reset.suspended_links],
       ]),
       ...loginLines(user_id, reset),
+      ...(reset.login_code ? [] : [appStaysLine(`mt operator reset_second_factor ${user_id}`)]),
     ];
     this.answerWhole(reset, lines.join('\n'));
   }

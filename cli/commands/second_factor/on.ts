@@ -64,7 +64,11 @@ Your browsers are logged out, and WebDAV needs an app password from now on. Your
     const noInput = this.globals['no-input'];
     requireTerminal('A password', noInput, `In a script, add --password-stdin, and write three lines: ${STDIN_LINES}.`);
     const { app } = await this.ask('second_factor_status', {});
-    const askPassword = () => readPassword('Your password: ', { fromStdin: false, noInput, signal });
+    // Without `askAgain`, since the loop below asks for the codes again too.
+    const askPassword = async (): Promise<Password> => {
+      const { text, former } = await readPassword('Your password: ', { fromStdin: false, noInput, signal });
+      return { text, former };
+    };
     let password = await askPassword();
     const { secret, uri } = await this.ask('new_second_factor', {});
     print(process.stderr, 'Scan this with your authenticator app:');

@@ -10,6 +10,7 @@ import {
 } from '../../../codec/auth/invitation.ts';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import type { IssuedCode } from '../../../codec/cluster/admin-api.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { HashedCode } from '../../../codec/tracker/factor-rpc.ts';
 import type { BrowserLogin } from '../../../codec/tracker/gateway-rpc.ts';
@@ -58,7 +59,9 @@ export async function logInByCode(
   if (!isAnswered(context, request)) {
     requireLoginCode(context.state(), code, user_id, context.clock.elapsedMs, context.medianClock.nowMs());
     const shown = { invitation_id: id, ...visitor };
-    password_version = await verify(context, caller, speaker, user_id, password, timeoutMs, shown);
+    password_version = await verify(context, caller, speaker, user_id, password, timeoutMs, shown).catch(
+      explainWrongPassword,
+    );
   }
   const payload = {
     user_id,
@@ -97,4 +100,10 @@ export function drawLoginCode({ state, members, key }: ServerContext): { hashed:
     hashed: { id: drawn.id, secret_hash: hashSecret(drawn) },
     issued: { code, url: url && invitationUrlOf(url, code) },
   };
+}
+
+/** The code's bearer knows that the account exists. */
+function explainWrongPassword(error: unknown): never {
+  if (!isMtError(error, 'BAD_CREDENTIALS')) throw error;
+  throw new MtError('BAD_CREDENTIALS', 'The password is wrong', 'The login code still works.');
 }

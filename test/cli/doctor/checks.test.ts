@@ -26,6 +26,7 @@ let ailment: {
   leader?: number | null;
   reachable?: boolean;
   share?: string;
+  isBlocked?: true;
   folder?: Partial<FolderRow>;
   clocks?: { number: number; ahead_ms: number }[];
   outside?: { verdict: 'unreachable' | 'somebody_else' | 'not_tried'; why: string };
@@ -78,6 +79,12 @@ test.before.each(async () => {
       why: null,
       ...ailment.outside,
     }),
+    second_factor_status: () => ({
+      app: true,
+      required: false,
+      blocked: ailment.isBlocked ?? false,
+      recovery_codes_left: 10,
+    }),
     list_folders: () => ({ folders: ailment.folder ? [folderRow(ailment.folder)] : [] }),
     show_shares: () => ({
       shares: [{ group_id: 'lab', file_name: 'f', path: '/f', state: (ailment.share ?? 'shared') as 'shared' }],
@@ -120,6 +127,7 @@ test('what is broken has its advice and its exit number; a warning ends with 0',
     ['folder', 0, { folder: { status: 'paused' } }],
     ['folder', 0, { folder: { status: 'offline' } }],
     ['folder', 0, { folder: { notes: ['Raise the inotify limit.'] } }],
+    ['second factor', 0, { isBlocked: true }],
     ['login', 4, { status: { user_id: null } }],
     ['tracker', 7, { tracker: { connected: false } }],
     ['quorum', 7, { leader: null }],

@@ -46,6 +46,8 @@ test('an action still accepts what a release accepted and ignored', async () => 
 test('a line that fits no action says what would', async () => {
   for (const [line, message, suggestion] of [
     ['server', 'server needs an action', /^Choose one of: start, status, /],
+    ['second_factor of', 'second_factor has no action "of"', /^Did you mean: mt second_factor off$/],
+    ['second_factor ofn', 'second_factor has no action "ofn"', /^Choose one of: /],
     ['offsite statsu', 'offsite has no action "statsu"', /^Did you mean: mt offsite status$/],
     ['desktop deinstall', 'desktop has no action "deinstall"', /^Choose one of/],
     ['server status --domain x', 'server status has no flag "--domain"', /^Give it to: mt server start$/],

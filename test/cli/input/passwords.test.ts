@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { EXIT_OF } from '../../../codec/errors.ts';
 import { safety } from '../../harness/safety.ts';
 import { onlyOnLinux, testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
@@ -83,18 +84,34 @@ testOrSkip(test, 'asked at a terminal: nothing is echoed', whyNoTerminal, async 
   safety.is(server.calls[0]!.params.password, SECRET);
 });
 
-testOrSkip(test, 'a new one is asked twice, and must be the same', whyNoTerminal, async () => {
-  for (const second of [SECRET, 'another']) {
-    server.calls.length = 0;
-    const running = new RunningMt(['create_user', 'bob'], { socket: server.socketPath, terminal: true });
-    await running.shows('Password for the new user bob: ');
-    running.type(`${SECRET}\r`);
-    await running.shows('Repeat the password: ');
-    running.type(`${second}\r`);
-    const { exit, stdout } = await running.done;
-    safety.is(exit, second === SECRET ? 0 : 2);
-    safety.is(server.calls.length, second === SECRET ? 1 : 0);
-    assert.not.match(stdout, 'horse');
+/** Types each line at the next prompt. @returns also everything that was on the screen. */
+async function typeAtPrompts(words: string[], lines: string[], socket = server.socketPath) {
+  const running = new RunningMt(words, { socket, terminal: true });
+  for (const [at, line] of lines.entries()) {
+    await until('the next prompt', () => (running.stdout.match(/assword[^\n.]*: /g) ?? []).length > at);
+    running.type(`${line}\r`);
+  }
+  return running.done;
+}
+
+testOrSkip(test, 'a new one is asked twice, and again if the two differ', whyNoTerminal, async () => {
+  const lines = [SECRET, 'another', '', SECRET, SECRET];
+  const { exit, stdout } = await typeAtPrompts(['create_user', 'bob'], lines);
+  safety.equal([exit, server.calls.map(({ params }) => params.password)], [0, [SECRET]]);
+  assert.match(stdout, 'The two passwords are not the same');
+  assert.not.match(stdout, 'horse');
+});
+
+testOrSkip(test, 'a wrong one is asked three times in all', whyNoTerminal, async () => {
+  const refuse = refuses('BAD_CREDENTIALS');
+  const strict = await ControlServer.start({ login: ({ password }) => (password === SECRET ? {} : refuse()) });
+  try {
+    const logIn = async (...lines: string[]) =>
+      (await typeAtPrompts(['login', 'alice'], lines, strict.socketPath)).exit;
+    assert.is(await logIn('one', 'two', SECRET), 0);
+    assert.is(await logIn('one', 'two', 'three'), EXIT_OF.BAD_CREDENTIALS);
+  } finally {
+    await strict.stop();
   }
 });
 
@@ -103,13 +120,8 @@ testOrSkip(
   'a prompt refuses a new password of under eight characters, and a script may set one',
   whyNoTerminal,
   async () => {
-    for (const short of ['1234567', '🔑🔑🔑🔑']) {
-      const running = new RunningMt(['create_user', 'bob'], { socket: server.socketPath, terminal: true });
-      await running.shows('Password for the new user bob: ');
-      running.type(`${short}\r`);
-      await running.shows('at least 8 characters');
-      assert.equal([(await running.done).exit, server.calls.length], [2, 0]);
-    }
+    const { exit, stdout } = await typeAtPrompts(['create_user', 'bob'], ['1234567', '🔑🔑🔑🔑', 'x']);
+    assert.equal([exit, server.calls.length, stdout.match(/at least 8 characters/g)?.length], [2, 0, 3]);
     assert.is((await mt(['create_user', 'bob', '1'], { socket: server.socketPath })).exit, 0);
   },
 );

@@ -62,14 +62,19 @@ testOrSkip(
   'a prompt refuses a common password and the name, and a script may set them',
   whyNoTerminal,
   async () => {
-    const common = await converse(['create_user', 'bob'], ['new user bob: ', 'Password1\r']);
-    assert.equal([common.exit, common.stdout.includes('too common')], [2, true]);
+    const common = await converse(
+      ['create_user', 'bob'],
+      ['new user bob: ', 'Password1\r'],
+      ['.\r\nPassword for', '\x03'],
+    );
+    assert.equal([common.exit, common.stdout.includes('too common')], [130, true]);
     const named = await converse(
       ['change_password'],
       ['Present password: ', 'pw-annabelle\r'],
       ['New password: ', 'Annabelle\r'],
+      ['.\r\nNew password: ', '\x03'],
     );
-    assert.equal([named.exit, named.stdout.includes('your user name')], [2, true]);
+    assert.equal([named.exit, named.stdout.includes('your user name')], [130, true]);
     await ann.ok('create_user', 'bob', 'Password1');
   },
 );
@@ -84,7 +89,8 @@ testOrSkip(test, 'a drawn password is replaced at the next login at a prompt', w
   await ann.ok('login', 'annabelle', reset.password);
   assert.is((await logIn(reset.password, ['New password: ', '\x03'])).exit, 130);
   const { exit, stdout } = await logIn(
-    reset.password,
+    'mistyped',
+    ['is wrong.\r\nPassword of annabelle: ', `${reset.password}\r`],
     ['New password: ', 'iloveyou\r'],
     ['be guessed.\r\nNew password: ', `${reset.password}\r`],
     ['Repeat the password: ', `${reset.password}\r`],

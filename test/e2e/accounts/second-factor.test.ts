@@ -241,10 +241,10 @@ run('a browser makes a login code, with which a new computer needs only the pass
   });
   const { code, url } = (await browser.ask<{ code: string; url: string }>('login_code', {})).result!;
   secrets.push(secret, code, ...on.result!.recovery_codes);
-  await desk.fails('BAD_CREDENTIALS', 'join', url, 'bob', 'wrong');
+  assert.match((await desk.fails('BAD_CREDENTIALS', 'join', url, 'bob', 'wrong')).suggestion!, /code still works\.$/);
   await desk.fails('INVALID_INVITATION', 'join', url, 'nobody', password);
   safety.is(await logInAtPage(gateway.visitor(), 'nobody', { code }), 'INVALID_INVITATION');
-  assert.equal(await piped(desk, [password], 'join', url), { user_id: 'bob', group_id: null });
+  assert.equal(await piped(desk, [password], 'join', url), { user_id: 'bob', group_id: null, group_ids: [] });
   assert.is((await desk.ok('join', url)).user_id, 'bob');
   safety.is(await logInAtPage(gateway.visitor(), 'bob', { code }), 'INVALID_INVITATION');
 
@@ -321,6 +321,14 @@ run('ten parallel guesses from invented addresses block the right code, until th
   safety.is((await status()).blocked, true);
   await piped(laptop, [passwordOf('eve'), 'a longer one'], 'change_password');
   await desk.ok('login', 'eve', 'a longer one', '--otp', code);
+
+  for (const daemon of [desk, laptop]) await daemon.ok('logout');
+  await createUser('eva');
+  const other = await turnOn('eva');
+  const guesser = await stranger(1, 'eva');
+  for (let at = 0; at < 9; at++) await guesser.asGateway({ visitor: `198.51.100.${at}` }, other.phone.wrongCode());
+  const tenth = await desk.fails('SECOND_FACTOR_NEEDED', 'login', 'eva', passwordOf('eva'), '--otp', phone.wrongCode());
+  assert.match(tenth.message, 'are blocked');
 });
 
 run('release 0.6.0 is told what to do, and logs in with a login code', async () => {
@@ -400,6 +408,8 @@ run(
     const join = atTerminal(desk, 'join', code, 'lee', '--quiet');
     await answer(join, 'Its password:', added.password);
     await answer(join, 'Login code:', added.login_code);
+    await answer(join, 'New password:', passwordOf('lee').repeat(2));
+    await answer(join, 'Repeat the password:', passwordOf('lee').repeat(2));
     assert.is((await join.done).exit, 0, join.stdout);
     assert.ok((await desk.ok<{ members: object[] }>('list_members', 'firm')).members.length === 4);
     const reset = await operator('users', 'reset_password', 'lee');

@@ -103,7 +103,9 @@ test(
       await asked.shows(question!);
       asked.type(`${answer}\r`);
     }
-    assert.match((await asked.done).stdout, 'The two passwords are not the same');
+    await asked.shows('The two passwords are not the same.\r\nA password for cy');
+    asked.type('\x03');
+    assert.is((await asked.done).exit, 130);
   }),
 );
 

@@ -58,7 +58,7 @@ export function requireCode(tx: Transaction, app: Authenticator, code: CodeVerdi
   if (code.kind === 'app' && isBlocked(app)) throw new MtError('TOO_MANY_ATTEMPTS', BLOCKED);
   if (code.match !== null) throw codeSpent(code);
   countWrongCode(tx, app);
-  throw codeWrong(code);
+  throw app.wrongCount === WRONG_CODES_MAX ? codeMissing(app) : codeWrong(code);
 }
 
 /** @returns null unless the code is right, unused and not blocked. */
