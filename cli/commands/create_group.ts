@@ -4,6 +4,7 @@ import { requireId } from '../../codec/ids.ts';
 import { TEAMS_SINCE } from '../../codec/limits.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { nextFolderLines } from '../common/next-folder.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 
 export default class CreateGroup extends BaseCommand {
@@ -34,7 +35,7 @@ With --team, the group is set up for a shared folder: every member may edit ever
       ...(flags.team && { team: true }),
       ...(flags['no-store'] && { store: false }),
     });
-    const next = flags.team ? ` Sync a folder with it: mt sync ${group_id} <directory>` : '';
-    this.done({ group_id }, `Created ${flags.team ? 'team ' : ''}group ${group_id}.${next}`);
+    const next = flags.team ? await nextFolderLines(flags.json ? null : this.ask.bind(this), [group_id]) : [];
+    this.done({ group_id }, [`Created ${flags.team ? 'team ' : ''}group ${group_id}.`, ...next].join('\n'));
   }
 }

@@ -19,6 +19,7 @@ import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '
 import { offerAtLogin } from '../common/at-login.ts';
 import { tryLogin } from '../common/drawn-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { nextFolderLines } from '../common/next-folder.ts';
 import { type Credentials, OtpCommand } from '../common/otp-command.ts';
 import { passwordArg } from '../input/arguments.ts';
 import { joinCodeWords } from '../input/code-words.ts';
@@ -125,11 +126,13 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const { user_id, group_id } = joined;
     const group_ids = groupIdsOf(joined);
     const there = flags.socket === undefined ? '' : ` --socket ${shellWord(flags.socket)}`;
+    const next =
+      group_id === null ? [] : await nextFolderLines(flags.json ? null : this.ask.bind(this), group_ids, there);
     this.done(
       { ...joined, group_ids },
       group_id === null
         ? `You are in, as ${user_id}. ${await this.#nextStep()}${there}`
-        : `You are a member of ${listOfNames(group_ids)}, as ${user_id}. See ${group_ids.length > 1 ? `the files of ${group_id}` : 'its files'}: mt list_files ${group_id}${there}\nSync them with a folder: mt sync ${group_id} <directory>${there}`,
+        : `You are a member of ${listOfNames(group_ids)}, as ${user_id}. See ${group_ids.length > 1 ? `the files of ${group_id}` : 'its files'}: mt list_files ${group_id}${there}\n${next.join('\n')}`,
     );
     if (this.#role) this.#tellRole(this.#role.url);
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');

@@ -7,6 +7,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { endedLines } from '../render/top-folder.ts';
 import { formatSize } from '../render/units.ts';
 
 const COUNT_MAX = 999_999;
@@ -60,10 +61,8 @@ Run the command again to change a limit. With another directory it moves the fol
       versions: flags.versions === undefined ? 0 : parseCount('--versions', flags.versions, { min: 0, max: COUNT_MAX }),
     });
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
-    this.done(
-      kept,
-      `Keeping ${kept.group_id} in ${escapeForTerminal(kept.directory)}${room}. See its status: mt show_kept`,
-    );
+    const text = `Keeping ${kept.group_id} in ${escapeForTerminal(kept.directory)}${room}. See its status: mt show_kept`;
+    this.done(kept, [text, ...endedLines(kept.ended)].join('\n'));
   }
 }
 

@@ -23,6 +23,7 @@ import { confirmWarnings, guardReport } from '../render/guard.ts';
 import { describeIgnoredUploads } from '../render/links.ts';
 import { formatSize } from '../render/numbers.ts';
 import { quoted } from '../render/quoted.ts';
+import { endedLines } from '../render/top-folder.ts';
 
 interface SelectionFlags {
   readonly only?: string[] | undefined;
@@ -122,6 +123,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const verb = synced.new_sync ? 'is now' : 'is';
     const lines = [
       ...(path === null ? [] : [`${where} ${verb} synced with ${group_id}. See its status: mt sync ${group_id}`]),
+      ...endedLines(synced.ended),
       ...(selection === null ? [] : [`Selected in ${where}: ${escapeForTerminal(selectionText(selection))}.`]),
       ...(first?.sizes ? [first.sizes] : []),
       ...(paused === true ? [`${where} is paused. To continue: mt sync ${group_id} --resume`] : []),

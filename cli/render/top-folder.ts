@@ -1,4 +1,4 @@
-// The output of `mt top_folder`.
+// What commands print about the top folder.
 import type { TopFolderStatus } from '../../codec/control/top-folder-api.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
 import { looseText, whyWaiting } from './arrivals.ts';
@@ -6,7 +6,16 @@ import { escapeForTerminal } from './escape.ts';
 import { formatSize } from './numbers.ts';
 import { quoted } from './quoted.ts';
 
-export function topFolderText({ path, state, ask_above, arrived, waiting, loose, notes }: TopFolderStatus): string {
+/** After `mt sync` or `mt keep` has ended an arrived folder. */
+export function endedLines(ended: string | undefined): string[] {
+  return ended === undefined
+    ? []
+    : [
+        `${escapeForTerminal(ended)} no longer syncs. You changed nothing in it, so you can delete it once the new folder is up to date.`,
+      ];
+}
+
+export function topFolderText({ path, state, ask_above, folders, waiting, loose, notes }: TopFolderStatus): string {
   if (path === null) return 'This computer has no top folder. Choose one: mt top_folder <directory>';
   const limit = ask_above === null ? '' : ` Groups above ${formatSize(ask_above)} wait for you.`;
   const lines =
@@ -18,7 +27,7 @@ export function topFolderText({ path, state, ask_above, arrived, waiting, loose,
         ]
       : [
           `Your team groups appear in ${path}.${limit}`,
-          ...arrived.map((folder) => `  ${folder.group_id}: ${folder.path}`),
+          ...folders.map((folder) => `  ${folder.group_id}: ${folder.path}`),
           ...waiting.flatMap((group) => [
             `${nameWithId(group.group_id, group.display_name)} waits. ${whyWaiting(group)}.`,
             `  To get it: mt sync ${group.group_id} <directory>`,

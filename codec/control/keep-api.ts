@@ -4,6 +4,7 @@ import { causeEntries } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { ofGroup } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
+import { ofEnded } from './folder-api.ts';
 
 /** A keeper's options. */
 const how = {
@@ -19,7 +20,7 @@ export const keepApi = {
   /** Repeating it changes the directory or the options. */
   keep: change(
     { ...ofGroup, path: pathSchema, ...how },
-    v.strictObject({ ...ofGroup, directory: v.string(), ...how, new_keep: v.boolean() }),
+    v.strictObject({ ...ofGroup, directory: v.string(), ...how, new_keep: v.boolean(), ...ofEnded }),
   ),
   show_kept: read(
     {},

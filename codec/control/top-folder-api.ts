@@ -31,6 +31,8 @@ const topFolderSchema = v.strictObject({
   waiting: v.array(waitingGroupSchema),
   /** The folders that have arrived, and that the user has neither ended nor named elsewhere. */
   arrived: v.array(v.strictObject({ ...ofGroup, path: v.string() })),
+  /** Those, and the other folders that are inside the top folder. */
+  folders: v.array(v.strictObject({ ...ofGroup, path: v.string() })),
   /** The first names in the top folder that belong to no folder, and so do not sync. */
   loose: v.array(v.string()),
   /** Advice that stops nothing, such as that another program syncs the directory too. */

@@ -36,9 +36,14 @@ const NO_DETAILS = {
 export function folderHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     sync: async ({ group_id, path, selection, paused, ...rest }, { signal }) => {
-      const { folder, isNew } = await modes.sync(group_id, path, { selection, isPaused: paused }, waitOf(rest, signal));
+      const { folder, isNew, ended } = await modes.sync(
+        group_id,
+        path,
+        { selection, isPaused: paused },
+        waitOf(rest, signal),
+      );
       await untilAnnounced(folder, signal);
-      return { group_id, path: folder.record.path, new_sync: isNew };
+      return { group_id, path: folder.record.path, new_sync: isNew, ...(ended && { ended }) };
     },
     list_folders: async ({ or_none }, { signal }) => {
       const unstarted = await unstartedRows(folders);

@@ -15,7 +15,7 @@ const MOVE_MS_MAX = 3_000;
 export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     keep: async ({ group_id, path, room, copies, versions, ...rest }, { signal }) => {
-      const { folder, isNew } = await modes.keep(
+      const { folder, isNew, ended } = await modes.keep(
         group_id,
         path,
         { roomBytes: room, copies, versions },
@@ -24,7 +24,15 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
       const deadline = AbortSignal.any([signal, folder.signal, AbortSignal.timeout(MOVE_MS_MAX)]);
       while (folder.engine.isMoving && !folder.view.failure && !deadline.aborted) await sleep(20);
       await untilAnnounced(folder, signal);
-      return { group_id, directory: folder.record.path, room, copies, versions, new_keep: isNew };
+      return {
+        group_id,
+        directory: folder.record.path,
+        room,
+        copies,
+        versions,
+        new_keep: isNew,
+        ...(ended && { ended }),
+      };
     },
     show_kept: async (_params, { signal }) => {
       const receivers = (await folders.active()).filter(({ record }) => record.mode !== 'send');

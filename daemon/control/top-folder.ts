@@ -12,6 +12,7 @@ import { MtError, withCommand } from '../../codec/errors.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
+import { pathWithin } from '../folder/disk/root.ts';
 import { rowOf } from '../folder/engine/engine.ts';
 import { bytesAt } from '../space/fit.ts';
 import { looseNames } from '../top/directories.ts';
@@ -36,6 +37,9 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
       state,
       waiting: outcome?.waiting.filter(({ group_id }) => !hasFolder(group_id)) ?? [],
       arrived: records.filter(({ isArrived }) => isArrived).map(({ groupId, path }) => ({ group_id: groupId, path })),
+      folders: records
+        .filter(({ isArrived, path }) => isArrived || (setting !== null && pathWithin(setting.path, path) !== null))
+        .map(({ groupId, path }) => ({ group_id: groupId, path })),
       loose: loose.slice(0, LOOSE_LISTED_MAX),
       notes: otherSync === null ? [] : [describeOtherSync(otherSync)],
     };

@@ -37,6 +37,8 @@ export interface Started {
   readonly folder: Folder;
   /** It did not have the requested half before. */
   readonly isNew: boolean;
+  /** The directory of the arrived folder that has ended for it. */
+  readonly ended?: string | undefined;
 }
 
 export interface SyncChange {
@@ -88,7 +90,7 @@ export class Modes {
       const directory = await requireWritableDirectory(typed);
       const place = () =>
         this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, wait, known);
-      return { folder: await this.#insteadOf(arrived, place), isNew };
+      return { folder: await this.#insteadOf(arrived, place), isNew, ended: arrived?.record.path };
     });
   }
 
@@ -124,7 +126,7 @@ export class Modes {
             : 'receive';
       const movingFrom = known ? this.#moveSource(known, directory.path) : null;
       const place = () => this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, wait, known);
-      return { folder: await this.#insteadOf(arrived, place), isNew: !known };
+      return { folder: await this.#insteadOf(arrived, place), isNew: !known, ended: arrived?.record.path };
     });
   }
 

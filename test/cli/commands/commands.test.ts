@@ -96,6 +96,7 @@ const topFolder = {
     },
   ],
   arrived: [],
+  folders: [],
   notes: [],
   loose: ['notes.txt'],
 };

@@ -9,6 +9,7 @@ const EMPTY: TopFolderStatus = {
   ask_above: null,
   state: 'ok',
   arrived: [],
+  folders: [],
   waiting: [],
   loose: [],
   notes: [],

@@ -105,8 +105,12 @@ runSideBySide('top folder', [
         await admit(await team(scene.bob, group), eve);
         await arrives(eve, group, join(top, group));
       }
-      await eve.ok('sync', 'synced', eve.path('synced'));
-      await arrives(eve, 'synced', eve.path('synced'));
+      const { stdout } = await eve.mt('sync', 'synced', join(top, 'Own'));
+      assert.match(stdout, `${join(top, 'synced')} no longer syncs`);
+      await arrives(eve, 'synced', join(top, 'Own'));
+      assert.match((await eve.mt('top_folder')).stdout, `synced: ${join(top, 'Own')}`);
+      const created = await eve.mt('create_group', 'made', '--team');
+      assert.match(created.stdout, `The folder of made is ${join(top, 'made')}`);
       await eve.ok('keep', 'kept', eve.path('kept'));
       assert.is((await (await arrives(eve, 'kept', eve.path('kept'))).status()).mode, 'receive');
 

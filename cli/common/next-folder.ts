@@ -1,0 +1,28 @@
+// What a command that brings new groups says about their folders.
+import { nullOn } from '../../codec/errors.ts';
+import type { Ask } from '../client/folders.ts';
+import { whyWaiting } from '../render/arrivals.ts';
+import { escapeForTerminal } from '../render/escape.ts';
+
+/**
+ * Says where the groups have arrived, or how they get a folder.
+ * @param ask null for a program's output, which needs none of it. @param there the flags that a further command needs.
+ */
+export async function nextFolderLines(ask: Ask | null, groupIds: readonly string[], there = ''): Promise<string[]> {
+  const top = await ask?.('show_top_folder', { is_current: true }).catch(nullOn());
+  const sync = (id: string): string => `mt sync ${id} <directory>${there}`;
+  if (top?.state !== 'ok') {
+    return [
+      `Sync ${groupIds.length > 1 ? groupIds[0] : 'it'} with a folder: ${sync(groupIds[0]!)}`,
+      ...(top?.state === 'off' ? [`Or let all your team groups appear in one: mt top_folder <directory>${there}`] : []),
+    ];
+  }
+  return groupIds.map((id) => {
+    const folder = top.folders.find(({ group_id }) => group_id === id);
+    if (folder) return escapeForTerminal(`The folder of ${id} is ${folder.path}`);
+    const waiting = top.waiting.find(({ group_id }) => group_id === id);
+    return waiting
+      ? escapeForTerminal(`${id} waits. ${whyWaiting(waiting)}. To get it: ${sync(id)}`)
+      : `Sync ${id} with a folder: ${sync(id)}`;
+  });
+}
