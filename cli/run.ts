@@ -60,10 +60,13 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
 }
 
 async function withNearName(error: MtError, line: Line, socket: string): Promise<MtError> {
-  const [near, { daemonLists, daemonFolders }] = await Promise.all([
+  const [near, { withMeantId }, { daemonLists, daemonFolders, daemonNames }] = await Promise.all([
     import('./help/near-names.ts'),
+    import('./help/meant-ids.ts'),
     import('./help/daemon-lists.ts'),
   ]);
+  const withId = await withMeantId(error, line, daemonNames(socket));
+  if (withId !== null) return withId;
   return near.withNearName(
     error,
     line,

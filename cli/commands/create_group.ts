@@ -1,11 +1,15 @@
 import * as Flags from '@oclif/core/flags';
-import { MtError } from '../../codec/errors.ts';
-import { requireId } from '../../codec/ids.ts';
+import * as v from 'valibot';
+import { MtError, withCommand } from '../../codec/errors.ts';
+import { idSchema, requireId } from '../../codec/ids.ts';
 import { TEAMS_SINCE } from '../../codec/limits.ts';
+import { displayNameProblem, tidyDisplayName } from '../../codec/text/display-name.ts';
+import { proposedId } from '../../codec/text/proposed-id.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { nextFolderLines } from '../common/next-folder.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
+import { quoted } from '../render/quoted.ts';
 
 export default class CreateGroup extends BaseCommand {
   static override description = `Creates a group. You become its owner and its first member.
@@ -25,7 +29,7 @@ With --team, the group is set up for a shared folder: every member may edit ever
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(CreateGroup);
-    const group_id = requireId('group', args.group_id);
+    const group_id = requireNewId(args.group_id);
     if (flags.team && (await this.client()).protocolVersion < TEAMS_SINCE) {
       const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
       throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --team', suggestion);
@@ -38,4 +42,17 @@ With --team, the group is set up for a shared folder: every member may edit ever
     const next = flags.team ? await nextFolderLines(flags.json ? null : this.ask.bind(this), [group_id]) : [];
     this.done({ group_id }, [`Created ${flags.team ? 'team ' : ''}group ${group_id}.`, ...next].join('\n'));
   }
+}
+
+/** @throws MtError INVALID_NAME. For a text like "Human Resources", it says how to get that name. */
+function requireNewId(typed: string): string {
+  const name = tidyDisplayName(typed);
+  if (v.is(idSchema, typed) || !/[ \P{ASCII}]/u.test(name) || displayNameProblem(name) !== null)
+    return requireId('group', typed);
+  const id = proposedId(name, []);
+  throw new MtError(
+    'INVALID_NAME',
+    `"${name}" cannot be the id of a group`,
+    withCommand(`Create it as ${id}, and then give it that name: `, `mt display_name ${quoted(name)} --group ${id}`),
+  );
 }

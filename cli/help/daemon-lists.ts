@@ -7,6 +7,7 @@ import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from '../client/control-client.ts';
 import type { Lists } from './candidates.ts';
+import type { NamedIds } from './meant-ids.ts';
 
 /** After this long, the user has typed the word anyway. */
 const ANSWER_MS = 1_500;
@@ -22,6 +23,21 @@ export function daemonLists(socket: string): Lists {
     downloads: async () => (await ask(socket, 'show_downloads', {}))?.downloads ?? [],
     shares: async () => (await ask(socket, 'show_shares', {}))?.shares ?? [],
     sessions: async () => (await ask(socket, 'list_sessions', {}))?.sessions.map((row) => row.session) ?? [],
+  };
+}
+
+export function daemonNames(socket: string): NamedIds {
+  return {
+    group_id: async () =>
+      (await ask(socket, 'list_groups', {}))?.groups.map((row) => ({ id: row.group_id, name: row.display_name })) ?? [],
+    user_id: async (user_id) => {
+      const [listed, found] = await Promise.all([
+        ask(socket, 'list_colleagues', {}),
+        ask(socket, 'find_user', { user_id }),
+      ]);
+      const colleagues = listed?.colleagues.map((row) => ({ id: row.user_id, name: row.display_name })) ?? [];
+      return found?.similar ? [...colleagues, { id: found.similar, name: null }] : colleagues;
+    },
   };
 }
 

@@ -203,7 +203,11 @@ test('bad names and sizes are refused before the daemon is asked', async () => {
     ]) {
       assert.is((await errorOf(words, server.socketPath)).code, 'INVALID_ARGUMENT', words[0]);
     }
-    assert.is(server.calls.length, 0);
+    // Only for a suggestion: the text may be a display name.
+    assert.equal(
+      server.calls.filter(({ method }) => !/^(list_groups|list_colleagues|find_user)$/.test(method)),
+      [],
+    );
   });
 });
 

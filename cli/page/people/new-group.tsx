@@ -1,6 +1,7 @@
 // Creates a team group. The dialog asks for a name, and proposes the id from it.
 import { useState } from 'preact/hooks';
 import { tidyDisplayName } from '../../../codec/text/display-name.ts';
+import { proposedId } from '../../../codec/text/proposed-id.ts';
 import { AnswerError, ask } from '../api/server.ts';
 import { go, groups, refreshGroups } from '../state/store.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
@@ -8,7 +9,6 @@ import { Icon } from '../widgets/icons.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { DisplayNameField } from './display-name.tsx';
-import { proposedId } from './proposed-id.ts';
 
 export function NewGroup() {
   const text = (
@@ -28,10 +28,12 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
   const [typedName, setTypedName] = useState('');
   const [typedId, setTypedId] = useState<string | null>(null);
   // The list of the first moment: after a lost answer, a second click must not create `sales-2`.
-  const [taken] = useState(() => groups.value?.map(({ group_id }) => group_id) ?? []);
+  const [taken] = useState(
+    () => groups.value?.flatMap(({ group_id, display_name = group_id }) => [group_id, display_name]) ?? [],
+  );
   const name = tidyDisplayName(typedName);
   // Somebody who types a group's id as the name is told that it exists.
-  const id = typedId ?? (taken.includes(name) ? name : proposedId(name, taken));
+  const id = typedId ?? (groups.value?.some(({ group_id }) => group_id === name) ? name : proposedId(name, taken));
   const create = async () => {
     if (!(await attempt(() => createGroup(id, name), `Created ${name}.`))) return;
     onClose();

@@ -1,4 +1,4 @@
-// The display names of users, groups and the server. Invariant: no two groups have the same name, ignoring case.
+// The display names of users, groups and the server. Invariant: a group's name is neither the name nor the id of another group, ignoring case.
 
 import type { Named } from '../../../codec/tracker/people-api.ts';
 import type { Row } from '../storage/content-hash.ts';
@@ -65,6 +65,10 @@ export class DisplayNames {
 
 function keyOf(of: Named): string {
   return 'id' in of ? `${of.kind}/${of.id}` : of.kind;
+}
+
+export function isSameName(a: string, b: string): boolean {
+  return fold(a) === fold(b);
 }
 
 /** Through upper case, so that "Straße" equals "STRASSE". */

@@ -206,6 +206,16 @@ test('no two groups have the same name in any case, and a name ends with what it
   assert.equal([nameOf(world, user('eve')), nameOf(world, group('h'))], [null, null]);
 });
 
+test("a group's name is not another group's id, whichever comes first", () => {
+  const world = firm().group('own', 'eve');
+  refused(setName(world, 'eve', group('own'), 'G'), 'INVALID_ARGUMENT');
+  refused(world.runCluster('assign_display_name', { of: group('own'), display_name: 'h' }), 'INVALID_ARGUMENT');
+  refused(world.run('eve', 'create_group', { group_id: 'k2', display_name: 'g' }), 'INVALID_ARGUMENT');
+  ok(setName(world, 'eve', group('own'), 'Own'));
+  ok(setName(world, 'ann', group('g'), 'Management'));
+  refused(world.run('eve', 'create_group', { group_id: 'management' }), 'GROUP_EXISTS');
+});
+
 test('colleagues are the user and the members of shared groups, in pages', () => {
   const world = firm();
   ok(add(world, 'ann', 'h', 'dan'));

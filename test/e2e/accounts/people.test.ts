@@ -11,6 +11,7 @@ import { BINS } from '../../harness/program.ts';
 import { unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
 
 const test = suite('people and names');
@@ -63,6 +64,15 @@ test(
     await operate(world, 'groups', 'add_member', 'sales', 'bob', '--role', 'admin');
     await operate(world, 'limits', '--registration', 'invited');
     await ann.fails('NO_SUCH_MEMBER', 'add_member', 'hr', 'nobody');
+    for (const [code, words, meant] of [
+      ['INVALID_NAME', ['wait', 'Human Resources'], 'mt wait hr'],
+      ['INVALID_NAME', ['add_member', 'hr', 'anna müller'], 'mt add_member hr ann'],
+      ['NO_SUCH_MEMBER', ['add_member', 'hr', 'Cat'], 'mt add_member hr cat'],
+      ['INVALID_NAME', ['create_group', 'Field Work'], '--group field-work'],
+    ] as const) {
+      // A slow listing is not waited for.
+      await until(meant, async () => (await ann.fails(code, ...words)).suggestion?.includes(meant));
+    }
     const added = { group_id: 'hr', user_id: 'bob', role: 'reader' };
     assert.equal(await ann.ok('add_member', 'hr', 'bob', '--role', 'reader'), added);
     const { stdout, stderr } = await bob.mt('list_groups');

@@ -7,7 +7,7 @@ import { hasCountingApp } from '../../access/operator.ts';
 import { requireNamed } from '../../access/people.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
-import { DisplayName } from '../../model/display-names.ts';
+import { DisplayName, isSameName } from '../../model/display-names.ts';
 import type { State } from '../../model/state.ts';
 
 export const displayNameRules = {
@@ -51,10 +51,28 @@ export function setDisplayName(tx: Transaction, of: Named, name: string | null):
   else tx.emit({ type: 'group_named', group_id: of.id, display_name: name });
 }
 
-/** @throws MtError INVALID_ARGUMENT if another group has the name. */
-export function requireFreeName({ displayNames }: State, groupId: string, name: string): void {
+/**
+ * A group without a name is shown by its id, so a name must not be another group's id either. That takes a scan, which is rare.
+ * @throws MtError INVALID_ARGUMENT
+ */
+export function requireFreeName({ displayNames, groupsInOrder }: State, groupId: string, name: string): void {
   const other = displayNames.groupNamed(name);
-  if (other === undefined || other === groupId) return;
+  if (other !== undefined && other !== groupId) {
+    const taken = displayNames.get({ kind: 'group', id: other });
+    throw new MtError('INVALID_ARGUMENT', `The group ${other} already has the name "${taken}"`, 'Choose another name.');
+  }
+  const length = name.toUpperCase().length;
+  const namesake = groupsInOrder
+    .items()
+    .find(({ id }) => id.length === length && id !== groupId && isSameName(id, name));
+  if (namesake)
+    throw new MtError('INVALID_ARGUMENT', `Another group has the id ${namesake.id}`, 'Choose another name.');
+}
+
+/** For a new group. Before rules 7 no group has a name, so nothing is refused. @throws MtError GROUP_EXISTS */
+export function requireFreeId({ displayNames }: State, groupId: string): void {
+  const other = displayNames.groupNamed(groupId);
+  if (other === undefined) return;
   const taken = displayNames.get({ kind: 'group', id: other });
-  throw new MtError('INVALID_ARGUMENT', `The group ${other} already has the name "${taken}"`, 'Choose another name.');
+  throw new MtError('GROUP_EXISTS', `The group ${other} already has the name "${taken}"`, 'Choose another id.');
 }

@@ -25,7 +25,7 @@ import { lastCopiesOf } from '../../queries/computer-queries.ts';
 import type { Alone } from '../../queries/copy-queries.ts';
 import { linksOf, otherManagedGroups } from '../../queries/departures.ts';
 import { changeTree, raiseRevision, treeOf } from '../../tree/tree.ts';
-import { requireFreeName, setDisplayName } from '../accounts/display-names.ts';
+import { requireFreeId, requireFreeName, setDisplayName } from '../accounts/display-names.ts';
 import { endInvitation, endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
 import { endKeeping } from '../files/keeping.ts';
 import { endLocksOf } from '../files/locks.ts';
@@ -60,6 +60,7 @@ export const groupRules = {
       );
     }
     if (display_name !== undefined) requireFreeName(state, group_id, display_name);
+    requireFreeId(state, group_id);
     const number = hasOldRules(state) ? oldGroupNumber(state, group_id, tx.now) : 2 * tx.index + 1;
     const group = new Group({ id: copyOfText(group_id), number, createdAt: tx.now, epoch: tx.index }, user);
     group.everyoneEdits = team === true;

@@ -2,10 +2,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { proposedId } from '../../../../cli/page/people/proposed-id.ts';
-import { idSchema } from '../../../../codec/ids.ts';
+import { idSchema } from '../../../codec/ids.ts';
+import { proposedId } from '../../../codec/text/proposed-id.ts';
 
-const test = suite('cli/page proposed ids');
+const test = suite('codec/text proposed ids');
 
 test('every name gives a valid id that is free', () => {
   for (const [name, expected] of [

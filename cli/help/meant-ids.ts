@@ -1,0 +1,46 @@
+// Suggests the id when somebody has typed a display name. The name itself is never accepted, since anybody can take it.
+
+import * as v from 'valibot';
+import { type ErrorCode, MtError, withCommand } from '../../codec/errors.ts';
+import { idSchema } from '../../codec/ids.ts';
+import { quoted } from '../render/quoted.ts';
+import { positionals } from './candidates.ts';
+import type { Line } from './command-table.ts';
+
+export interface NamedId {
+  readonly id: string;
+  readonly name: string | null | undefined;
+}
+
+export interface NamedIds {
+  readonly group_id: () => Promise<readonly NamedId[]>;
+  readonly user_id: (typed: string) => Promise<readonly NamedId[]>;
+}
+
+/** The error for something that does not exist. A command without it, such as `create_group`, is about a new one. */
+const MISSING: Readonly<Record<keyof NamedIds, ErrorCode>> = { group_id: 'NO_SUCH_GROUP', user_id: 'NO_SUCH_MEMBER' };
+
+/** @returns null unless an argument is the display name, or in other capitals the id, of exactly one group or person. */
+export async function withMeantId(
+  error: MtError,
+  { name, command, argv }: Line,
+  known: NamedIds,
+): Promise<MtError | null> {
+  const given = positionals(argv, command);
+  for (const kind of ['group_id', 'user_id'] as const) {
+    const typed = given[Object.keys(command.args).indexOf(kind)];
+    if (typed === undefined || !command.errors.includes(MISSING[kind])) continue;
+    if (error.code !== MISSING[kind] && !(error.code === 'INVALID_NAME' && !v.is(idSchema, typed))) continue;
+    const all = await known[kind](typed);
+    const isTyped = (text: string | null | undefined) => text?.toLowerCase() === typed.normalize().trim().toLowerCase();
+    const ids = new Set(all.filter((one) => isTyped(one.name) || isTyped(one.id)).map(({ id }) => id));
+    if (ids.size !== 1 || ids.has(typed)) continue;
+    const meant = argv.with(argv.indexOf(typed), [...ids][0]!).filter((word) => word !== '--json');
+    return new MtError(
+      error.code,
+      error.reason,
+      withCommand('Commands take the id. Did you mean: ', `mt ${name} ${meant.map(quoted).join(' ')}`),
+    );
+  }
+  return null;
+}
