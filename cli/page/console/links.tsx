@@ -1,6 +1,5 @@
 // The links of one person or of everybody. An operator sees no link's address, and paths only in their own groups.
 import type { OperatorLink } from '../../../codec/tracker/operator-rpc.ts';
-import { plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { groupLabel, groupName, personLabel } from '../state/names.ts';
 import { formatWhen } from '../widgets/when.ts';
@@ -31,7 +30,6 @@ export function LinkList({ userId }: { userId: string | null }) {
                 userId === null && personLabel(link.user_id),
                 KINDS[link.kind],
                 `until ${formatWhen(link.expires_at)}`,
-                link.downloads !== undefined && plural(link.downloads, 'download'),
                 link.link_id,
               ]}
             />
