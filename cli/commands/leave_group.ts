@@ -1,4 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
+import { unanswered } from '../client/unanswered.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
@@ -17,9 +18,19 @@ The files that no other computer has are named, and at a terminal it asks first.
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(LeaveGroup);
     const group_id = requireId('group', args.group_id);
+    const about = this.globals.json ? null : await this.ask('list_members', { group_id }).catch(unanswered);
+    const isLast = about?.members.length === 1;
+    const isStored = isLast && about.stored === 'on';
+    if (isStored)
+      this.aboutLastCopies = 'You are its last member, so nobody can get these files from the group any more:';
     const { user_id } = this.canAsk && !flags.yes ? await this.ask('whoami', {}) : { user_id: null };
-    if (user_id !== null) await this.confirmLeaving({ group_id, user_id }, `Leave ${group_id}?`);
+    if (user_id !== null)
+      await this.confirmLeaving(
+        { group_id, user_id },
+        isLast ? `Leave ${group_id}, and end it?` : `Leave ${group_id}?`,
+      );
     const { only_copies } = await this.ask('leave_group', { group_id }, { unbounded: true });
-    this.left({ group_id, only_copies }, `Left ${group_id}.`, { isMember: true, yes: flags.yes });
+    const ending = `${isLast ? ' The group has ended.' : ''}${isStored ? " The server's copy stays until its operator deletes it." : ''}`;
+    this.left({ group_id, only_copies }, `Left ${group_id}.${ending}`, { isMember: true, yes: flags.yes });
   }
 }

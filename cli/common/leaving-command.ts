@@ -21,6 +21,8 @@ export abstract class LeavingCommand extends BaseCommand {
     yes: Flags.boolean({ description: 'Do not ask about files that no other computer has' }),
   };
 
+  /** Replaces the usual sentence about the last copies. */
+  protected aboutLastCopies: string | null = null;
   /** The lines that the question has shown. */
   #previewed: readonly string[] = [];
 
@@ -33,7 +35,7 @@ export abstract class LeavingCommand extends BaseCommand {
       const copies = preview?.only_copies ?? [];
       if (copies.every(({ path }) => named.has(path))) return;
       named = new Set(copies.map(({ path }) => path));
-      this.#previewed = linesOf(copies, departure.user_id !== null);
+      this.#previewed = linesOf(copies, departure.user_id !== null, this.aboutLastCopies);
       await this.confirm(this.#previewed, question);
     }
   }
@@ -44,17 +46,17 @@ export abstract class LeavingCommand extends BaseCommand {
     sentence: string,
     { isMember, yes }: { isMember: boolean; yes: boolean },
   ): void {
-    const lines = linesOf(result.only_copies ?? [], isMember);
+    const lines = linesOf(result.only_copies ?? [], isMember, this.aboutLastCopies);
     const isNew = lines.length > 0 && lines.join() !== this.#previewed.join();
     this.done(result, [sentence, ...(isNew ? lines : [])].join('\n'));
     if (result.only_copies === null) this.warning('The trackers could not tell which files no other computer has.');
-    else if (isNew && !yes)
+    else if (isNew && !yes && this.aboutLastCopies === null)
       this.warning(`${plural(result.only_copies!.length, 'file')} had no other copy. The answer names each.`);
   }
 }
 
-function linesOf(copies: readonly OnlyCopy[], isMember: boolean): string[] {
+function linesOf(copies: readonly OnlyCopy[], isMember: boolean, about: string | null): string[] {
   return copies.length === 0
     ? []
-    : [lastCopiesSentence(copies.length, isMember), ...copyLines(copies, 'which --json names')];
+    : [about ?? lastCopiesSentence(copies.length, isMember), ...copyLines(copies, 'which --json names')];
 }

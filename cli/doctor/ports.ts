@@ -1,5 +1,7 @@
 // Which ports must be open, and for whom. It only lists them; other checks try those that can be tried from here.
+
 import { GATEWAY_PEER_PORT_DEFAULT } from '../../codec/control/gateway-options.ts';
+import { STORE_PORT_DEFAULT } from '../../codec/control/supervision.ts';
 import type { ServerStatus } from '../server/status.ts';
 import { type Finding, good } from './checks.ts';
 
@@ -11,7 +13,7 @@ export interface Listeners {
   /** Whether the tracker has just answered through the gateway. */
   readonly hasTunnel?: boolean;
   /** null unless `mt server` runs on this computer. */
-  readonly server: Pick<ServerStatus, 'url' | 'gateway_port'> | null;
+  readonly server: (Pick<ServerStatus, 'url' | 'gateway_port'> & Partial<Pick<ServerStatus, 'store'>>) | null;
 }
 
 export function listPorts({ daemon, trackers, gatewayUrl, hasTunnel, server }: Listeners): Finding {
@@ -22,6 +24,7 @@ export function listPorts({ daemon, trackers, gatewayUrl, hasTunnel, server }: L
   const isOptional = hasTunnel && trackers.length === 1;
   const needed = isOptional ? [] : [`${where} (tracker) for ${whom}`];
   const optional = [...(isOptional ? [`${where} (tracker)`] : []), `${daemon} (this daemon)`];
+  if (server?.store) optional.push(`the store's port (usually ${STORE_PORT_DEFAULT})`);
   if (gatewayUrl !== null) {
     const { hostname, port, protocol } = new URL(gatewayUrl);
     const publicPort = Number(port || (protocol === 'https:' ? 443 : 80));

@@ -35,7 +35,7 @@ export async function checkServer(hasDaemon: boolean, signal: AbortSignal): Prom
         ofWarning,
       ),
       ...(status.backup_problem ? [] : [checkBackup(status, Date.now())]),
-      ...checkOffsiteCopy(),
+      ...checkOffsiteCopy(status.store ? answer?.team_groups?.on : []),
     ];
   const [options, failure] = [readDocument('options'), readDocument('failure')];
   const others = [...damageWarnings().map(ofWarning), ...checkOffsiteCopy()];

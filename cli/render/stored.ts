@@ -4,5 +4,5 @@ import type { Stored } from '../../codec/tracker/store-api.ts';
 export function storedSentence(groupId: string, stored: Stored): string {
   if (stored === 'on') return `The server stores ${groupId}.`;
   if (stored === 'off') return `The server does not store ${groupId}: its owner has turned that off.`;
-  return `The server does not store ${groupId} yet. Its operator can change that: mt trackerd groups store ${groupId}`;
+  return `The server does not store ${groupId} yet. Its operator can change that; mt server status says how.`;
 }

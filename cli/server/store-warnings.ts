@@ -89,7 +89,7 @@ function aboutWaiting(ids: readonly string[], hasStore: boolean): string {
   const advice = hasStore
     ? `To store ${ids.length === 1 ? 'it' : 'one'}: mt trackerd groups store ${ids.length === 1 ? ids[0] : '<group_id>'}`
     : `It has no store. To give it one: ${RESTART} --store DIR`;
-  return `The server does not store ${namesOf(ids)}, and no off-site copy has ${ids.length === 1 ? 'its' : 'their'} files. ${advice}`;
+  return `The server does not store ${namesOf(ids)}, so new off-site copies lack ${ids.length === 1 ? 'its' : 'their'} files. ${advice}`;
 }
 
 function notStored(message: string): ServerWarning {

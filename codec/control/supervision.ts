@@ -12,6 +12,9 @@ export const TUNNEL_VARIABLE = 'MT_SUPERVISED_TUNNEL';
 /** For a daemon: it is the server's store, and this is its top folder. */
 export const STORE_VARIABLE = 'MT_SUPERVISED_STORE';
 
+/** The store runs beside a member's daemon, so it has a port of its own. */
+export const STORE_PORT_DEFAULT = 18_100;
+
 /** The ids of the team groups whose owners have not declined the store. */
 export interface TeamGroups {
   readonly on: readonly string[];

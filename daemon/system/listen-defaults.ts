@@ -2,8 +2,6 @@
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
 
 export const PORT_DEFAULT = 18_000;
-/** The server's store runs beside a member's daemon. */
-export const STORE_PORT_DEFAULT = 18_100;
 
 /**
  * Limits across all files: 2,000 peers at about 60 KB each. One address may be a whole team behind a router. Strangers

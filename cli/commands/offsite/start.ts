@@ -8,6 +8,7 @@ import { OffsiteCommand } from '../../common/offsite-command.ts';
 import { plural } from '../../render/units.ts';
 import { outsideCredentials, readAddress } from '../../server/offsite/address.ts';
 import { KEEP_DAYS, type StartOptions, startOffsite } from '../../server/offsite/start.ts';
+import { askSupervisor } from '../../server/socket.ts';
 
 export default class OffsiteStart extends OffsiteCommand {
   static override description = `Makes the server send a copy to a repository daily, starting now.
@@ -69,7 +70,9 @@ It writes the recovery file, without which nothing can be restored.`;
       roots,
       signal: this.signal,
     });
-    const copied = folders.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id));
+    const server = await askSupervisor();
+    const own = folders.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id));
+    const copied = [...(server?.store ? ['every stored group'] : []), ...own];
     const lines = [
       `${created ? 'Created' : 'Using'} the repository ${address}.`,
       `The server copies ${new Intl.ListFormat('en').format(['its accounts', ...copied])} daily, starting now. It keeps ${settings.keep === null ? 'every copy' : `the copies of ${plural(settings.keep, 'day')}`}. See: mt offsite`,
@@ -82,6 +85,8 @@ It writes the recovery file, without which nothing can be restored.`;
       this.warning(`A restore also needs ${credential}, which the recovery file lacks. Keep them together.`);
     if (copied.length === 0)
       this.warning('The server has no folder, so no file is copied. Run: mt keep <group_id> <directory>');
+    else if (own.length === 0 && server?.team_groups?.on.length === 0)
+      this.warning('The server stores no group yet, so no file is copied. See: mt server status');
     if (isAbsolute(address))
       this.warning('The repository is a directory. It outlives this computer only if its disk is elsewhere.');
   }

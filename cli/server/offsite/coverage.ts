@@ -89,8 +89,8 @@ export async function measureCoverage(
       if (named.length < NAMED_MAX) named.push(entry.path);
     }
   }
-  // Whoever runs the server need not be a member of a stored group.
-  const named = source.isStore ? [] : [...held, ...absent].slice(0, NAMED_MAX);
+  // Whoever runs the server need not be a member of a stored group, and sees only the names that are on its disk anyway.
+  const named = [...held, ...(source.isStore ? [] : absent)].slice(0, NAMED_MAX);
   return {
     ...coverage,
     missing_files: named.map((path) => ({ path, unreadable: isUnreadable(join(source.path, path)) })),

@@ -160,7 +160,7 @@ export function restoredText({ copy_id, at, groups, steps }: Restored, columns: 
 /** A command or a path stays on one line, so that users can copy it. */
 function stepLines(label: string, step: string, columns: number): string[] {
   return step
-    .split(/(?<=:) (?=mt (?:computers|offsite) )/)
+    .split(/(?<=:) (?=mt (?:computers|offsite|operator) )/)
     .flatMap((part) => (/^mt |[/\\]/.test(part) ? part : wrap(part, columns - label.length)))
     .map((line, index) => (index === 0 ? label : ' '.repeat(label.length)) + line);
 }
@@ -287,6 +287,7 @@ async function installServer(job: Job, address: string): Promise<string[]> {
   return [
     ...json.steps,
     'Retire each lost computer, so that nobody waits for it or counts its copies: mt computers <group_id> --forget <computer>',
+    'In groups that you do not manage, do that as an operator: mt operator forget <user_id> <computer>',
     `Unless this is a rehearsal, resume the copies, with --ping if you had it: mt offsite start ${shellWord(address)} --recovery ${shellWord(job.recoveryFile)}${options}`,
   ];
 }

@@ -12,6 +12,8 @@ import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
 
 /** One daily copy may fail. */
 const COMPLETE_AGE_MS_MAX = 2 * DAY_MS;
+/** Each group has a line of its own too. */
+const GAPS_TOLD_MAX = 3;
 export const OVERDUE = 'There is no complete copy of the last 48 hours.';
 
 export interface OffsiteStatus
@@ -35,13 +37,14 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
   const { last_at, last_complete_at, oldest_at, checked_at, groups, is_running, damage, error } = record;
   const wasKilled = is_running && !isHeld && record.attempts > 0;
   const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && sentenceOf(error);
-  const gaps = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
+  const all = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
+  const gaps = all.length > GAPS_TOLD_MAX ? [...all.slice(0, GAPS_TOLD_MAX), 'Further groups lack files too.'] : all;
   const unused = settings && unusedKeysOf(settings.variables);
   const misplaced =
     unused &&
     `The copies go to a directory on this computer. Run mt offsite start with an address such as ${unused.example}.`;
   const problem =
-    [damage, misplaced, ...(failure ? [failure] : [...gaps, ...record.problems])].filter(Boolean).join(' ') || null;
+    [damage, misplaced, ...(failure ? [failure] : [...record.problems, ...gaps])].filter(Boolean).join(' ') || null;
   const stateOf = (): OffsiteStatus['state'] => {
     if (!settings?.started_at) return 'off';
     // After `start`, the supervisor begins within seconds.

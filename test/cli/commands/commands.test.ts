@@ -174,6 +174,8 @@ interface Case {
   input?: string;
   /** What people are told besides comes from this method. */
   besides?: string;
+  /** What it asks first, for people only. */
+  ahead?: string;
 }
 
 const CASES: Case[] = [
@@ -216,7 +218,7 @@ const CASES: Case[] = [
   },
   { words: ['create_group', 'lab'], params: lab, json: lab, shows: /Created group lab/ },
   { words: ['join_group', 'lab'], params: lab, json: lab, shows: /Asked to join lab/ },
-  { words: ['leave_group', 'lab'], params: lab, json: lab, shows: /Left lab/ },
+  { words: ['leave_group', 'lab'], params: lab, json: lab, shows: /Left lab/, ahead: 'list_members' },
   { words: ['list_groups'], params: {}, json: { groups }, shows: /lab +alice +2 +member +The Lab/ },
   { words: ['list_members', 'lab'], params: lab, json: { members }, shows: /alice +owner +offline/ },
   {
@@ -346,6 +348,7 @@ const CASES: Case[] = [
     params: { group_id: 'lab' },
     json: { group_id: 'lab', stored: 'on' },
     shows: /The server stores lab/,
+    besides: 'list_computers',
   },
   {
     words: ['list_seeders', 'lab', 'photos/'],
@@ -488,13 +491,14 @@ test.before.each(() => {
 });
 test.after(() => server.stop());
 
-for (const { words, method = words[0]!, params, inJson: other, json, shows, input, besides } of CASES) {
+for (const { words, method = words[0]!, params, inJson: other, json, shows, input, ahead, besides } of CASES) {
   test(`mt ${words.join(' ')}`, async () => {
     const options = { socket: server.socketPath, cwd: '/tmp' };
     const human = await mt(words, { ...options, input });
     assert.is(human.stderr, '');
     assert.is(human.exit, 0);
     assert.match(human.stdout, shows);
+    if (ahead !== undefined) assert.is(server.calls.shift()?.method, ahead);
     if (besides !== undefined) assert.is(server.calls.pop()?.method, besides);
     assert.equal(server.onlyCall, { method, params });
     assert.is(server.calls[0]!.params.timeout_ms, 10_000);

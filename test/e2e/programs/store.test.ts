@@ -154,7 +154,9 @@ testOrSkip(
         checks: { check: string; level: string }[];
       };
       safety.is(checks.find(({ check }) => check === 'store')!.level, 'warning');
-      await next.ok('offsite', 'start', site.path('bucket'), '--recovery', site.recoveryFile);
+      const started = await next.text('offsite', 'start', site.path('bucket'), '--recovery', site.recoveryFile);
+      assert.match(started, /every\s+stored\s+group/);
+      assert.not.match(started, 'no file is copied');
       const lacking = await answerOf(next, 9, 'offsite', 'run', '--timeout', '1');
       safety.equal(
         lacking.groups.map(({ reason }) => reason),
@@ -237,6 +239,8 @@ testOrSkip(
         await save('unmounted');
         await untilWarned(server, 'NOT_STORED', /is missing.*Mount its disk/);
         safety.not.ok(existsSync(stored));
+        const isTold = async () => (await bob.text('store', 'lab')).includes('cannot find its directory');
+        await forSafety(until('a member is told', isTold, POLL));
       });
       await untilHas(join(stored, 'lab/unmounted'), 'unmounted');
 
@@ -277,6 +281,7 @@ testOrSkip(
       await other.ok('wait', 'lab');
       await server.ok('login', 'ann', 'pw-ann');
       assert.is(await server.text('cat', 'lab', 'first'), 'first');
+      assert.match(await server.text('leave_group', 'lab'), /has ended. The server's copy stays[\s\S]*lab: first/);
       await server.die();
     });
   }),
