@@ -64,7 +64,7 @@ test('a line that fits no action says what would', async () => {
 
 test("an action's help has only its own flags, and its parent's help lists the actions", async () => {
   const own = async (line: string) => (await run(line)).stdout.split('GLOBAL FLAGS')[0]!.match(/^ +--\S+/gm) ?? [];
-  assert.equal(await own('server status --help'), []);
+  assert.equal(await own('server status --help'), ['  --no-packages']);
   assert.equal(await own('help daemon stop'), ['  --at-login']);
   assert.is((await run('help server status')).stdout, (await run('server -h status')).stdout);
   assert.match((await run('offsite start --help')).stdout, '$ mt offsite start <repository> --recovery FILE [flags]');
