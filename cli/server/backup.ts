@@ -77,6 +77,8 @@ interface Restored {
   readonly counts: string;
   readonly alone: boolean;
   readonly suspended_links: number;
+  /** The backup's state differs from a replay of its log. */
+  readonly warning?: string;
   /** Absent in a backup of `mt trackerd backup`. */
   readonly server?: ServerBackup;
 }
@@ -118,11 +120,13 @@ export async function restoreServer(
     );
   }
   const steps = remainingSteps(restored, options, daemon, folderSteps);
-  const { counts, alone, suspended_links } = restored;
-  const text = [`Restored ${counts}. The remaining steps:`, ...steps.map((step, at) => `${at + 1}. ${step}`)].join(
-    '\n',
-  );
-  return { json: { file, alone, suspended_links, steps }, text };
+  const { counts, alone, suspended_links, warning } = restored;
+  const text = [
+    ...(warning ? [warning] : []),
+    `Restored ${counts}. The remaining steps:`,
+    ...steps.map((step, at) => `${at + 1}. ${step}`),
+  ].join('\n');
+  return { json: { file, alone, suspended_links, steps, ...(warning && { warning }) }, text };
 }
 
 /** Names the newest backup, since an older one would bring back access that was withdrawn. */

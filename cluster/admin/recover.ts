@@ -21,7 +21,7 @@ import { DamageError } from '../store/database.ts';
 import { foundNewCluster, type NewCluster } from '../store/recover.ts';
 import { replay, replayLatest } from '../store/replay.ts';
 import type { Subcommand } from './subcommand.ts';
-import { verifyArchive, verifyManifests, withEitherState } from './verify.ts';
+import { type Verified, verifyArchive, verifyBackup, verifyManifests, withEitherState } from './verify.ts';
 import { withArchive } from './with-archive.ts';
 
 export interface Found {
@@ -33,6 +33,8 @@ export interface Found {
   readonly droppedCount: number;
   /** The state file is damaged, and the log can rebuild it. */
   readonly isRebuilt: boolean;
+  /** Of a backup whose state differs from a replay of its log. */
+  readonly warning: string | null;
   /** Unix ms of the last command; 0 when there is none. */
   readonly lastAt: number;
   readonly counts: string;
@@ -65,6 +67,7 @@ export const recover: Subcommand = {
     const unlock = lockDataDir({ dataDir, number, trackerInfoShown: infoFile }, info.addresses.length);
     try {
       process.stdout.write(inWords(dataDir, number, planned, found));
+      if (found.warning) process.stdout.write(`${found.warning}\n`);
       if (!values.yes) await ask();
       if (found.isRebuilt) setStateAside(dataDir);
       foundNewCluster(dataDir, planned, before === undefined ? undefined : { before, membership: found.membership });
@@ -91,8 +94,7 @@ export function suspensionLines({ openLinkCount, appPasswordCount }: Found): str
 
 /** Verifies the data first, since a cluster must not be founded on damaged data. */
 export function inspect(archive: Archive, dataDir: string, before?: number): Found {
-  const { state, isRebuilt } =
-    before === undefined ? verifyArchive(archive) : withEitherState(archive, (one) => verifyBefore(one, before));
+  const { state, isRebuilt, warning = null } = verifyFor(archive, before);
   const lastIndex = before === undefined ? archive.log.lastIndex() : before - 1;
   const clusterId = archive.identity?.cluster_id ?? archive.origin?.cluster_id;
   if (!clusterId) throw new MtError('INVALID_ARGUMENT', `The data in ${dataDir} belongs to no cluster`);
@@ -103,6 +105,7 @@ export function inspect(archive: Archive, dataDir: string, before?: number): Fou
     commit: Math.min(archive.commit(), lastIndex),
     droppedCount: archive.log.lastIndex() - lastIndex,
     isRebuilt,
+    warning,
     lastAt: state.now,
     openLinkCount: [...state.gateway.links.values()].filter(({ terms }) => terms.mode !== 'fixed').length,
     appPasswordCount: state.appPasswords.all().length,
@@ -110,6 +113,11 @@ export function inspect(archive: Archive, dataDir: string, before?: number): Fou
       .map(([noun, count]) => `${count} ${noun}${count === 1 ? '' : 's'}`)
       .join(', '),
   };
+}
+
+function verifyFor(archive: Archive, before: number | undefined): Verified & { readonly warning?: string | null } {
+  if (before !== undefined) return withEitherState(archive, (one) => verifyBefore(one, before));
+  return archive.origin === null ? verifyArchive(archive) : verifyBackup(archive);
 }
 
 /** Applies the entries before that one, and no later one. */

@@ -84,10 +84,12 @@ export const restore: Subcommand = {
       alone: isAlone,
       suspended_links: isAlone ? found.openLinkCount : 0,
       start,
+      ...(found.warning && { warning: found.warning }),
       ...(values.server !== undefined && { counts: found.counts, server }),
     };
     const lines = [
       `Restored tracker ${args.number} into ${args.dataDir}: ${found.counts}.`,
+      ...(found.warning ? [found.warning] : []),
       `The cluster key is ${args.clusterKey}.`,
       ...(saved.fingerprints.length + info.keyFingerprints.length > 0
         ? []

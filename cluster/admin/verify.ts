@@ -80,8 +80,8 @@ export function verifyArchive(archive: Archive): Verified {
  * For a backup, whose cost must not grow with the log's age: as `verifyArchive`, but the entries before the state are checked and not
  * applied. A restore starts from that state. @throws as `verifyArchive`.
  */
-export function verifyFromState(archive: Archive): void {
-  withEitherState(archive, (one) => {
+export function verifyFromState(archive: Archive): Verified {
+  return withEitherState(archive, (one) => {
     const latest = latestStateOf(one);
     verifyHistory(one, latest.state.index);
     for (const _ of latest.more());
@@ -89,6 +89,19 @@ export function verifyFromState(archive: Archive): void {
     verifyManifests(latest.state);
     return { report: '', state: latest.state };
   });
+}
+
+/**
+ * For a restore, which accepts every file that `backup` has accepted. If only the replay of the earlier entries fails, that is a warning:
+ * the state is the one that the cluster has served. @throws as `verifyFromState`.
+ */
+export function verifyBackup(archive: Archive): Verified & { readonly warning: string | null } {
+  try {
+    return { ...verifyArchive(archive), warning: null };
+  } catch (error) {
+    const warning = `The backup's state is intact and is used, but a replay of its log does not confirm it: ${(error as Error).message}. Keep the backup, and report this as a bug.`;
+    return { ...verifyFromState(archive), warning };
+  }
 }
 
 /** Runs `check` with the state file, and if that is damaged, on the log alone. */

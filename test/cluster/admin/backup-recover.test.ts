@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { verifyArchive, verifyFromState } from '../../../cluster/admin/verify.ts';
 import { type Archive, openArchive } from '../../../cluster/store/archive.ts';
 import { RecordTable } from '../../../cluster/store/record-table.ts';
+import { STATE_FILE, StateFile } from '../../../cluster/store/state-file.ts';
 import { DATABASE_FILE } from '../../../cluster/store/store.ts';
 import { closing } from '../../../codec/closing.ts';
 import { safety } from '../../harness/safety.ts';
@@ -208,6 +209,40 @@ test('recover founds a new cluster on what one tracker has; the others join with
     session: ann.session,
     group_id: 'goes-on',
   });
+});
+
+test('a backup whose state differs from a replay is restored with a warning, and a damaged one is not', async ({
+  cluster,
+  ann,
+  file,
+}) => {
+  const { dataDir } = cluster.tracker(1);
+  await Promise.all(cluster.trackers.map((tracker) => tracker.kill('SIGTERM')));
+  // As a rule that is not deterministic would leave it: every checksum is right.
+  {
+    using stored = closing(new StateFile(join(dataDir, STATE_FILE)));
+    const user = stored.state.users.get('ann')!;
+    stored.state.records.update(user);
+    user.seenAt++;
+    stored.save(stored.position);
+  }
+  await ok(cluster, 'backup', file, '--data-dir', dataDir);
+  assert.is((await run(cluster, 'verify', '--data-dir', file)).code, 8);
+  for (const tracker of cluster.trackers) rmSync(tracker.dataDir, { recursive: true });
+
+  const damaged = `${file}-damaged`;
+  copyFileSync(file, damaged);
+  new Database(damaged).exec('UPDATE entries SET data = zeroblob(8) WHERE log_index = 20').close();
+  const place = [cluster.infoFile, '1', '--data-dir', dataDir];
+  safety.is((await run(cluster, 'restore', damaged, ...place)).code, 8);
+
+  const { warning } = JSON.parse((await ok(cluster, 'restore', file, ...place, '--json')).stdout);
+  assert.match(warning, 'a replay of its log does not confirm it');
+  assert.match((await ok(cluster, 'recover', ...place, '--yes')).stdout, 'does not confirm it');
+  for (const { number } of cluster.trackers) cluster.spawn(number);
+  await until('all are ready', () => cluster.trackers.every(({ isReady }) => isReady));
+  await untilWell(cluster, 1);
+  safety.is(await groupCount(cluster, 3, ann), 30);
 });
 
 test('recover from a backup alone', async ({ cluster, ann, file }) => {
