@@ -7,7 +7,7 @@ import { worded } from '../../codec/causes/causes.ts';
 import { ASK_ABOVE_DEFAULT, type TopFolderStatus } from '../../codec/control/top-folder-api.ts';
 import { MtError, toMtError, withCommand } from '../../codec/errors.ts';
 import { homeDir } from '../../codec/system/base/places.ts';
-import { hasTopMarker, markTopFolder, requireTopPlace, unmarkTopFolder } from '../../codec/system/files/top-folder.ts';
+import { hasTopMarker, markTopFolder, requireTopPlace } from '../../codec/system/files/top-folder.ts';
 import { requireDirectory, requireWritableDirectory } from '../folder/disk/root.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
 import { fileError } from '../system/disk-error.ts';
@@ -169,14 +169,13 @@ export class TopFolder {
     return path;
   }
 
+  /** A former top folder keeps its marker, or a folder around it would publish its loose files. */
   #store(setting: TopSetting | null): void {
     const userId = this.#parts.folders.userId!;
-    const before = this.setting;
     const others = this.#all().filter((one) => one.userId !== userId);
     const all = setting === null ? others : [...others, { ...setting, userId }];
     this.#parts.settings.set('top_folders', all);
     this.#outcome = null;
-    if (before && !all.some(({ path }) => path === before.path)) unmarkTopFolder(before.path);
   }
 
   #all(): (TopSetting & { userId: string })[] {

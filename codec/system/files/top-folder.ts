@@ -27,17 +27,14 @@ export function markTopFolder(directory: string): void {
   writeMark(directory, TOP_MARKER, '');
 }
 
-export function unmarkTopFolder(directory: string): void {
-  removeMark(directory, TOP_MARKER);
-}
-
 /** Says whose files a directory has. The store adopts no directory without it. @throws NodeJS.ErrnoException */
 export function tagStoredDirectory(directory: string, { group_id, created_at }: StoredTag): void {
   writeMark(directory, STORED_TAG, `${JSON.stringify({ group_id, created_at })}\n`);
 }
 
 export function untagStoredDirectory(directory: string): void {
-  removeMark(directory, STORED_TAG);
+  orNull(() => rmSync(join(directory, STORED_TAG)));
+  orNull(() => rmdirSync(join(directory, MARKS)));
 }
 
 export function storedTagOf(directory: string): StoredTag | null {
@@ -84,9 +81,4 @@ function writeMark(directory: string, name: string, text: string): void {
     syncDirectorySync(directory);
   }
   replaceFileSync(join(directory, name), text, { isDurable: true });
-}
-
-function removeMark(directory: string, name: string): void {
-  orNull(() => rmSync(join(directory, name)));
-  orNull(() => rmdirSync(join(directory, MARKS)));
 }

@@ -70,7 +70,9 @@ async function withDaemon<T>(handlers: Played, body: (server: ControlServer) => 
 function run(words: readonly string[], { cwd = home, handlers = {} }: { cwd?: string; handlers?: Played } = {}) {
   return withDaemon(handlers, async ({ socketPath, calls }) => {
     const result = await mtHere(words, { socket: socketPath, cwd });
-    const requests = calls.filter(({ method }) => !/^(list_|show_shares|whoami|preview_|count_)/.test(method));
+    const requests = calls.filter(
+      ({ method }) => !/^(list_|show_shares|show_top_folder|whoami|preview_|count_)/.test(method),
+    );
     return { ...result, requests: requests.map(({ method, params: { timeout_ms: _, ...rest } }) => [method, rest]) };
   });
 }

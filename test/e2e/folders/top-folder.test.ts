@@ -140,6 +140,15 @@ runSideBySide('top folder', [
       await fay.fails('INVALID_ARGUMENT', 'sync', 'other', top);
       await fay.fails('INVALID_ARGUMENT', 'watch', top, 'other');
 
+      const outer = new Folder(fay, 'outer');
+      outer.write({ 'Firm/loose': 'private' });
+      await topFolder(fay, outer.path('Firm'));
+      await fay.ok('create_group', 'outer');
+      await outer.sync();
+      await topFolder(fay, '--off');
+      await outer.ok('wait');
+      safety.equal(await outer.listed(), [], 'a former top folder stays private');
+
       renameSync(top, own.path('Acme'));
       await own.ok('wait');
       safety.equal(await own.listed(), ['plan']);
