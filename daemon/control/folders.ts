@@ -85,7 +85,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       };
       return { ...rowOf(status), ...shownSelection(folder.record.selection), ...details, devices };
     },
-    wait_for_folder: async ({ group_id, user_id, everyone, timeout_ms }, { signal }) => {
+    wait_for_folder: async ({ group_id, user_id, everyone, leave_open, timeout_ms }, { signal }) => {
       const meant = (await folders.active()).filter(({ record }) => record.groupId === group_id);
       if (meant.length === 0) modes.requireReceiver(group_id);
       const members =
@@ -97,16 +97,16 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
           withCommand('List its members with: ', `mt list_members ${group_id}`),
         );
       }
-      return {
-        group_id,
-        revision: await waitForFolders(
-          meant.map(({ engine }) => engine),
-          {
-            ...{ userId: user_id, everyone, timeoutMs: timeout_ms, signal },
-            listDevices: (either) => client.read('list_devices', { group_id }, { signal: either }),
-          },
-        ),
-      };
+      const revision = await waitForFolders(
+        meant.map(({ engine }) => engine),
+        {
+          ...{ userId: user_id, everyone, timeoutMs: timeout_ms, signal },
+          leavesOpenFiles: leave_open,
+          listDevices: (either) => client.read('list_devices', { group_id }, { signal: either }),
+        },
+      );
+      const hasOpen = leave_open === true && meant.some(({ view }) => view.openFiles.length > 0);
+      return { group_id, revision, ...(hasOpen && { has_open: true as const }) };
     },
   };
 }

@@ -17,6 +17,8 @@ const RESTLESS_MS = 5_000;
 export interface WaitRequest {
   readonly userId: string | null;
   readonly everyone: boolean;
+  /** For a wait that no person has asked for: files that are still being written are neither published nor waited for. */
+  readonly leavesOpenFiles?: boolean | undefined;
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal;
   /** @throws MtError */
@@ -69,7 +71,8 @@ class Wait {
 
   async forThisComputer(engine: Engine): Promise<number> {
     const { view } = engine;
-    using _ = engine.publishOpenFiles('');
+    const { leavesOpenFiles } = this.#request;
+    using _ = leavesOpenFiles ? null : engine.publishOpenFiles('');
     const beganMs = performance.now();
     let scanCount = Number.POSITIVE_INFINITY;
     const onScanning = (count: number): void => {
@@ -90,7 +93,8 @@ class Wait {
         const status = engine.status(target);
         const isScanned = view.fullScanCount > scanCount;
         requireUnblocked(status, isScanned, performance.now() - beganMs);
-        if (isScanned && this.#isDone(status, answer) && view.isReported) return view.progress.revision;
+        const isOnlyOpen = leavesOpenFiles && awaitsOnlyWriters(engine, status, target);
+        if (isScanned && (isOnlyOpen || this.#isDone(status, answer)) && view.isReported) return view.progress.revision;
       }
       await this.#next(engine, () => describeOwn(engine.status(target)));
     }
@@ -165,6 +169,16 @@ class Wait {
       : withCommand('See the details with: ', `mt sync ${groupId}`);
     throw new MtError('TIMEOUT', `The time is up, and ${groupId} is not in sync (${describe()})`, advice);
   }
+}
+
+/** Rows that depend on an open file are known to wait for it only once nothing is in progress. */
+function awaitsOnlyWriters({ view }: Engine, status: FolderStatus, target: number | MtError): boolean {
+  const open = view.openFiles;
+  if (open.length === 0 || status.status !== 'syncing' || status.problems.length > 0) return false;
+  if (target instanceof MtError || view.progress.revision < target) return false;
+  return (
+    !status.isProgressing || status.pending === open.filter((path) => view.rows.get(path).state === 'unsettled').length
+  );
 }
 
 function requireUnblocked(status: FolderStatus, isScanned: boolean, waitedMs: number): void {

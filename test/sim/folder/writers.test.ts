@@ -199,4 +199,20 @@ for (const [name, command] of Object.entries(COMMANDS)) {
   });
 }
 
+play("the off-site copy's wait publishes the other changes, and returns without an open file", async (script) => {
+  const { sim, ann, bob } = script;
+  open(script, 'results', '');
+  ann.write({ other: 'edited' });
+  const engine = ann.computer.engine!;
+  const listDevices = async () => sim.trackers.devices('ann');
+  const request = { userId: null, everyone: false, timeoutMs: undefined, signal: new AbortController().signal };
+  let reached: number | undefined;
+  void waitForFolders([engine], { ...request, listDevices, leavesOpenFiles: true }).then((revision) => {
+    reached = revision;
+  });
+  await sim.pass(10_000);
+  assert.equal([reached, engine.view.openFiles], [sim.trackers.revision, ['results']]);
+  assert.equal(bob.content(), { ...CONTENT, other: 'edited' });
+});
+
 test.run();
