@@ -286,6 +286,7 @@ async function installServer(job: Job, address: string): Promise<string[]> {
   const options = `${keep === KEEP_DAYS ? '' : ` --keep ${keep ?? 'all'}`}${limit > 0 ? ` --limit ${Math.ceil(limit / 1024)}K` : ''}`;
   return [
     ...json.steps,
+    ...(json.warning ? [json.warning] : []),
     'Retire each lost computer, so that nobody waits for it or counts its copies: mt computers <group_id> --forget <computer>',
     'In groups that you do not manage, do that as an operator: mt operator forget <user_id> <computer>',
     `Unless this is a rehearsal, resume the copies, with --ping if you had it: mt offsite start ${shellWord(address)} --recovery ${shellWord(job.recoveryFile)}${options}`,
