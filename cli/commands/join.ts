@@ -40,6 +40,9 @@ import { addAccount } from '../server/registration.ts';
 
 type Opened = Result<ControlApi, 'open_invitation'>;
 
+const CODE_UNUSED =
+  "You were logged in already, so the code was not used. If it is for an operator's app, run mt logout, and then this command again.";
+
 export default class Join extends OtpCommand {
   static override description =
     `Joins with an invitation code. You need nothing else on this computer than mini-torrent.
@@ -134,6 +137,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
         ? `You are in, as ${user_id}. ${await this.#nextStep()}${there}`
         : `You are a member of ${listOfNames(group_ids)}, as ${user_id}. See ${group_ids.length > 1 ? `the files of ${group_id}` : 'its files'}: mt list_files ${group_id}${there}\n${next.join('\n')}`,
     );
+    if (isHere && opened?.is_login_code && !opened.is_over) this.note(CODE_UNUSED);
     if (this.#role) this.#tellRole(this.#role.url);
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
     if (!flags.json) await monitorIfAtDesktop(this.ask.bind(this), this.socket!, (text) => this.note(text));

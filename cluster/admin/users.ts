@@ -58,7 +58,7 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<Answer>>> = {
     if (issued === undefined) return [{ operator: false }, [`${user_id} is no operator now.`]];
     const next = app
       ? `Its authenticator app counts. On a new computer, ${user_id} can log in`
-      : `The role needs an authenticator app. To set one up, ${user_id} logs in`;
+      : `The role needs an authenticator app. To set one up, ${user_id} first logs out if logged in (mt logout, or on the page), and then logs in`;
     return [
       { operator: true, app, login_code: issued.code, url: issued.url },
       [`${user_id} is an operator.`, `${next} ${howToLogIn(user_id, issued)}`],

@@ -6,15 +6,14 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { SYSTEM } from '../../codec/system/base/kind.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
 
-const FORGOTTEN =
-  'If you forgot the password, ask the person who runs the trackers for a new one (mt trackerd users reset_password <user_id>).';
+const FORGOTTEN = 'If you forgot the password, ask an operator of the server for a new one.';
 
 export function withLocalSuggestion(error: unknown, system = SYSTEM): unknown {
   if (!isMtError(error) || error.suggestion === undefined) return error;
   const { code, reason, suggestion, command } = error;
   if (code === 'BAD_CREDENTIALS') {
     const text = `${FORGOTTEN} ${suggestion}`;
-    return new MtError(code, reason, { text, command: command ?? 'mt trackerd users reset_password <user_id>' });
+    return new MtError(code, reason, command === undefined ? text : { text, command });
   }
   const mt: FileCommand = (start, name, { operand, flags } = {}) => {
     const file = [fileArgument(name, system), operand];

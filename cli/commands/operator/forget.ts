@@ -18,7 +18,9 @@ The app passwords that it made end, and its links are suspended, except plain on
     computer: Args.string({ required: true, ignoreStdin: true, description: 'Its id or name' }),
   };
   static override flags = {
-    stolen: Flags.boolean({ description: "Also suspend its plain links, and end the user's browsers and invitations" }),
+    stolen: Flags.boolean({
+      description: "Also suspend its plain links, and end the user's invitations and browsers, with what those made",
+    }),
     ...YES_FLAG,
   };
   static override errors = [

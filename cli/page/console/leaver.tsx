@@ -63,7 +63,7 @@ export function ResumeDialog({ id }: { id: string }) {
     <ActionDialog title={`Resume ${personLabel(id)}`} action="Resume" run={run}>
       {() => (
         <p>
-          {name} can log in again with the same password, and open the same groups. Their links stay off until they
+          {name} can log in again with their present password, and open the same groups. Their links stay off until they
           resume each one.
         </p>
       )}

@@ -49,7 +49,7 @@ export function requireOperator(state: State, actor: Actor): Session {
     withCommand(
       'Run this on the server: ',
       `mt trackerd users operator ${user.id}`,
-      '. Log in with the code that it prints, and set up the app there: mt second_factor on',
+      '. Log out here, log in with the code that it prints, and then set up the app: mt second_factor on',
     ),
   );
 }
@@ -72,7 +72,11 @@ export function requireNoOperator(state: State, userId: string): User {
   throw new MtError(
     'FORBIDDEN',
     `${user.id} is an operator, whose account can be changed only on the server`,
-    withCommand('See what the cluster key can do: ', 'mt trackerd --help'),
+    withCommand(
+      'There, use mt trackerd users. After a theft, run ',
+      `mt trackerd users suspend ${user.id}`,
+      ', then the same with reset_password, and with resume.',
+    ),
   );
 }
 

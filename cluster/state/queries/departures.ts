@@ -11,6 +11,7 @@ import { isOver } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
 import { requirePerson } from '../access/people.ts';
 import { compareText } from '../base/ordered.ts';
+import type { AppPassword } from '../model/app-passwords.ts';
 import type { File } from '../model/entry.ts';
 import type { Link } from '../model/gateway-records.ts';
 import type { RecordedCopies } from '../model/operators.ts';
@@ -51,8 +52,25 @@ export function linksOf(state: State, user: User, groups: readonly Group[] = gro
 }
 
 /** Those that this computer has made, or may have made. */
-export function linksMadeOn(state: State, { user, fingerprint }: Daemon): Link[] {
+function linksMadeOn(state: State, { user, fingerprint }: Daemon): Link[] {
   return linksOf(state, user).filter(({ terms }) => [fingerprint, ''].includes(terms.computer));
+}
+
+/**
+ * What a thief of this computer may have made: also in a browser, which may be logged out by now. So only what the user's
+ * other logged-in computers have made is left out.
+ */
+export function grantsAfterTheft(state: State, user: User, stolen: string): { links: Link[]; apps: AppPassword[] } {
+  const isSuspect = (computer: string): boolean => {
+    const session = user.daemons.get(computer)?.session;
+    return computer === stolen || !session || Boolean(session.gateway);
+  };
+  return {
+    links: linksOf(state, user).filter(({ terms }) => isSuspect(terms.computer)),
+    apps: state.appPasswords
+      .of(user.id)
+      .filter(({ terms }) => terms.fingerprint === stolen || isSuspect(terms.computer)),
+  };
 }
 
 export function planSuspension(state: State, user: User, viewer: Viewer): SuspensionPlan {
@@ -97,14 +115,15 @@ export function planForgetting(
   if (daemon === undefined && apps.length === 0) throw noSuchComputer(null);
   const name = makeNamer(viewer);
   const all = daemon ? groupsOf(user).map((group) => name(group, aloneOn(state, group, [daemon]))) : [];
-  const links = daemon ? linksMadeOn(state, daemon) : [];
+  const theft = stolen ? grantsAfterTheft(state, user, fingerprint) : null;
+  const links = theft?.links ?? (daemon ? linksMadeOn(state, daemon) : []);
   const browsers = computersOf(user).filter((one) => one !== daemon && one.session?.gateway);
   const unnamed = sum(all.map((copies) => copies.unnamed ?? 0));
   return {
     only_copies: all.flatMap(({ only_copies }) => only_copies),
     ...(unnamed > 0 && { unnamed }),
     suspended_links: links.filter(({ terms, doubt }) => doubt === null && (stolen || terms.mode !== 'fixed')).length,
-    ended_app_passwords: apps.length,
+    ended_app_passwords: (theft?.apps ?? apps).length,
     ended_browsers: stolen ? browsers.length : 0,
     ended_invitations: stolen ? openInvitationCount(state, user) : 0,
     logs_out_server: hasServer(state, daemon ? [daemon] : [], viewer),

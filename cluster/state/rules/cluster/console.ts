@@ -4,15 +4,22 @@
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
 import { requireComputer, requireGroup, requireNotBarred } from '../../access/guards.ts';
-import { requireNoOperator, requireOperator, requireRecentCode } from '../../access/operator.ts';
+import {
+  hasCountingApp,
+  isSuspended,
+  requireNoOperator,
+  requireOperator,
+  requireRecentCode,
+} from '../../access/operator.ts';
 import { requirePerson } from '../../access/people.ts';
 import { needsLoginCode } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_LIFE_MS } from '../../base/limits.ts';
 import type { Session, User } from '../../model/records.ts';
-import { linksMadeOn, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/departures.ts';
+import { grantsAfterTheft, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/departures.ts';
 import { storedOf } from '../../queries/store-queries.ts';
 import { browsersOf } from '../accounts/browser-sessions.ts';
+import { endAppPasswords } from '../accounts/end-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { addInvitation, endInvitationsOf, groupsOfInvitation } from '../accounts/invitations.ts';
 import { addLoginCode } from '../accounts/login-codes.ts';
@@ -46,12 +53,11 @@ export const consoleRules = {
     const { state } = tx;
     const own = operatorIn(tx).daemon.user;
     const user = user_id === own.id ? own : requireNoOperator(state, user_id);
-    if (!endsOnlyAppPassword(tx, user, fingerprint, null)) {
-      const daemon = requireComputer(user, fingerprint, null);
-      retireOwn(tx, daemon);
-      if (stolen) for (const link of linksMadeOn(state, daemon)) suspendLink(tx, link, { doubt: 'retired' });
-    }
+    if (!endsOnlyAppPassword(tx, user, fingerprint, null)) retireOwn(tx, requireComputer(user, fingerprint, null));
     if (!stolen) return {};
+    const { links, apps } = grantsAfterTheft(state, user, fingerprint);
+    for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
+    endAppPasswords(tx, apps);
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     endInvitationsOf(tx, user);
     return {};
@@ -90,11 +96,21 @@ export const consoleRules = {
     if (user === group.owner && role !== 'owner') {
       throw new MtError('INVALID_ARGUMENT', `${user.id} owns ${group.id}`, 'Give the group another owner first.');
     }
+    if (role === 'owner' && isSuspended(tx.state, user)) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `${user.id} is suspended, and cannot become an owner`,
+        'Choose somebody else.',
+      );
+    }
     const asMember = role === null || role === 'owner' ? 'member' : role;
     const member = group.members.get(user.id);
     if (member === undefined) addMember(tx, { group, user, role: asMember }, { author, isTrusted: true });
     else if (role !== 'owner') giveRole(tx, member, asMember);
-    if (role === 'owner' && user !== group.owner) handOver(tx, group.members.get(user.id)!);
+    if (role === 'owner' && user !== group.owner) {
+      // An operator may invite into any group.
+      handOver(tx, group.members.get(user.id)!, { keepsInvitations: hasCountingApp(tx.state, group.owner) });
+    }
     return {};
   },
 

@@ -217,10 +217,10 @@ function isCovered(alone: Alone, known: LastCopies): boolean {
 }
 
 /** Makes another member the group's owner. */
-export function handOver(tx: Transaction, member: Member): void {
+export function handOver(tx: Transaction, member: Member, { keepsInvitations = false } = {}): void {
   const { group } = member;
   const previous = group.owner;
-  endInvitationsInto(tx, group, previous);
+  if (!keepsInvitations) endInvitationsInto(tx, group, previous);
   setRole(tx, member, 'member');
   tx.state.setOwner(group, member.user);
   raiseRevision(tx.state, group);

@@ -6,6 +6,7 @@ import { requireRole } from '../../../../../cluster/state/access/operator.ts';
 import { toHex } from '../../../../../cluster/state/base/bytes.ts';
 import { COMMAND_TYPES } from '../../../../../cluster/state/log/commands.ts';
 import type { Actor, Applied, CommandType, Payloads } from '../../../../../cluster/state/log/types.ts';
+import { NO_VIEWER, planForgetting } from '../../../../../cluster/state/queries/departures.ts';
 import { listLinks } from '../../../../../cluster/state/queries/link-listing.ts';
 import { findLink } from '../../../../../cluster/state/queries/link-queries.ts';
 import { delegateOf } from '../../../../../cluster/state/rules/accounts/browser-sessions.ts';
@@ -455,6 +456,58 @@ test('only a stolen computer takes plain links, browsers and invitations along',
     safety.equal([sessions.has(firm.session('bob')), firm.isOpen('newest')], [false, false]);
     safety.equal([firm.isOpen('plain'), sessions.has(session!), invitations.size === 1], Array(3).fill(!stolen));
   }
+});
+
+test('a theft also ends what a browser has made, even a logged-out one, but not what another computer has', () => {
+  const firm = new Firm();
+  const limits = { life_ms: 1e9, files_max: 0, bytes_max: 0, password: null };
+  const makers = ['open', 'closed', 'desk'];
+  for (const name of makers) {
+    const browser = { kind: 'browser', name, visitor: '::1', fingerprint: fingerprintOf(name) } as const;
+    const actor = name === 'desk' ? firm.logInWith('bob', name, {}) : firm.logInWith('bob', 'gateway', { browser });
+    const keyOf = (secret: string) => ({
+      secret_hash: secretHashOf(secret),
+      fingerprint: fingerprintOf(`of ${secret}`),
+    });
+    ok(firm.as(actor, 'create_link', { ...G, path: 'secret', mode: 'fixed', ...limits, ...keyOf(name) }));
+    ok(
+      firm.as(actor, 'create_app_password', {
+        write: false,
+        life_ms: null,
+        ...G,
+        path: 'secret',
+        name,
+        ...keyOf(`app ${name}`),
+      }),
+    );
+    if (name === 'closed') ok(firm.as(actor, 'logout', {}));
+  }
+  const laptop = { ...BOB, fingerprint: fingerprintOf('bob'), stolen: true };
+  const plan = planForgetting(firm.state, firm.user('bob'), laptop, NO_VIEWER);
+  assert.equal([plan.suspended_links, plan.ended_app_passwords], [4, 2]);
+  ok(firm.run('ops', 'operator_forget', laptop));
+  safety.equal(
+    makers.map((name) => firm.isOpen(name)),
+    [false, false, true],
+  );
+  safety.equal(
+    firm.state.appPasswords.of('bob').map(({ terms }) => terms.name),
+    ['desk'],
+  );
+});
+
+test("a new owner is not suspended, and an operator's invitation outlives the change", () => {
+  const firm = new Firm();
+  firm.group('hers', 'ops');
+  ok(firm.run('ops', 'operator_invite', { group_id: 'hers', ...invitationOf('hers') }));
+  ok(firm.run('ops', 'operator_suspend', BOB));
+  const giveTo = (user_id: string) =>
+    firm.run('ops', 'operator_add_member', { group_id: 'hers', user_id, role: 'owner' });
+  safety.equal(
+    ['bob', 'cat'].map((id) => outcomeOf(giveTo(id))),
+    ['INVALID_ARGUMENT', 'OK'],
+  );
+  assert.is(firm.state.invitations.size, 1);
 });
 
 test("an operator's invitation does not readmit a removed member, and ends with the role or the group", () => {
