@@ -15,13 +15,20 @@ import { ofDisplayName } from './people-api.ts';
 import { storedSchema } from './store-api.ts';
 
 /** `app`: it has an authenticator app that counts. Without one, the role shows only the server's health. */
-export const roleSchema = v.strictObject({ operator: v.boolean(), app: v.boolean() });
+export const roleSchema = v.strictObject({
+  operator: v.boolean(),
+  app: v.boolean(),
+  /** It has no such app, and one that is set up in this session would count. */
+  can_set_up: v.optional(v.literal(true)),
+});
 
 export const personSchema = v.strictObject({
   user_id: idSchema,
   ...ofDisplayName,
   operator: v.boolean(),
   app: v.boolean(),
+  /** Present for an operator whose app does not count for the role. */
+  app_counts: v.optional(v.literal(false)),
   /** Unix ms, like `last_seen`. */
   suspended_at: v.nullable(countSchema),
   groups: v.array(idSchema),

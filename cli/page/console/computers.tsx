@@ -96,7 +96,7 @@ function ForgetDialog({ computer }: { computer: ComputerRow }) {
               stolen && `The password of ${name} still works. If the thief may know it, reset it too.`,
             ]}
           />
-          <OnlyCopies copies={plan} fate="so colleagues cannot get them" />
+          <OnlyCopies copies={plan} fate="and will be unavailable to colleagues" />
           <ServerLogout plan={plan} />
         </>
       )}

@@ -71,11 +71,13 @@ export function HealthView() {
 }
 
 /** A warning's message is for a shell on the server, where most are put right. */
-function Warnings({ server: { warnings, at } }: { server: Server }) {
+function Warnings({ server }: { server: Server }) {
+  const { warnings, at } = server;
+  const gaps = gapsOf(server);
   const sorted = warnings.toSorted((a, b) => Number(isPolicyAdvice(a.code)) - Number(isPolicyAdvice(b.code)));
   return (
     <>
-      {alarms.value.length === 0 && at !== null && (
+      {alarms.value.length + gaps.length === 0 && at !== null && (
         <p class="verdict">
           <Icon name="check" />
           The server has no trouble. It was checked {formatWhen(at)}.
@@ -91,9 +93,37 @@ function Warnings({ server: { warnings, at } }: { server: Server }) {
             </span>
           </li>
         ))}
+        {gaps.map(([title, advice]) => (
+          <li key={title} class="is-advice">
+            <Icon name="warning" />
+            <span class="name">
+              {title}
+              <span class="quiet">{advice}</span>
+            </span>
+          </li>
+        ))}
       </ul>
     </>
   );
+}
+
+/** What has not failed, and still leaves the server's data without a second copy. */
+function gapsOf({ version, offsite, last_backup_at }: Server): (readonly [title: string, advice: string])[] {
+  const gaps: [string, string][] = [];
+  if (version === null) return gaps;
+  if (offsite.state === 'off')
+    gaps.push([
+      'There is no off-site copy',
+      'If the server is lost, so are earlier versions and the files that only it has. To set one up, run on the server: mt offsite start',
+    ]);
+  else if (offsite.state === 'running' && offsite.last_complete_at === null)
+    gaps.push(['The first off-site copy is not complete yet', 'Look here again later.']);
+  if (last_backup_at === null && offsite.state === 'off')
+    gaps.push([
+      'There is no backup of accounts and groups',
+      'To make one now, run on the server: mt server backup FILE',
+    ]);
+  return gaps;
 }
 
 function ServerFacts({ server }: { server: Server }) {

@@ -42,7 +42,7 @@ export function SuspendDialog({ id }: { id: string }) {
           />
           <OnlyCopies
             copies={{ only_copies: [], unnamed: plan.only_copies }}
-            fate="so colleagues cannot get them meanwhile"
+            fate="and will be unavailable meanwhile"
           />
           <ServerLogout plan={plan} />
         </>
@@ -103,7 +103,10 @@ export function RemoveDialog({ id }: { id: string }) {
     >
       {(plan) => (
         <>
-          <p>The account of {name} is deleted for good. Their files pass to the owner of each group.</p>
+          <p>
+            The account of {name} is deleted for good.{' '}
+            {plan.groups.some(({ ends }) => !ends) && 'In the groups that go on, their files pass to the owner.'}
+          </p>
           <Effects lines={plan.groups.map((group) => !group.ends && describeLeaving(group))} />
           {plan.groups
             .filter(({ ends }) => ends)
@@ -115,13 +118,21 @@ export function RemoveDialog({ id }: { id: string }) {
                 Nobody else is in it. To keep it, choose a successor.
               </p>
             ))}
-          {plan.groups.map((group) => (
-            <OnlyCopies
-              key={group.group_id}
-              copies={group}
-              fate={`and will be lost from ${groupLabel(group.group_id)}`}
-            />
-          ))}
+          {plan.groups
+            .filter(({ ends }) => !ends)
+            .map((group) => (
+              <OnlyCopies
+                key={group.group_id}
+                copies={group}
+                fate={`and will be lost from ${groupLabel(group.group_id)}`}
+              />
+            ))}
+          {plan.groups.some((group) => !group.ends && countCopies(group) > 0) && (
+            <p>
+              To lose nothing, go back. Let {name} log in, after Resume if they are suspended, until their computer has
+              synced.
+            </p>
+          )}
           <ServerLogout plan={plan} />
         </>
       )}

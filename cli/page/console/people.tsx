@@ -43,12 +43,24 @@ export function PeopleTab() {
   );
 }
 
-export function detailsOf({ user_id, display_name, operator, app, groups, last_seen }: Person): (string | false)[] {
+export function detailsOf({
+  user_id,
+  display_name,
+  operator,
+  app,
+  app_counts,
+  groups,
+  last_seen,
+}: Person): (string | false)[] {
   return [
     display_name !== null && user_id,
     operator && 'operator',
     groups.length === 0 ? 'no group' : plural(groups.length, 'group'),
-    app ? 'has an authenticator app' : 'no authenticator app',
+    app_counts === false
+      ? 'has an app that does not count for the role'
+      : app
+        ? 'has an authenticator app'
+        : 'no authenticator app',
     last_seen === null ? 'never seen' : `last seen ${formatWhen(last_seen)}`,
   ];
 }

@@ -5,6 +5,7 @@ import { NameButton } from '../people/display-name.tsx';
 import { Loading } from '../state/live.tsx';
 import { serverName } from '../state/names.ts';
 import { role } from '../state/operator.ts';
+import { factorStatus } from '../state/second-factor.ts';
 import { hrefTo, place, userId } from '../state/store.ts';
 import { loadAccounts } from './accounts.tsx';
 import { closeAction, OpenedAction } from './action.tsx';
@@ -51,7 +52,7 @@ export function ServerView() {
           ))}
         </nav>
       ) : (
-        <AppNeeded />
+        <AppNeeded canSetUp={role.value.can_set_up === true} />
       )}
       {tab === 'health' && <HealthView />}
       {tab === 'people' && (personId === undefined ? <PeopleTab /> : <PersonView key={personId} id={personId} />)}
@@ -64,17 +65,30 @@ export function ServerView() {
   );
 }
 
-function AppNeeded() {
+/** @param canSetUp whether an app that is set up in this session counts. */
+function AppNeeded({ canSetUp }: { canSetUp: boolean }) {
+  const hasOtherApp = factorStatus.value?.app === true;
   return (
     <div class="reminder">
       <p>
-        <b>To manage people here, you need an authenticator app.</b> It counts only if you set it up after logging in at
-        the address that the server printed. For a new address, run{' '}
-        <code>mt trackerd users operator {userId.value}</code> on the server.
+        <b>
+          {hasOtherApp
+            ? 'Your authenticator app does not count for managing people.'
+            : 'To manage people here, you need an authenticator app.'}
+        </b>
+        {!canSetUp && (
+          <>
+            {' '}
+            Run <code>mt trackerd users operator {userId.value}</code> on the server. Log out here, log in at the
+            address that it prints, and set the app up there.
+          </>
+        )}
       </p>
-      <button type="button" onClick={openAppSetUp}>
-        Set up an app
-      </button>
+      {canSetUp && (
+        <button type="button" onClick={openAppSetUp}>
+          {hasOtherApp ? 'Set it up again' : 'Set up an app'}
+        </button>
+      )}
     </div>
   );
 }

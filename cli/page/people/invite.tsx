@@ -92,7 +92,10 @@ export function MadeInvitation({ made }: { made: Result<ControlApi, 'invite'> })
         <p>
           <strong>
             Your server can be reached from {isGateway ? 'its own' : 'this'} computer only, so{' '}
-            {made.url ? 'other computers can join only in a browser' : 'the code works only here'}.
+            {made.url && !isLocal(made.url)
+              ? 'other computers can join only in a browser'
+              : `the code works only ${isGateway ? 'there' : 'here'}`}
+            .
           </strong>
         </p>
       )}
@@ -114,4 +117,8 @@ export function MadeInvitation({ made }: { made: Result<ControlApi, 'invite'> })
       )}
     </>
   );
+}
+
+function isLocal(url: string): boolean {
+  return /^(127(\.\d+){3}|localhost|\[::1\])$/.test(new URL(url).hostname);
 }

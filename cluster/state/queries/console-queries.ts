@@ -28,9 +28,16 @@ const HIDDEN_PATH = '…';
 type OfPart = PageParams & { readonly part?: string | undefined };
 type OfUser = PageParams & { readonly user_id: string | null };
 
-export function roleOf(state: State, actor: Actor): { operator: boolean; app: boolean } {
-  const { user } = requireSession(state, actor).daemon;
-  return { operator: state.operators.roleOf(user) !== undefined, app: hasCountingApp(state, user) };
+export function roleOf(state: State, actor: Actor): { operator: boolean; app: boolean; can_set_up?: true } {
+  const { daemon, proof } = requireSession(state, actor);
+  const operator = state.operators.roleOf(daemon.user) !== undefined;
+  const app = hasCountingApp(state, daemon.user);
+  return { operator, app, ...(operator && !app && proof.isOfKey && { can_set_up: true }) };
+}
+
+function hasUncountedApp(state: State, user: User): boolean {
+  const isOperator = state.operators.roleOf(user) !== undefined;
+  return isOperator && state.factors.appOf(user) !== undefined && !hasCountingApp(state, user);
 }
 
 export function listPeople(state: State, actor: Actor, { part, ...params }: OfPart, nowMs: number) {
@@ -51,6 +58,7 @@ export function listPeople(state: State, actor: Actor, { part, ...params }: OfPa
       display_name: nameOf(user),
       operator: state.operators.roleOf(user) !== undefined,
       app: state.factors.appOf(user) !== undefined,
+      ...(hasUncountedApp(state, user) && { app_counts: false }),
       suspended_at: state.operators.suspensionOf(user)?.at ?? null,
       groups: groupsOf(user).map(({ id }) => id),
       last_seen: lastSeenOf(state, user, nowMs),

@@ -7,6 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { unknownHealth } from '../../../codec/tracker/health.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
@@ -493,5 +494,33 @@ testOrSkip(test, 'an operator accepts only a loss that the preview has named', r
     },
   )();
 });
+
+testOrSkip(
+  test,
+  'an operator is told of a missing copy, and is offered no app that would not count',
+  reason,
+  inLab(
+    [],
+    {
+      operator_role: () => ({ operator: true, app: false }),
+      operator_status: () => ({
+        trackers: [],
+        leader: 1,
+        server: {
+          ...unknownHealth(1),
+          version: '0.7.0',
+          warnings: [],
+          offsite: { state: 'off', last_complete_at: null },
+        },
+      }),
+    },
+    async ({ tab }) => {
+      await tab.getByRole('link', { name: 'Server' }).click();
+      await tab.getByText('There is no off-site copy').waitFor();
+      await tab.getByText('mt trackerd users operator ann').waitFor();
+      assert.is(await tab.getByText(/no trouble|^Set up an app$/).count(), 0);
+    },
+  ),
+);
 
 test.run();

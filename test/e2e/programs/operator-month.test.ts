@@ -284,6 +284,7 @@ async function leaver({ ann, bob }: Firm): Promise<void> {
 
   await ann.click('Remove');
   await ann.see('Private (private) is deleted');
+  assert.is(await ann.page.getByText('on no other computer').count(), 0);
   await ann.inspect('15-remove');
   await ann.page.getByRole('combobox', { name: 'Successor' }).selectOption('dora');
   await ann.see('Dora Novak (dora) becomes the owner of Private (private)');
