@@ -25,9 +25,14 @@ const times = ({ count }: AuditEvent['detail']): string => (Number(count) > 1 ? 
 const named = ({ display_name }: AuditEvent['detail']): string => (display_name ? `to "${display_name}"` : 'to none');
 const through = ({ kind }: AuditEvent['detail']): string => (kind === 'app' ? ' with an app password' : '');
 
+function computerOf(user: string, { computer_name, computer_id }: AuditEvent['detail']): string {
+  const name = computer_name ? `"${computer_name}"` : computer_id;
+  return name ? `${user}'s device ${name}` : `a device of ${user}`;
+}
+
 /** What follows the actor. */
 const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
-  upgraded: () => 'was upgraded',
+  upgraded: ({ detail }) => (detail.version === 7 ? 'began the audit trail' : 'was upgraded'),
   user_created: ({ user }) => `created the account ${user}`,
   user_removed: ({ user }) => `removed the account ${user}`,
   user_named: ({ user, detail }) => `changed the name of ${user} ${named(detail)}`,
@@ -44,14 +49,20 @@ const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
     `logged in${detail.kind === 'browser' ? ' through a browser' : ''} with ${PROOFS[String(detail.proof)] ?? detail.proof}`,
   login_failed: ({ user, detail }) => `gave a wrong password for ${user}${times(detail)}`,
   code_refused: ({ user, detail }) => `gave the right password and a wrong code for ${user}${times(detail)}`,
-  session_ended: ({ user, detail }) => (detail.reason === 'logout' ? 'logged out' : `ended a login of ${user}`),
-  computer_retired: ({ user, group }) => `retired a computer of ${user} from ${group}`,
+  session_ended: ({ user, detail }) =>
+    detail.reason === 'logout' ? 'logged out' : `ended the login of ${computerOf(user, detail)}`,
+  computer_retired: ({ user, group, detail }) => `retired ${computerOf(user, detail)} from ${group}`,
   group_created: ({ group }) => `created the group ${group}`,
   group_ended: ({ group }) => `ended the group ${group}`,
   group_named: ({ group, detail }) => `changed the name of ${group} ${named(detail)}`,
   member_joined: ({ user, group, isOwn, detail }) =>
-    isOwn && !detail.role ? `joined ${group}` : `added ${user} to ${group}${detail.role ? ` as ${detail.role}` : ''}`,
-  member_left: ({ user, group, isOwn }) => (isOwn ? `left ${group}` : `removed ${user} from ${group}`),
+    detail.store
+      ? `had the server keep a copy of ${group}`
+      : isOwn && !detail.role
+        ? `joined ${group}`
+        : `added ${user} to ${group}${detail.role ? ` as ${detail.role}` : ''}`,
+  member_left: ({ user, group, isOwn, detail }) =>
+    detail.store ? `ended the server's copy of ${group}` : isOwn ? `left ${group}` : `removed ${user} from ${group}`,
   owner_changed: ({ user, group }) => `made ${user} the owner of ${group}`,
   role_changed: ({ user, group, detail }) => `gave ${user} the role ${detail.role} in ${group}`,
   publisher_changed: ({ user, path }) => `made ${user} the publisher of ${path}`,
@@ -60,8 +71,8 @@ const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
   store_code_made: () => 'made a login code for the store',
   invitation_made: ({ group, detail }) =>
     `made an invitation${detail.group_ids || group ? ` to ${detail.group_ids ?? group}` : ''}`,
-  invitation_ended: ({ user }) => `ended an invitation of ${user}`,
-  link_made: ({ path, detail }) => `made the link ${detail.link_id} to ${path}`,
+  invitation_ended: ({ user, isOwn }) => (isOwn ? 'ended one of their invitations' : `ended an invitation of ${user}`),
+  link_made: ({ path, detail }) => `${detail.resumed ? 'resumed' : 'made'} the link ${detail.link_id} to ${path}`,
   link_ended: ({ path, detail }) =>
     `${detail.reason === 'suspended' ? 'suspended' : 'ended'} the link ${detail.link_id} to ${path}`,
   links_allowed: ({ group, detail }) => `set who may make links in ${group} to "${detail.allow}"`,
@@ -86,7 +97,7 @@ export function describeAudit(event: AuditEvent): string {
   const act = Object.hasOwn(ACTS, type)
     ? ACTS[type]!({ user, group, path, detail, isOwn: by === user })
     : [type, user, group].filter(Boolean).join(' ');
-  return `${actorOf(event)} ${act}`;
+  return `${actorOf(event)} ${act}${detail.stolen ? ', because a computer was stolen' : ''}`;
 }
 
 function actorOf({ by, type, detail }: AuditEvent): string {

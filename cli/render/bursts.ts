@@ -15,6 +15,9 @@ export interface HistoryRow {
   readonly version: number | null;
   /** Of a fetch that names no file. */
   readonly files?: number | undefined;
+  /** Of a change of membership: who made it, and with which right. */
+  readonly by?: string | undefined;
+  readonly authority?: 'operator' | 'cluster_key' | undefined;
   /** Of the log entry. Daemons of release 0.2.0 do not tell it. */
   readonly revision?: number | undefined;
 }
@@ -34,6 +37,8 @@ export interface Burst {
   readonly version: number | null;
   /** The revision just before the burst, to rewind to. null if it changed no file, or the daemon does not tell. */
   readonly rewindTo: number | null;
+  /** What `user_id` did to a member, or what the cluster key did to `user_id`. */
+  readonly act?: string;
 }
 
 /** @param rows oldest first. @returns oldest first, by the start of each burst. */
@@ -86,7 +91,8 @@ function runsOf(singles: readonly Burst[]): Burst[][] {
 }
 
 /** `removed 254 files in Papers/`, to follow the user's name. Paths are not escaped. */
-export function describeBurst({ type, count, path, from, version }: Burst): string {
+export function describeBurst({ type, count, path, from, version, act }: Burst): string {
+  if (act !== undefined) return act;
   const verb = VERBS[type] ?? type;
   if (path === null) return type === 'linked' || type === 'unlinked' ? `${verb} the whole group` : verb;
   if (count === 1 && from !== null) return `${verb} ${from} to ${path}`;
@@ -116,10 +122,19 @@ function singlesOf(rows: readonly HistoryRow[]): Burst[] {
     const rewindTo = revision !== undefined && CHANGES.has(type) ? revision - 1 : null;
     const single = { at, type, user_id, count: 1, path: pathOf(row), from: null, version, rewindTo };
     if (row.files !== undefined) singles.push({ ...single, count: row.files, path: '' });
+    else if (row.by || row.authority) singles.push({ ...single, user_id: row.by ?? user_id, act: actOf(row) });
     else if (!isRename(row, rows[index + 1])) singles.push(single);
     else singles.push({ ...single, type: 'renamed', from: single.path, path: pathOf(rows[++index]!) });
   }
   return singles;
+}
+
+function actOf({ type, user_id, by, authority }: HistoryRow): string {
+  const verb = type === 'joined' ? 'added' : type === 'left' ? 'removed' : 'given another role';
+  if (by === undefined) return `was ${verb} with the server's key`;
+  const member = by === user_id ? 'themselves' : user_id;
+  const act = type === 'joined' || type === 'left' ? `${verb} ${member}` : `gave ${member} another role`;
+  return authority === 'operator' ? `${act}, as an operator` : act;
 }
 
 /** The trackers record a move as a removal that the same version under the new name follows, in one log entry. */

@@ -18,7 +18,7 @@ import { displayNameRules } from './rules/accounts/display-names.ts';
 import { invitationRules } from './rules/accounts/invitations.ts';
 import { loginCodeRules } from './rules/accounts/login-codes.ts';
 import { secondFactorRules } from './rules/accounts/second-factor.ts';
-import { auditRules, rememberForAudit } from './rules/cluster/audit.ts';
+import { auditRules, nameOfRetired, rememberForAudit } from './rules/cluster/audit.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
 import { consoleRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
@@ -110,6 +110,7 @@ function applyCommand(state: State, command: Command): Applied {
   // Commands of the cluster and its operators need no exactly-once client, and are a part of the groups' past like all others.
   const admission = command.clientId === null ? null : admit(state, command);
   if (admission?.client === null) return result(tx, admission.reply, admission.repeated);
+  const retiredName = nameOfRetired(state, command);
   const reply = run(tx, command);
   if (reply.ok) {
     endForfeitedLinks(tx);
@@ -119,7 +120,7 @@ function applyCommand(state: State, command: Command): Applied {
     rememberEvents(tx, command);
     enforceHistoryQuotas(state);
   }
-  rememberForAudit(tx, command);
+  rememberForAudit(tx, command, retiredName);
   if (admission) remember(state, admission.client, command.seq, reply);
   return command.type === 'reports' ? { ...result(tx, reply), byEvent: tx.causes } : result(tx, reply);
 }

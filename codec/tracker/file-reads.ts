@@ -84,6 +84,10 @@ export const historyEventEntries = {
   version: v.nullable(countSchema),
   /** Of a fetch that names no file: how many files it stands for. */
   files: v.optional(countSchema),
+  /** Of `joined`, `left` and `role_changed`, since rules 7: who did it, unless it was the member's own step or the cluster key. */
+  by: v.optional(idSchema),
+  /** Present if it was not done with a right in the group. */
+  authority: v.optional(v.picklist(['operator', 'cluster_key'])),
 };
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import * as Flags from '@oclif/core/flags';
 import type { AuditEvent } from '../../../codec/control/audit-api.ts';
-import { MtError } from '../../../codec/errors.ts';
+import { type ErrorCode, MtError, withCommand } from '../../../codec/errors.ts';
 import { requireId } from '../../../codec/ids.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import { LISTING_ERRORS, OperatorCommand } from '../../common/operator-command.ts';
@@ -38,7 +38,13 @@ It has logins, every change of access, and downloads through the gateway. Paths 
     group: Flags.string({ helpValue: 'GROUP', description: 'Only what concerns this group' }),
     csv: Flags.boolean({ description: 'As CSV, for a spreadsheet' }),
   };
-  static override errors = [...LISTING_ERRORS, 'INVALID_NAME', 'INVALID_ARGUMENT'] as const;
+  static override errors = [
+    ...LISTING_ERRORS,
+    'INVALID_NAME',
+    'INVALID_ARGUMENT',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_MEMBER',
+  ] as const;
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(OperatorAudit);
@@ -53,13 +59,40 @@ It has logins, every change of access, and downloads through the gateway. Paths 
     let count = 0;
     // Page by page, so that an export of any size takes little memory.
     for await (const page of pagesOf((after: string | null) => this.ask('operator_audit', { ...filter, after }))) {
-      if (head === null) await write(format.start);
-      if (page.events.length > 0) await write(format.page(page.events, count === 0));
+      if (page.events.length > 0)
+        await write((count === 0 ? format.start : '') + format.page(page.events, count === 0));
       count += page.events.length;
       head = page.head;
     }
-    await write(format.end(head!));
+    if (count === 0) await this.#requireKnown(filter);
+    await write((count === 0 ? format.start : '') + format.end(head!));
     if (format === FORMATS.text) this.note(count === 0 ? 'The audit trail has no such event.' : `Head: ${head}`);
+  }
+
+  /** An empty answer for a mistyped name would read as if nobody had had access. */
+  async #requireKnown({ user_id, group_id }: { user_id: string | null; group_id: string | null }): Promise<void> {
+    const unknown = (code: ErrorCode, what: string, listing: string) =>
+      new MtError(
+        code,
+        `There is no ${what} now, and this part of the audit trail has no event of it`,
+        withCommand('List them with: ', `mt operator ${listing}`),
+      );
+    if (group_id !== null) {
+      const groups = await this.all(
+        (after) => this.ask('operator_groups', { after, part: group_id }),
+        (page) => page.groups,
+      );
+      if (!groups.some((one) => one.group_id === group_id))
+        throw unknown('NO_SUCH_GROUP', `group ${group_id}`, 'groups');
+    }
+    if (user_id !== null) {
+      const people = await this.all(
+        (after) => this.ask('operator_people', { after, part: user_id }),
+        (page) => page.people,
+      );
+      if (!people.some((one) => one.user_id === user_id))
+        throw unknown('NO_SUCH_MEMBER', `account ${user_id}`, 'people');
+    }
   }
 }
 

@@ -75,8 +75,20 @@ export function history(
       file_name: event.file || null,
       version: (event.file && event.version) || null,
       ...(event.file === '' && event.version > 0 && { files: event.version }),
+      ...authorOf(state, group.id, event),
     })),
     next: page.next(keyOf),
     ...(!hasOldRules(state) && { history_since: historyStartOf(group) }),
   };
+}
+
+/** Who has changed a membership. The audit trail has that, in the rows of the same log entry. */
+function authorOf(state: State, groupId: string, { type, at, log_index, user }: HistoryEvent) {
+  if (type !== 'joined' && type !== 'left' && type !== 'role_changed') return {};
+  const [row] = state.audit.beyond([at, log_index, -1], false, 1, ['group_id', groupId]);
+  if (row?.log_index !== log_index) return {};
+  const { operator, cluster_key } = JSON.parse(row.detail) as { operator?: true; cluster_key?: true };
+  if (cluster_key) return { authority: 'cluster_key' as const };
+  if (operator) return { by: row.actor, authority: 'operator' as const };
+  return row.actor === '' || row.actor === user ? {} : { by: row.actor };
 }

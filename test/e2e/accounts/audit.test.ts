@@ -81,6 +81,30 @@ testOrSkip(
       'a download leads to its login',
     );
 
+    await ops.fails('NO_SUCH_GROUP', 'operator', 'audit', '--group', 'la');
+    await ops.fails('NO_SUCH_MEMBER', 'operator', 'audit', '--user', 'bo');
+    const { computers } = await ops.ok<{ computers: { computer_id: string; kind: string }[] }>(
+      'operator',
+      'computers',
+      'bob',
+    );
+    await ops.ok(
+      'operator',
+      'forget',
+      'bob',
+      computers.find(({ kind }) => kind === 'computer')!.computer_id,
+      '--stolen',
+      '--yes',
+    );
+    const trail = (await ops.mt('operator', 'audit')).stdout;
+    assert.match(trail, /ops retired bob's device "[^"]+" from lab, because a computer was stolen/, trail);
+    await ops.ok('operator', 'add_member', 'lab', 'ops', '--role', 'owner', '--otp', await phone.code());
+    await ops.ok('operator', 'remove_member', 'lab', 'bob', '--yes');
+    const history = (await ops.mt('history', 'lab')).stdout;
+    assert.match(history, /bob added ops\n.*ops removed bob, as an operator/s);
+    const { events } = await ops.ok<{ events: { type: string; by?: string }[] }>('history', 'lab');
+    assert.is(events.find(({ type }) => type === 'left')!.by, 'ops');
+
     const csv = (await ops.mt('operator', 'audit', '--csv')).stdout;
     const [head, index] = /,head,,,((\d+):\w{64})/.exec(csv)!.slice(1) as [string, string];
     const backup = ops.path('backup.sqlite');

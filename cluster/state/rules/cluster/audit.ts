@@ -109,8 +109,14 @@ class Writer {
   }
 }
 
+/** The name of the computer that a command is about to retire, whose record may end with it; '' for none. */
+export function nameOfRetired(state: State, { type, payload }: Command): string {
+  if (type !== 'operator_forget' && type !== 'retire_computer') return '';
+  return state.users.get(payload.user_id)?.daemons.get(payload.fingerprint)?.name ?? '';
+}
+
 /** Call it after every command: a wrong password or code is an error with an event. */
-export function rememberForAudit({ state, events, causes }: Transaction, command: Command): void {
+export function rememberForAudit({ state, events, causes }: Transaction, command: Command, retiredName: string): void {
   if (state.version < AUDIT_SINCE || (events.length === 0 && command.type !== 'expire')) return;
   const writer = new Writer(state);
   const login = loginOf(command);
@@ -144,10 +150,24 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
         ...detailOf(event, names),
         ...(event.type === 'logged_in' && login.detail),
         ...(isOfKey && actor === '' && { cluster_key: true }),
+        ...circumstancesOf(state, command, event, retiredName),
       },
     });
   }
   if (writer.addedCount > 0 || command.type === 'expire') writer.expire();
+}
+
+/** What the event itself does not say. */
+function circumstancesOf(state: State, command: Command, event: StateEvent, retiredName: string): Detail {
+  const name = event.type === 'computer_retired' && retiredName;
+  const isMembership = event.type === 'member_joined' || event.type === 'member_left';
+  return {
+    ...(command.type.startsWith('operator_') && { operator: true }),
+    ...(command.type === 'operator_forget' && command.payload.stolen && { stolen: true }),
+    ...(command.type === 'resume_link' && event.type === 'link_made' && { resumed: true }),
+    ...(isMembership && event.user_id === state.store?.user.id && { store: true }),
+    ...(name && { computer_name: name }),
+  };
 }
 
 function detailOf(event: StateEvent, names: readonly string[]): Detail {
