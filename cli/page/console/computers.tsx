@@ -84,8 +84,8 @@ function ForgetDialog({ computer }: { computer: ComputerRow }) {
             lines={[
               !app_password &&
                 counted(plan.ended_app_passwords, 'app password', [
-                  'that was made on it ends',
-                  'that were made on it end',
+                  stolen ? 'ends' : 'that was made on it ends',
+                  stolen ? 'end' : 'that were made on it end',
                 ]),
               counted(plan.suspended_links, 'link', [
                 `is off until ${name} resumes it`,

@@ -68,7 +68,7 @@ test(
 
     assert.match((await bob.fails('USER_EXISTS', 'join', mail, 'Ann', 'pw')).message, '"ann"');
     await bob.fails('USAGE', 'join', 'Your', 'code:', code, 'see', 'you');
-    assert.match((await bob.fails('BAD_CREDENTIALS', 'login', 'ann', 'wrong')).suggestion!, 'reset_password');
+    assert.match((await bob.fails('BAD_CREDENTIALS', 'login', 'ann', 'wrong')).suggestion!, 'ask an operator');
     assert.match((await succeeds(bob.mt('create_user', 'ANN', 'pw'))).stderr, 'also an account ann');
     await succeeds(piped(world, bob, ['join', '-', 'bob', '--password-stdin'], asPowerShell(`${mail}grün\n`)));
     await bob.ok('logout');

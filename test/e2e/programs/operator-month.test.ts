@@ -264,7 +264,7 @@ async function stolenLaptop({ ann, cat }: Firm): Promise<void> {
     .click();
   await ann.field(/^It was stolen/).check();
   await ann.see('1 link is off until');
-  await ann.see('1 app password that was made on it ends.');
+  await ann.see('1 app password ends.');
   await ann.inspect('12-stolen');
   await ann.click('Forget');
   await ann.see('can no longer open any group');
