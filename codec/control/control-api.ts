@@ -1,6 +1,6 @@
-// The conversation between `mt` and its daemon over the Unix socket. Each command has a method of the same name. Commands that the
-// daemon only passes on to the trackers are declared in logged-commands.ts. All paths are absolute here: `mt` resolves them against the
-// user's working directory.
+// The conversation between `mt` and its daemon over the Unix socket. Most methods are named after the command
+// that calls them, but a command may call several, or none. Commands that the daemon only passes on to the trackers are
+// declared in logged-commands.ts. All paths are absolute here: `mt` resolves them against the user's working directory.
 
 import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
