@@ -62,9 +62,9 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       `\`--files-per-user\`; ${count(state.FILES_PER_USER_DEFAULT)} in an upgraded cluster`,
     ],
     [
-      'the same, for a user who syncs or keeps a group',
-      `${state.KEPT_FACTOR} × that`,
-      'further fetched copies are not counted as sources',
+      'files of a user who syncs or keeps a group, counted in the same way',
+      count(state.KEPT_FACTOR * state.FILES_PER_USER_NEW),
+      `${state.KEPT_FACTOR} times \`--files-per-user\`. Beyond it, files still arrive, but the trackers do not record those copies. The store has no limit`,
     ],
     [
       'metadata of one user',
@@ -79,8 +79,8 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
   ],
   'Links and the gateway': [
     ['life of a link', time(codec.LINK_LIFE_MS_MAX), `${codec.LINK_DAYS_DEFAULT} days by default`],
-    ['copies for one plain link', size(codec.LINK_KEPT_BYTES_MAX), 'the answer names the other files'],
-    ['login codes of one user', count(state.LOGIN_CODES_PER_USER_MAX), 'a further one ends the oldest'],
+    ['copies for one plain link', size(codec.LINK_KEPT_BYTES_MAX), '`mt link` names the files that it did not copy'],
+    ['login codes of one user', count(state.LOGIN_CODES_PER_USER_MAX), 'a new one ends the oldest'],
     ['app passwords of one user', count(codec.APP_PASSWORDS_PER_USER_MAX), ''],
     ['links of one user', count(codec.LINKS_PER_USER_MAX), `${count(codec.LINKS_PER_GROUP_MAX)} in one group`],
     [
@@ -88,7 +88,11 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       `${count(codec.LINK_UPLOAD_FILES_DEFAULT)} files, ${size(codec.LINK_UPLOAD_BYTES_DEFAULT)}`,
       `\`--max-files\` (up to ${count(codec.LINK_UPLOAD_FILES_MAX)}), \`--max-size\``,
     ],
-    ['browser and WebDAV sessions of one user', count(codec.BROWSERS_PER_USER_MAX), 'the oldest idle one makes room'],
+    [
+      'browser and WebDAV sessions of one user',
+      count(codec.BROWSERS_PER_USER_MAX),
+      'a new one ends the oldest idle one',
+    ],
     ["life of a browser's session", time(codec.BROWSER_LIFE_MS), `${time(codec.WEBDAV_LIFE_MS)} for WebDAV`],
     [
       'connections of a gateway',
@@ -98,7 +102,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     [
       'requests of one address without a login or a link',
       rate(gateway.STRANGER_REQUESTS),
-      `and ${count(gateway.PAGE_FILE_REQUESTS.burst)} for the page's own files`,
+      `the page's own files are counted separately, up to ${count(gateway.PAGE_FILE_REQUESTS.burst)} at once`,
     ],
     ['wrong invitation codes of one address', rate(gateway.WRONG_CODES), ''],
     ['wrong links of one address', rate(gateway.WRONG_LINKS), 'valid links still work'],
@@ -130,30 +134,34 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
   ],
   Folders: [
-    ['synced, kept and watched directories of one daemon', count(FOLDERS_MAX), ''],
+    [
+      'synced, kept and watched directories of one daemon',
+      count(FOLDERS_MAX),
+      "the server's store is one daemon, so it keeps at most this many groups",
+    ],
     ['folders of one member in one group', count(state.FOLDERS_PER_MEMBER_MAX), 'over all computers'],
     ['computers of one member that sync or keep one group', count(state.KEEPERS_PER_MEMBER_MAX), ''],
     [
       'time that a file must stay unchanged before it syncs',
       `${time(DEBOUNCE_MS)}; ${LONE_MS / 1000} s for [a single small edit](folder-rules.md#when-a-change-is-published)`,
-      '',
+      'a file that is [open for writing](folder-rules.md#files-that-are-being-written) waits longer',
     ],
     [
       'ignore rules',
       `${count(IGNORE_RULES_MAX)} of ${IGNORE_RULE_LENGTH_MAX} characters`,
-      'for the group, and again for each computer',
+      'for the group; each computer may have as many local rules',
     ],
     ['all ignore rules of a group', `${count(state.IGNORE_RULES_LENGTH_MAX)} characters`, ''],
     ['paths in `--only`, and in `--skip`', count(SELECTED_PATHS_MAX), ''],
     [
-      'files in one directory move that a computer without a folder shares, or whose paths may get too long',
+      'files that the trackers check one by one when a directory is renamed',
       count(state.MOVED_SINGLY_MAX),
-      'beyond it, the directory is moved in parts. Other moves have no limit',
+      'only single shares and files near the limits of a path count. With more, the rename is published in parts',
     ],
     [
-      'earlier contents of a path that a safe first sync recognises',
+      'earlier versions of a file that a [safe first sync](folder-rules.md#missing-disks-backups-and-clones) recognises',
       count(state.PAST_CONTENTS_MAX),
-      'an older copy becomes a conflict copy',
+      'a local file that is older still becomes a conflict copy',
     ],
     [
       'deletions and overwrites at which the guard asks',
@@ -161,7 +169,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       '`mt sync --guard off`',
     ],
     ['locks in one group', count(LOCKS_PER_GROUP_MAX), ''],
-    ['one lock', `${LOCK_HOURS_MAX} hours`, `${LOCK_HOURS_DEFAULT} without \`mt lock --hours\``],
+    ['one lock', `${LOCK_HOURS_MAX} hours`, `${LOCK_HOURS_DEFAULT} hours by default`],
   ],
   'Versions and history': [
     [
@@ -182,15 +190,19 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       'a version stays longer while a computer has it or a snapshot contains it. `mt trackerd events` reads the whole log',
     ],
     [
-      'the same in bytes, for each group',
+      "the size of a group's history",
       size(state.HISTORY_PER_GROUP_DEFAULT),
-      `\`--history-per-group\`. A version counts as in the metadata quota, and each change and event ${state.HISTORY_ROW_BYTES} bytes. Beyond it, history is cut from its old end, deleted files included, and only what a snapshot contains is skipped`,
+      `\`--history-per-group\`. Beyond it, the trackers forget the oldest versions, deleted files and events, except what a snapshot contains. A version counts as much as in the metadata quota. A change or an event counts ${state.HISTORY_ROW_BYTES} bytes`,
     ],
   ],
   Accounts: [
     ['accounts', count(state.USERS_MAX), ''],
     ['new accounts from one address', rate(tracker.ACCOUNTS_PER_ADDRESS), ''],
-    ['daemons of one user', count(state.SESSIONS_PER_USER_MAX), 'the one that has been offline longest is logged out'],
+    [
+      'daemons of one user',
+      count(state.SESSIONS_PER_USER_MAX),
+      'a new one logs out the one that has been offline longest',
+    ],
     ['open invitations of one user', count(state.INVITATIONS_PER_USER_MAX), ''],
     [
       'one invitation',
