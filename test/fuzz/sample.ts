@@ -47,6 +47,8 @@ export function sample(schema: Shape, random: Random): unknown {
       return sample(schema.wrapped, random);
     case 'picklist':
       return schema.options[random(schema.options.length)];
+    case 'null':
+      return null;
     case 'literal':
       return schema.literal;
     case 'boolean':

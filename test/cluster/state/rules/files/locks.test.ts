@@ -167,6 +167,8 @@ test('a reader is refused every command that names the group, except those about
     const world = team();
     ok(world.run('ann', 'change_role', { ...G, user_id: 'bob', role: 'reader' }));
     const { reply } = world.run('bob', type, { ...payload, ...G } as never);
+    // These depend on the operator's role alone, which bob lacks.
+    if (type.startsWith('operator_')) return reply.ok || reply.error.code !== 'FORBIDDEN';
     return reply.ok || !reply.error.message.startsWith('You are a reader');
   });
   assert.is(
