@@ -84,7 +84,7 @@ It writes the recovery file, without which nothing can be restored.`;
     for (const credential of outsideCredentials(settings.variables))
       this.warning(`A restore also needs ${credential}, which the recovery file lacks. Keep them together.`);
     if (copied.length === 0)
-      this.warning('The server has no folder, so no file is copied. Run: mt keep <group_id> <directory>');
+      this.warning('The server has no folder, so no file is copied. Stop it, and run: mt server start --store DIR');
     else if (own.length === 0 && server?.team_groups?.on.length === 0)
       this.warning('The server stores no group yet, so no file is copied. See: mt server status');
     if (isAbsolute(address))
