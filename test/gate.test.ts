@@ -148,7 +148,7 @@ const FAILS_ONCE = `if (run === 1) throw new Error('the first log');`;
 test('two files of real programs run once more, each alone, and the run ends with FLAKY and their first logs', async () => {
   const { code, output, lastLine, events } = await gateOn({
     'e2e/a': FAILS_ONCE,
-    'cluster/admin': FAILS_ONCE,
+    'cluster/admin/admin': FAILS_ONCE,
     unit: '',
   });
   assert.equal([code, lastLine], [0, '3 passed, 0 failed'], output);
