@@ -126,7 +126,11 @@ class History {
     };
     const proof = loginCode ? 'login code' : `${shown ? 'invitation and ' : ''}${login.otp?.kind ?? 'no'} code`;
     const what = `${account && this.#model.isProtected(account) ? 'protected' : 'plain'} ${kind} with ${proof}`;
-    await this.#send(what, caller, shown ? 'join' : 'login', params, () => this.#model.logIn(login, this.#nowMs));
+    // A password that is set only after the tracker has compared it is wrong, also if the change is committed first.
+    const isWrong = account !== undefined && login.password !== account.password;
+    await this.#send(what, caller, shown ? 'join' : 'login', params, () =>
+      isWrong ? { isAdmitted: false, apply: () => {} } : this.#model.logIn(login, this.#nowMs),
+    );
   }
 
   /** Many wrong codes at once, which the trackers all check before the first is counted. */
@@ -207,8 +211,10 @@ class History {
       const isAdmitted = this.#model.isLoggedIn(session) && old_password === account.password;
       const apply = () => {
         this.#model.setPassword(account, new_password);
-        const isRenewed = session.kind === 'browser' && this.#model.isProtected(account);
-        this.#addLoginCode(text, account, null, isRenewed ? 300_000 : 0);
+        // A new operator replaces a drawn password first, and must still be able to set up an app that counts.
+        const isOfKey = this.#model.sessionsOfKey.has(session);
+        const isRenewed = session.kind === 'browser' && (isOfKey || this.#model.isProtected(account));
+        this.#addLoginCode(text, account, null, isRenewed ? 300_000 : 0, isOfKey);
       };
       return { isAdmitted, apply: isAdmitted ? apply : () => {} };
     });
@@ -236,7 +242,7 @@ class History {
     const account = model.accounts.get(user_id);
     const note = (issued: { code: string } | undefined, isExpected = true): void => {
       if ((issued !== undefined) !== isExpected) throw new Error("an operator's answer has a login code, or lacks one");
-      if (issued) this.#addLoginCode(issued.code, model.accounts.get(user_id)!, null, 24 * HOUR_MS);
+      if (issued) this.#addLoginCode(issued.code, model.accounts.get(user_id)!, null, 24 * HOUR_MS, true);
     };
     if (account === undefined) {
       model.addAccount(user_id, password);
@@ -364,9 +370,9 @@ class History {
     return { text, hashed: { id: drawn.id, secret_hash: hashSecret(drawn) } };
   }
 
-  #addLoginCode(text: string, account: Account, madeBy: LoginCode['madeBy'], lifeMs: number): void {
+  #addLoginCode(text: string, account: Account, madeBy: LoginCode['madeBy'], lifeMs: number, isOfKey = false): void {
     this.#secrets.push(hex(decodeInvitation(text).secret), text);
-    this.#model.loginCodes.push({ text, account, madeBy, endsAtMs: this.#nowMs + lifeMs, hasEnded: false });
+    this.#model.loginCodes.push({ text, account, madeBy, endsAtMs: this.#nowMs + lifeMs, isOfKey, hasEnded: false });
   }
 
   #someSession(): Session | undefined {

@@ -25,6 +25,8 @@ export interface LoginCode {
   readonly account: Account;
   readonly madeBy: Session | null;
   readonly endsAtMs: number;
+  /** The cluster key has made it, or it renews a session from such a code. */
+  readonly isOfKey: boolean;
   hasEnded: boolean;
 }
 
@@ -72,6 +74,8 @@ export class Model {
   /** By key. */
   readonly sessions = new Map<string, Session>();
   readonly loginCodes: LoginCode[] = [];
+  /** Those that have shown a code of the cluster key. */
+  readonly sessionsOfKey = new Set<Session>();
 
   statusOf({ app }: Account): FactorStatus {
     return {
@@ -94,6 +98,7 @@ export class Model {
       apply: (token) => {
         spend();
         if (this.sessions.get(key)?.token !== token) this.sessions.set(key, { user, key, kind, token });
+        if (loginCode?.isOfKey) this.sessionsOfKey.add(this.sessions.get(key)!);
         if (kind === 'computer') this.accounts.get(user)!.knownKeys.add(key);
       },
     });

@@ -15,6 +15,8 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ["another account's login code is a proof", ACCESS, 'if (code.terms.user.id !== userId)', 'if (false)'],
   ["a login code outlives its maker's session", ACCESS, "terms.session === '' ||", 'true ||'],
   ['a login code outlives the password', ACCESS, 'terms.user.password.version <= terms.index', 'true'],
+  ["a drive's password change makes a login code", ACCOUNTS, "gateway?.kind === 'browser'", 'gateway !== null'],
+  ["any browser's password change makes a login code", ACCOUNTS, 'isProtected(tx.state, user) || proof.isOfKey', 'true'],
   ['a login code outlives a restore', 'cluster/state/rules/gateway/links.ts', 'tx.state.factors.allCodes()', '[]'],
   ["an earlier app's verdict counts", PROOFS, 'code?.version !== app.version || code.match', 'code === undefined || code.match'],
   ['a code of two steps ago counts', 'codec/auth/one-time-code.ts', '[-1, 0, 1]', '[-2, -1, 0, 1]'],

@@ -87,7 +87,7 @@ export const accountRules = {
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     tx.emit({ type: 'password_changed', user_id: user.id });
-    if (payload.login_code && gateway !== null && (isProtected(tx.state, user) || proof.isOfKey)) {
+    if (payload.login_code && gateway?.kind === 'browser' && (isProtected(tx.state, user) || proof.isOfKey)) {
       addLoginCode(tx, user, payload.login_code, {
         session: '',
         lifeMs: LOGIN_CODE_LIFE_MS.renewal,
