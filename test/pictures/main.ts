@@ -85,20 +85,23 @@ function newAccount({ name }: Seat): Answer[] {
   ];
 }
 
-async function drawFolder(ann: Seat, bob: Seat, server: Computer): Promise<void> {
-  mkdirSync(server.path('Team', 'Data'), { recursive: true });
-  for (const [path, size] of Object.entries(FILES)) makeFile(server.path('Team', path), size, path);
-  writeFileSync(server.path('Team', 'plan.txt'), 'We leave on Monday.\n');
+async function drawFolder(server: Seat, ann: Seat, bob: Seat, laptop: Computer): Promise<void> {
+  mkdirSync(laptop.path('Team', 'Data'), { recursive: true });
+  for (const [path, size] of Object.entries(FILES)) makeFile(laptop.path('Team', path), size, path);
+  writeFileSync(laptop.path('Team', 'plan.txt'), 'We leave on Monday.\n');
 
   const start = new Picture('the server');
-  await start.run(ann, 'mt server start --registration invited', [NOT_AT_LOGIN]);
-  await start.run(ann, 'mt join', newAccount(ann));
+  await start.run(server, 'mt server start --registration invited', [NOT_AT_LOGIN]);
+  await start.run(server, 'mt join', newAccount(ann));
   start.save('server');
 
   const group = new Picture('a folder');
-  await group.run(ann, 'mt create_group lab --team');
+  await group.run(server, 'mt create_group lab --team');
+  const code = /mt1\w+/.exec(await group.run(server, 'mt invite lab --uses 10'))![0];
+  group.remark('Ann logs in on her laptop with mt join and that code');
+  await laptop.ok('join', code, 'ann', 'correct horse');
   await group.run(ann, 'mt sync lab ~/Team --yes');
-  const code = /mt1\w+/.exec(await group.run(ann, 'mt invite lab'))![0];
+  await laptop.ok('wait', 'lab', '--everyone');
   group.save('folder');
 
   const second = new Picture('a second person');
@@ -122,19 +125,19 @@ async function drawFolder(ann: Seat, bob: Seat, server: Computer): Promise<void>
   link.save('link');
 }
 
-async function drawSingleFile(ann: Seat, bob: Seat, server: Computer): Promise<void> {
+async function drawSingleFile(ann: Seat, bob: Seat, laptop: Computer): Promise<void> {
   const picture = new Picture('a single file');
-  makeFile(server.path('talk.mp4'), 96_000_000, 'talk');
-  await server.ok('create_group', 'talks');
+  makeFile(laptop.path('talk.mp4'), 96_000_000, 'talk');
+  await laptop.ok('create_group', 'talks');
   await new Terminal('mt join_group talks', bob).ended();
-  await server.ok('accept_request', 'talks', 'bob');
-  await server.ok('limits', '--up', '12M');
+  await laptop.ok('accept_request', 'talks', 'bob');
+  await laptop.ok('limits', '--up', '12M');
   await picture.run(ann, 'mt upload_file talk.mp4 talks');
   const download = picture.begin(bob, 'mt download_file talks talk.mp4');
   await download.shows(/ [4-6]\d%.* left.*1 peer/);
   picture.show(bob, download.output);
   picture.save('download');
-  await server.ok('limits', '--up', '0');
+  await laptop.ok('limits', '--up', '0');
   await download.ended();
 }
 
@@ -170,10 +173,12 @@ async function drawHelp(ann: Seat, bob: Seat): Promise<void> {
 }
 
 const drawTeam = withComputers(async (add, world) => {
-  const [server, laptop] = [add('ann'), add('bob')];
-  const [ann, bob] = [seatAt(world, 'ann', 'office', server.env), seatAt(world, 'bob', 'bobs-laptop', laptop.env)];
-  await drawFolder(ann, bob, server);
-  await drawSingleFile(ann, bob, server);
+  const laptop = add('ann');
+  const server = seatAt(world, 'server', 'office', add('server').env);
+  const ann = seatAt(world, 'ann', 'anns-laptop', laptop.env);
+  const bob = seatAt(world, 'bob', 'bobs-laptop', add('bob').env);
+  await drawFolder(server, ann, bob, laptop);
+  await drawSingleFile(ann, bob, laptop);
   await drawHelp(ann, bob);
 });
 
