@@ -27,7 +27,7 @@ const CASES: [name: string, warningsAt: (minute: number) => Warnings, expected: 
   ['so does one of a later release', () => [warning('NEWER')], [0, DAY, 2 * DAY]],
   ['advice about a policy comes once', () => [warning('PASSWORD_ONLY')], [0]],
   ['one that returns is new', (at) => (at === 0 || at === 9 ? [warning('OFFSITE')] : []), [0, 9]],
-  ['a restart is no news', (at) => (at % 2 ? [warning('NOT_RUNNING')] : []), []],
+  ['a restart is not announced', (at) => (at % 2 ? [warning('NOT_RUNNING')] : []), []],
   ['files on their way take an hour', (at) => (at < 99 ? [{ ...warning('NOT_STORED'), is_passing: true }] : []), [60]],
   ['unknown health repeats no advice', (at) => [warning(at === 5 ? 'HEALTH_UNKNOWN' : 'PASSWORD_ONLY')], [0]],
 ];
