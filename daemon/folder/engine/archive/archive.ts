@@ -126,7 +126,7 @@ export class Archive {
   }
 
   /** Archives the row's file and renames `successor` over it, so that readers always find one of the two. */
-  replace(row: Row, successor: string): void {
+  replace(row: Row, successor: string, fate?: ArchiveFate): void {
     const { disk } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
     const name = newName(row.local!);
@@ -134,7 +134,7 @@ export class Archive {
     const stat = disk.stat(diskPath);
     if (hasOtherNames(stat)) disk.copy(diskPath, archived);
     else if (!disk.hardLink(diskPath, archived)) {
-      this.take(row, stat);
+      this.take(row, stat, fate);
       disk.rename(successor, diskPath);
       return;
     }
@@ -145,7 +145,7 @@ export class Archive {
       disk.unlink(archived);
       throw error;
     }
-    this.#add(name, row);
+    this.#add(name, row, fate);
   }
 
   /** Adds a verified staged file as an earlier version of `path`. */

@@ -2,12 +2,13 @@
 // would, and the engine then publishes it. A file that is deleted or replaced moves to the archive, so that the trash
 // works even if no other computer has it.
 
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join as joinPath } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
 import { isBelow, join, lastName, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { originalOf } from '../../../system/conflict-name.ts';
 import { fileError, isErrno } from '../../../system/disk-error.ts';
 import { hasContent, isLitter, isSame, type Row } from '../../core/entries.ts';
@@ -16,9 +17,11 @@ import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Parts } from '../round/parts.ts';
 import type { Turns } from '../round/turns.ts';
 import { deleteLitter } from '../scan/litter.ts';
+import type { ArchiveFate } from '../store/archive-store.ts';
 
 /** How long a change waits for the round that publishes it. Its outcome does not depend on that. */
 const ROUND_MS_MAX = 1_000;
+const WRITE_BITS = 0o222;
 
 export class Edits {
   readonly #parts: Parts;
@@ -47,18 +50,49 @@ export class Edits {
       return path;
     };
     await this.#edit([path], place);
+    return await this.#withStaged(path, source, (staged) =>
+      this.#edit([path], (parts) => {
+        const target = place(parts);
+        replace(parts, staged, target);
+        return target;
+      }),
+    );
+  }
+
+  /**
+   * Saves an edit of a small file, which keeps its permissions. @param source as for `add`. @param sha1 of the bytes that were edited.
+   * @throws MtError VERSION_CONFLICT if the disk or the group has another version, LOCKED, FORBIDDEN
+   */
+  async replace(path: string, source: string, sha1: string): Promise<void> {
+    await this.#edit([path], (parts) => requireVersion(parts, path, sha1));
+    await this.#withStaged(path, source, (staged) =>
+      this.#edit([path], async (parts) => {
+        const { space, preconditions, archive } = parts;
+        const row = requireVersion(parts, path, sha1);
+        const { mode, executable } = preconditions.require(row)!;
+        if (space.disk.stat(staged)?.kind !== 'file')
+          throw new MtError('INVALID_ARGUMENT', `Only a file can replace ${path}`);
+        space.disk.setAttributes(staged, { mtimeMs: null, executable, mode });
+        space.disk.inheritAccess(staged, space.diskPath(path), true);
+        await space.disk.flush([staged], []);
+        preconditions.reset();
+        preconditions.require(row);
+        archive.replace(row, staged, fateOf(row));
+        space.relyOn(space.diskPath(path));
+      }),
+    );
+  }
+
+  /** Moves `source` to the folder's disk for `use`, and back if that fails. */
+  async #withStaged<T>(path: string, source: string, use: (staged: string) => Promise<T>): Promise<T> {
     const staged = `${this.#parts.space.archiveDirectory}/.added-${randomBytes(8).toString('hex')}`;
     const absolute = joinPath(this.#parts.space.disk.root, staged);
     try {
       const exactly = { recursive: true, verbatimSymlinks: true, preserveTimestamps: true };
       await rename(source, absolute).catch(() => cp(source, absolute, exactly));
-      const placed = await this.#edit([path], (parts) => {
-        const target = place(parts);
-        replace(parts, staged, target);
-        return target;
-      });
+      const result = await use(staged);
       await rm(source, { recursive: true, force: true });
-      return placed;
+      return result;
     } catch (error) {
       await rename(absolute, source).catch(() => rm(absolute, { recursive: true, force: true }));
       throw isErrno(error) ? fileError(error, path) : error;
@@ -187,7 +221,31 @@ function discard({ space, preconditions, archive }: Parts, row: Row): void {
   if (!hasContent(row.local) && row.local?.kind !== 'link') throw new StaleScan(row.path);
   const stat = preconditions.require(row);
   if (row.local!.kind === 'link') space.disk.unlink(space.diskPath(row.path));
-  else archive.take(row, stat, isSame(row.local, row.base?.local) ? undefined : 'unreceived');
+  else archive.take(row, stat, fateOf(row));
+}
+
+function fateOf({ local, base }: Row): ArchiveFate | undefined {
+  return isSame(local, base?.local) ? undefined : 'unreceived';
+}
+
+/** The row of a file that the user may change, that has these bytes, and of which the group has no newer version. */
+function requireVersion(parts: Parts, path: string, sha1: string): Row {
+  const { space } = parts;
+  const row = space.trees.get(path);
+  const { base, local, remote } = row;
+  if (space.policy.isReader || (remote && !space.policy.mayEdit(remote))) throw forbidden(parts, row);
+  if (row.state === 'ignored')
+    throw new MtError('FORBIDDEN', `${path} does not sync`, 'Edit it with a program on this computer.');
+  const stat = space.disk.stat(space.diskPath(path));
+  const bytes = stat?.kind === 'file' && stat.size <= SMALL_FILE_BYTES_MAX && space.disk.read(space.diskPath(path));
+  const isBehind = remote !== null && !isSame(remote, base?.remote) && !isSame(remote, local);
+  if (!bytes || createHash('sha1').update(bytes).digest('hex') !== sha1 || isBehind)
+    throw new MtError('VERSION_CONFLICT', `${path} has changed since it was opened`, 'Open it again.');
+  if (local?.kind !== 'file')
+    throw new MtError('NEEDS_ATTENTION', `Another program is using ${path}`, 'Close it there, and try again.');
+  if ((stat.mode & WRITE_BITS) === 0)
+    throw new MtError('FORBIDDEN', `${path} is read-only on this computer`, 'Make it writable, and try again.');
+  return row;
 }
 
 function removeIfEmpty({ space }: Parts, path: string): void {
@@ -242,10 +300,10 @@ function requireRight(parts: Parts, row: Row): void {
 }
 
 function forbidden({ space: { policy } }: Parts, { path, remote }: Row): MtError {
-  const holder = policy.lockedBy?.(remote!);
+  const holder = remote && policy.lockedBy?.(remote);
   if (holder) return new MtError('LOCKED', `${path} is locked by ${holder}`, `Ask ${holder} to unlock it.`);
   if (policy.isReader)
-    return new MtError('FORBIDDEN', 'A reader changes no files', 'Ask the owner to make you a member.');
+    return new MtError('FORBIDDEN', 'You are a reader of this group, so you cannot change its files', 'Ask the owner to make you a member.');
   return new MtError(
     'FORBIDDEN',
     `You may not change ${path}`,
