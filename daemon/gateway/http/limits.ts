@@ -69,6 +69,8 @@ export const AT_ONCE = {
   packageDownloads: { total: 64, each: 32 },
   /** ZIP downloads that resume, which read without sending. */
   resumedArchives: { total: 4, each: 1 },
+  /** A rewind holds its plan in memory. `each` is for one user. */
+  rewinds: { total: 4, each: 2 },
   linkUploads: { total: 48, each: 16 },
   memberUploads: { total: 48, each: 16 },
   /** WebDAV requests that write. File managers do not repeat one after 429. */
