@@ -4,6 +4,7 @@ import { entryQueryEntries, pathTextSchema, sortKeySchema } from '../entry-order
 import { causeEntries } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { listedEntryEntries } from '../tracker/browse-rpc.ts';
+import { sha1TextSchema } from '../tracker/gateway-rpc.ts';
 import { ofGroup } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
 
@@ -47,11 +48,13 @@ export const browseApi = {
       is_offline: v.boolean(),
     }),
   ),
-  /** These four change the two-way folder on the disk, which then publishes the change. */
+  /** These five change the two-way folder on the disk, which then publishes the change. */
   make_directory: change(ofEntry),
   move_entry: change({ ...ofEntry, to: pathTextSchema }),
   /** Moves `source` into the folder. `existing` decides what happens if the path is taken. */
   add_entry: change({ ...ofEntry, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) }, placed),
+  /** Moves `source` over a small file, unless the disk or the group has another version than the one with this SHA-1. */
+  replace_entry: change({ ...ofEntry, source: pathSchema, expect_sha1: sha1TextSchema }),
   /** `path` is the conflict copy. The loser is archived. `both` gives the copy an ordinary name. */
   resolve_conflict: change({ ...ofEntry, keep: v.picklist(['copy', 'original', 'both']) }, placed),
   /** Needs a two-way folder unless it is a file. `kept`: entries in a directory that do not sync, and so stay on the disk. */

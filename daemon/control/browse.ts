@@ -39,6 +39,10 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
     add_entry: async ({ group_id, path, source, existing }) => ({
       path: await (await requireEdits(group_id)).add(path, source, existing),
     }),
+    replace_entry: async ({ group_id, path, source, expect_sha1 }) => {
+      await (await requireEdits(group_id)).replace(path, source, expect_sha1);
+      return {};
+    },
     resolve_conflict: async ({ group_id, path, keep }) => ({
       path: await (await requireEdits(group_id)).resolveConflict(path, keep),
     }),
