@@ -117,7 +117,7 @@ export class MemberRoutes {
 
   readonly #ask: Route = async (exchange, browser) => {
     const { client, userId } = browser;
-    const handlers = { ...memberHandlers(client), ...accountHandlers(browser, this.#context.url) };
+    const handlers = { ...memberHandlers(client, userId), ...accountHandlers(browser, this.#context.url) };
     const method = /^\/api\/ask\/(\w+)$/.exec(pathOf(exchange))?.[1] as keyof typeof handlers;
     if (exchange.request.method !== 'POST' || !Object.hasOwn(handlers, method)) {
       const routes = [
