@@ -58,6 +58,7 @@ const COLUMNS = [
 /** A smaller `--max-size` without a unit is a forgotten unit. */
 const UPLOAD_BARE_BYTES_MIN = 1_000;
 const OF_NEW_LINK = ['days', 'newest', 'live', 'upload', 'password-stdin', 'max-files', 'max-size', 'qr'] as const;
+const WITHOUT_PATH = ['revoke', 'resume', 'extend', 'allow'] as const;
 
 export default class Link extends BaseCommand {
   static override description = `Makes a link for somebody without an account.
@@ -67,6 +68,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     'mt link lab report.pdf',
     { description: 'Always the newest files, for a month:', command: 'mt link lab Results/ --live --days 30' },
     { description: 'For sending files in:', command: 'mt link lab Inbox/ --upload' },
+    { description: 'Let one work for 30 days from now:', command: 'mt link lab --extend 3f2a9c01b7de --days 30' },
     { description: 'End one:', command: 'mt link lab --revoke 3f2a9c01b7de' },
   ];
   static override args = { group_id: groupArg, path: optionalPathArg('The file or directory; / is the whole group') };
@@ -102,6 +104,12 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       helpValue: 'LINK_ID',
       exclusive: ['allow'],
     }),
+    extend: Flags.string({
+      description: 'Let the link with this id or address work for --days from now',
+      helpValue: 'LINK_ID',
+      dependsOn: ['days'],
+      exclusive: ['allow', 'resume', 'revoke'],
+    }),
     yes: Flags.boolean({ description: 'Do not ask before --resume' }),
     allow: Flags.string({
       description: "Who may make links in the group. The others' links end",
@@ -118,8 +126,8 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Link);
     const group_id = requireId('group', args.group_id);
-    const misplaced = (args.path === undefined ? OF_NEW_LINK : (['revoke', 'resume', 'allow'] as const)).find(
-      (name) => flags[name],
+    const misplaced = (args.path === undefined ? OF_NEW_LINK : WITHOUT_PATH).find(
+      (name) => flags[name] !== undefined && flags[name] !== false && !(name === 'days' && flags.extend !== undefined),
     );
     if (misplaced) {
       const message = `--${misplaced} ${args.path === undefined ? 'needs a' : 'takes no'} path`;
@@ -127,6 +135,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     }
     if (flags.revoke !== undefined) return await this.#revoke(group_id, linkIdOf(group_id, flags.revoke));
     if (flags.resume !== undefined) return await this.#resume(group_id, linkIdOf(group_id, flags.resume), flags.yes);
+    if (flags.extend !== undefined) return await this.#extend(group_id, linkIdOf(group_id, flags.extend), flags.days!);
     if (flags.allow !== undefined) return await this.#allow(group_id, flags.allow as LinkMakers);
     if (args.path === undefined) return await this.#list(group_id);
 
@@ -217,6 +226,17 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   async #revoke(group_id: string, link_id: string): Promise<void> {
     await this.ask('revoke_link', { group_id, link_id });
     this.done({ group_id, link_id }, `The link ${link_id} has ended.`);
+  }
+
+  async #extend(group_id: string, link_id: string, days: string): Promise<void> {
+    const life_ms = parseDays('--days', days, LINK_LIFE_MS_MAX);
+    const link = (await this.ask('list_links', { group_id })).links.find((one) => one.link_id === link_id);
+    if (!link) throw noSuchLink(group_id, link_id);
+    const { expires_at } = await this.ask('extend_link', { group_id, link_id, life_ms });
+    this.done({ group_id, link_id, expires_at }, `The link ${link_id} now lasts until ${formatTime(expires_at)}.`);
+    if (link.state === 'suspended')
+      this.warning(`it is still suspended. To resume it: mt link ${group_id} --resume ${link_id}`);
+    if (!link.newest && !link.upload) this.note('A file that is changed or deleted leaves this link 30 days later.');
   }
 
   async #resume(group_id: string, link_id: string, isConfirmed: boolean): Promise<void> {

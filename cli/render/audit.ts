@@ -24,6 +24,8 @@ const FACTOR_CHANGES: Readonly<Record<string, string>> = { on: 'set up', off: 't
 const times = ({ count }: AuditEvent['detail']): string => (Number(count) > 1 ? ` ${count} times` : '');
 const named = ({ display_name }: AuditEvent['detail']): string => (display_name ? `to "${display_name}"` : 'to none');
 const through = ({ kind }: AuditEvent['detail']): string => (kind === 'app' ? ' with an app password' : '');
+const until = ({ expires_at }: AuditEvent['detail']): string =>
+  typeof expires_at === 'number' ? ` until ${new Date(expires_at).toISOString().slice(0, 10)} (UTC)` : '';
 
 function computerOf(user: string, { computer_name, computer_id }: AuditEvent['detail']): string {
   const name = computer_name ? `"${computer_name}"` : computer_id;
@@ -73,6 +75,7 @@ const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
     `made an invitation${detail.group_ids || group ? ` to ${detail.group_ids ?? group}` : ''}`,
   invitation_ended: ({ user, isOwn }) => (isOwn ? 'ended one of their invitations' : `ended an invitation of ${user}`),
   link_made: ({ path, detail }) => `${detail.resumed ? 'resumed' : 'made'} the link ${detail.link_id} to ${path}`,
+  link_extended: ({ path, detail }) => `extended the link ${detail.link_id} to ${path}${until(detail)}`,
   link_ended: ({ path, detail }) =>
     `${detail.reason === 'suspended' ? 'suspended' : 'ended'} the link ${detail.link_id} to ${path}`,
   links_allowed: ({ group, detail }) => `set who may make links in ${group} to "${detail.allow}"`,

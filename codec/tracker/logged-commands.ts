@@ -23,7 +23,7 @@ import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import type { Schema } from '../wire/rpc-types.ts';
 import { FACTOR_SINCE, hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
-import { linkIdSchema, linkMakersSchema, suspendedLinksSchema } from './link-api.ts';
+import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
 import { addingEntries, displayNameSchema, furtherGroupsSchema, NAMES_SINCE, namingEntries } from './people-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
@@ -131,6 +131,11 @@ export const userCommands = {
   revoke_link: command({ ...ofGroup, link_id: linkIdSchema }, { since: 4 }),
   /** `entry`: the id of what the user saw at the link's path; 0 for the top. */
   resume_link: command({ ...ofGroup, link_id: linkIdSchema, entry: countSchema }, { since: 5 }),
+  /** `life_ms` counts from now, as for a new link. */
+  extend_link: command(
+    { ...ofGroup, link_id: linkIdSchema, life_ms: newLinkEntries.life_ms },
+    { since: 7, result: v.strictObject({ expires_at: countSchema }) },
+  ),
   allow_links: command({ ...ofGroup, allow: linkMakersSchema }, { since: 4 }),
   revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: 2 }),
   /** With `version` null, it restores the last version of a removed file, and the previous version of any other. */

@@ -238,6 +238,7 @@ export type StateEvent =
     } & OfFile)
   /** `fingerprint` is of its own key. At its end, cut the user's transfers under that key. */
   | ({ readonly type: 'app_password_made' | 'app_password_ended' } & OfGroup & OfDaemon)
+  | ({ readonly type: 'link_extended'; readonly link_id: string; readonly expires_at: number } & OfFile & OfUser)
   | ({ readonly type: 'links_allowed'; readonly allow: LinkMakers } & OfGroup)
   | { readonly type: 'gateway_changed'; readonly url: string | null }
   /** By an operator. What was the user's has ended with events of its own, before this one. */

@@ -254,6 +254,13 @@ export class GatewayRecords {
     link.terms = { ...link.terms, ...target, revision: link.terms.group.tree?.revision ?? 0 };
   }
 
+  setEnd(link: Link, end: Pick<LinkTerms, 'endsAt' | 'expiresAt'>): void {
+    this.#records.update(link);
+    this.linksByEnd.delete(link);
+    link.terms = { ...link.terms, ...end };
+    this.linksByEnd.insert(link, link);
+  }
+
   setComputer(link: Link, computer: string): void {
     this.#records.update(link);
     link.terms = { ...link.terms, computer };

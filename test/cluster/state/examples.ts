@@ -187,6 +187,7 @@ const PAYLOADS: Payloads = {
       },
     ],
   },
+  extend_link: { ...G, link_id: INVITATION, life_ms: 1_000 },
 };
 
 const CLUSTER: readonly CommandType[] = [

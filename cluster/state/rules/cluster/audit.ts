@@ -54,6 +54,7 @@ const DETAILS: { readonly [T in StateEvent['type']]?: readonly (keyof EventOf<T>
   invitation_made: ['invitation_id', 'group_ids'],
   invitation_ended: ['invitation_id', 'group_ids'],
   link_made: ['link_id'],
+  link_extended: ['link_id', 'expires_at'],
   link_ended: ['link_id', 'reason'],
   links_allowed: ['allow'],
   app_password_made: ['fingerprint'],

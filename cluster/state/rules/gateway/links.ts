@@ -28,6 +28,7 @@ import { toHex } from '../../base/bytes.ts';
 import { EXPIRED_PER_COMMAND_MAX } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
 import type { LinkEnd } from '../../log/types.ts';
+import { isPastDate } from '../../model/clock.ts';
 import { GatewayUrl, LastPurge, Link, LinkPolicy } from '../../model/gateway-records.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { Span } from '../../model/spans.ts';
@@ -90,6 +91,24 @@ export const linkRules = {
   revoke_link(tx, { group_id, link_id }) {
     endLink(tx, requireManagedLink(tx, group_id, link_id, 'revoke'), 'revoked');
     return {};
+  },
+
+  /** Changes only the date, so a suspended link stays suspended. */
+  extend_link(tx, { group_id, link_id, life_ms }) {
+    const link = requireManagedLink(tx, group_id, link_id, 'extend');
+    const { endsAt, expiresAt, maker, path } = link.terms;
+    // An expired link keeps its record until the leader logs `expire`.
+    if (endsAt <= tx.elapsed || isPastDate(link.terms, tx.now))
+      throw new MtError('NO_SUCH_LINK', `The link ${link_id} has expired`, 'Make a new link.');
+    const expires_at = tx.now + life_ms;
+    if (expires_at < expiresAt) {
+      const advice = 'The days count from now, so give more of them.';
+      throw new MtError('INVALID_ARGUMENT', `The link ${link_id} already lasts longer than that`, advice);
+    }
+    tx.state.gateway.setEnd(link, { endsAt: tx.elapsed + life_ms, expiresAt: expires_at });
+    const file_name = fileNameOfPath(path);
+    tx.emit({ type: 'link_extended', link_id, group_id, user_id: maker.id, file_name, expires_at });
+    return { expires_at };
   },
 
   /** Binds the link to what is at its last path. A fixed link keeps its version. */
@@ -260,7 +279,12 @@ function tellEnded(tx: Transaction, { terms }: Link, reason: LinkEnd): void {
 }
 
 /** @throws MtError NO_SUCH_LINK, FORBIDDEN */
-function requireManagedLink(tx: Transaction, groupId: string, linkId: string, verb: 'revoke' | 'resume'): Link {
+function requireManagedLink(
+  tx: Transaction,
+  groupId: string,
+  linkId: string,
+  verb: 'revoke' | 'resume' | 'extend',
+): Link {
   const { group, daemon } = memberOf(tx, groupId);
   const link = requireLinkIn(tx.state, group, linkId);
   const { maker } = link.terms;

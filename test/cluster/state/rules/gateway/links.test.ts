@@ -16,6 +16,7 @@ import { isMtError } from '../../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';
 import { checkWhole } from '../../../../../daemon/control/link-survey.ts';
 import type { TrackerClient } from '../../../../../daemon/trackers/client.ts';
+import { safety } from '../../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../../folder.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, World } from '../../world.ts';
 
@@ -392,6 +393,40 @@ test('a daemon finishes the check of a link that has more files than one listing
   };
   assert.equal(await check((name) => name.endsWith('last')), [true, undefined, 'active', 1]);
   assert.equal(await check(() => true), [true, undefined, 'gone', 2_101]);
+});
+
+const extend = (world: World, daemon: string, secret: string, hours: number) =>
+  world.run(daemon, 'extend_link', { ...G, link_id: idOf(secret), life_ms: hours * 3_600_000 });
+
+test('an extended link ends at its new date, and the others at theirs', () => {
+  const { world } = team();
+  ok(makeLink(world, 'bob', 's'));
+  ok(makeLink(world, 'bob', 'other', { life_ms: 1.5 * 3_600_000 }));
+  refused(extend(world, 'cat', 's', 3), 'FORBIDDEN');
+  refused(extend(world, 'bob', 's', 0.5), 'INVALID_ARGUMENT');
+  ok(extend(world, 'bob', 's', 2));
+  ok(extend(world, 'ann', 's', 3));
+  const { type, actor, user, path, detail } = world.state.audit.beyond([-1, 0, 0], false, 1_000).at(-1)!;
+  assert.equal([type, actor, user, path], ['link_extended', 'ann', 'bob', 'top/pub']);
+  assert.equal(JSON.parse(detail), { link_id: idOf('s'), expires_at: world.state.now + 3 * 3_600_000 });
+  world.passHours(2);
+  safety.is(standing(world, 'other'), 'ended');
+  assert.is(standing(world, 's'), 'top/pub');
+  world.passHours(1);
+  safety.is(standing(world, 's'), 'ended');
+});
+
+test('extending revives no revoked, expired or suspended link', () => {
+  const { world } = team();
+  for (const secret of ['revoked', 'suspended']) ok(makeLink(world, 'bob', secret));
+  ok(world.runCluster('suspend_links', {}));
+  ok(extend(world, 'bob', 'suspended', 2));
+  safety.is(standing(world, 'suspended'), 'top/pub recovered');
+  ok(world.run('ann', 'revoke_link', { ...G, link_id: idOf('revoked') }));
+  refused(extend(world, 'bob', 'revoked', 2), 'NO_SUCH_LINK');
+  ok(makeLink(world, 'bob', 'expired', { life_ms: 1_000 }));
+  world.at += 2_000;
+  refused(extend(world, 'bob', 'expired', 2), 'NO_SUCH_LINK');
 });
 
 test.run();
