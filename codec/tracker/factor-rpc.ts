@@ -1,4 +1,4 @@
-// The tracker methods of the second factor and of login codes. Part of tracker-rpc.ts.
+// The tracker methods of the second factor, of login codes, and of confirming a password. Part of tracker-rpc.ts.
 import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { countSchema, passwordSchema, sha256Schema, tokenSchema } from '../ids.ts';
@@ -57,5 +57,10 @@ export function factorMethods<R extends v.GenericSchema>(request: R) {
       result: nothing,
     },
     second_factor_off: { params: v.strictObject(withPassword), result: nothing },
+    /** For a gateway, before an action that a cookie alone must not allow. A wrong password counts as a failed login. */
+    check_password: {
+      params: v.strictObject({ request, session: tokenSchema, password: passwordSchema }),
+      result: nothing,
+    },
   } as const satisfies Api;
 }

@@ -108,7 +108,7 @@ export function ignoreHandlers({
   };
 }
 
-function listingOf({ rules, usesGitignore }: Rules): Result<ControlApi, 'ignore'> {
+export function listingOf({ rules, usesGitignore }: Rules): Result<ControlApi, 'ignore'> {
   return { rules: [...rules], ...(usesGitignore && { gitignore: true }) };
 }
 
@@ -118,7 +118,7 @@ interface RuleChange {
 }
 
 /** Removing a rule of an earlier source means overriding it with its negation. @throws MtError INVALID_ARGUMENT */
-function resolveRemovals(
+export function resolveRemovals(
   rules: Rules['rules'],
   source: 'group' | 'local',
   add: readonly string[],

@@ -30,18 +30,20 @@ export function purgeHandlers({
     },
     preview_purge: ({ group_id, path, ...rest }, { signal }) =>
       preview(client, { group_id, path }, waitOf(rest, signal)),
-    purge: async ({ group_id, path, ...rest }) => {
-      // The preview meets every refusal before the first change.
-      const purged = { ...(await preview(client, { group_id, path }, waitOf(rest))), files: 0, versions: 0 };
-      const purge = (from: string | null) =>
-        client.command('purge', { group_id, path, from }, waitOf(rest)).catch(partWay(from === null));
-      for await (const { files, versions } of pagesOf(purge)) {
-        purged.files += files;
-        purged.versions += versions;
-      }
-      return purged;
-    },
+    purge: ({ group_id, path, ...rest }) => purgePath(client, { group_id, path }, waitOf(rest)),
   };
+}
+
+export async function purgePath(client: TrackerClient, target: Target, wait: CallSettings): Promise<Purged> {
+  // The preview meets every refusal before the first change.
+  const purged = { ...(await preview(client, target, wait)), files: 0, versions: 0 };
+  const purge = (from: string | null) =>
+    client.command('purge', { ...target, from }, wait).catch(partWay(from === null));
+  for await (const { files, versions } of pagesOf(purge)) {
+    purged.files += files;
+    purged.versions += versions;
+  }
+  return purged;
 }
 
 async function preview(client: TrackerClient, target: Target, wait: CallSettings): Promise<Purged> {

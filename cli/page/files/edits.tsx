@@ -32,7 +32,9 @@ export function Edits({ groupId, isManager, everyone, onChanged }: EditsProps) {
   const change = (next: boolean) =>
     attempt(
       () => ask('allow_edits', { group_id: groupId, everyone: next }),
-      next ? 'Every member may change files now.' : 'Only the owner, admins and who shared a file may change it now.',
+      next
+        ? 'Every member may change files now.'
+        : 'A file can now be changed only by the owner, admins and the person who shared it.',
     ).then(onChanged);
   return (
     <label class="check">

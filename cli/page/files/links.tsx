@@ -3,7 +3,12 @@ import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { MadeLink } from '../../../codec/control/link-control.ts';
-import { LINK_DAYS_DEFAULT, LINK_UPLOAD_BYTES_DEFAULT, LINK_UPLOAD_FILES_DEFAULT } from '../../../codec/limits.ts';
+import {
+  LINK_DAYS_DEFAULT,
+  LINK_LIFE_MS_MAX,
+  LINK_UPLOAD_BYTES_DEFAULT,
+  LINK_UPLOAD_FILES_DEFAULT,
+} from '../../../codec/limits.ts';
 import type { LinkMakers, LinkMode, LinkRow } from '../../../codec/tracker/link-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import {
@@ -21,9 +26,9 @@ import { ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { manages, userId } from '../state/store.ts';
-import { ConfirmButton, Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { attempt } from '../widgets/notices.tsx';
+import { attempt, tell } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
@@ -31,6 +36,8 @@ const REFRESH_MS = 5_000;
 /** The trackers read the files of each fixed link for this. */
 const CHECK_MS = 15_000;
 const DAY_MS = 24 * 60 * 60_000;
+const DAYS_MAX = LINK_LIFE_MS_MAX / DAY_MS;
+const KEPT_FOR_30_DAYS = 'If a file is changed or deleted, this link offers the old version for only 30 more days.';
 const MODES: Readonly<Record<LinkMode, string>> = {
   fixed: 'Download it as it is now',
   newest: 'Download its newest version',
@@ -107,17 +114,7 @@ function LinkDialog({
               ))}
             </select>
           </label>
-          <label>
-            Days until it ends
-            <input
-              type="number"
-              required
-              min={1}
-              max={366}
-              value={days}
-              onInput={({ currentTarget }) => setDays(currentTarget.value)}
-            />
-          </label>
+          <DaysField min={1} value={days} onInput={setDays} />
           <label>
             Password (optional)
             <input
@@ -129,9 +126,7 @@ function LinkDialog({
               onInput={({ currentTarget }) => setPassword(currentTarget.value)}
             />
           </label>
-          {mode === 'fixed' && Number(days) > 30 && (
-            <p class="quiet">A file that is changed or deleted leaves this link 30 days later.</p>
-          )}
+          {mode === 'fixed' && Number(days) > 30 && <p class="quiet">{KEPT_FOR_30_DAYS}</p>}
           <footer>
             <button type="submit" disabled={isBusy}>
               Create link
@@ -146,6 +141,7 @@ function LinkDialog({
 export function LinksView({ groupId: group_id }: { groupId: string }) {
   const { answer, problem, refresh } = useAnswer('list_links', { group_id, check: 'quick' }, CHECK_MS);
   if (answer === null) return <Loading problem={problem} />;
+  const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
   const revoke = (link_id: string) =>
     attempt(() => ask('revoke_link', { group_id, link_id }), 'The link has ended.').then(refresh);
   const allow = (makers: LinkMakers) =>
@@ -176,10 +172,15 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
               </span>
               {describeLinkProblem(link) && <strong>{describeLinkProblem(link)}</strong>}
             </span>
-            {link.state === 'suspended' && (manages(group_id) || link.user_id === userId.value) && (
+            {link.state === 'suspended' && mayChange(link) && (
               <ResumeButton groupId={group_id} link={link} onResumed={refresh} />
             )}
-            {(manages(group_id) || link.user_id === userId.value) && (
+            {mayChange(link) && link.state !== 'gone' && (
+              <DialogButton text="Extend" label={`Extend the link to ${link.path || 'all files'}`}>
+                {(close) => <ExtendDialog groupId={group_id} link={link} onExtended={refresh} onClose={close} />}
+              </DialogButton>
+            )}
+            {mayChange(link) && (
               <ConfirmButton
                 action="Revoke"
                 of={`the link to ${link.path || 'all files'}`}
@@ -192,7 +193,7 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
       </ul>
       {manages(group_id) && (
         <label>
-          Who may make links (the links of all others end)
+          Who may make links (links by anybody else stop working)
           <select value={answer.allow} onChange={({ currentTarget }) => allow(currentTarget.value as LinkMakers)}>
             {Object.entries(MAKERS).map(([makers, text]) => (
               <option key={makers} value={makers}>
@@ -203,6 +204,59 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
         </label>
       )}
     </div>
+  );
+}
+
+interface ExtendProps {
+  readonly groupId: string;
+  readonly link: LinkRow;
+  readonly onExtended: () => Promise<void>;
+  readonly onClose: () => void;
+}
+
+function ExtendDialog({ groupId, link, onExtended, onClose }: ExtendProps) {
+  const daysLeft = Math.min(Math.max(Math.ceil((link.expires_at - Date.now()) / DAY_MS), 1), DAYS_MAX);
+  const [days, setDays] = useState(String(Math.min(daysLeft + LINK_DAYS_DEFAULT, DAYS_MAX)));
+  const life_ms = Number(days) * DAY_MS;
+  const isLater = Number(days) >= daysLeft && Number(days) <= DAYS_MAX;
+  const extend = () =>
+    attempt(async () => {
+      const { expires_at } = await ask('extend_link', { group_id: groupId, link_id: link.link_id, life_ms });
+      await onExtended();
+      onClose();
+      tell(`The link now lasts until ${dayOf(expires_at)}.`);
+    });
+  return (
+    <FormDialog
+      title={`Extend the link to ${link.path || 'all files'}`}
+      action="Extend link"
+      onSubmit={extend}
+      onClose={onClose}
+    >
+      <p>The link ends on {dayOf(link.expires_at)}. Its address stays the same when you extend it.</p>
+      <DaysField min={daysLeft} value={days} onInput={setDays} />
+      <p role="status">
+        {isLater ? `It will end on ${dayOf(Date.now() + life_ms)}.` : `Enter ${daysLeft} to ${DAYS_MAX} days.`}
+      </p>
+      {link.state === 'suspended' && <p class="quiet">It stays suspended until you resume it.</p>}
+      {!link.newest && !link.upload && <p class="quiet">{KEPT_FOR_30_DAYS}</p>}
+    </FormDialog>
+  );
+}
+
+function DaysField({ min, value, onInput }: { min: number; value: string; onInput: (days: string) => void }) {
+  return (
+    <label>
+      Days until it ends
+      <input
+        type="number"
+        required
+        min={min}
+        max={DAYS_MAX}
+        value={value}
+        onInput={({ currentTarget }) => onInput(currentTarget.value)}
+      />
+    </label>
   );
 }
 

@@ -1,13 +1,15 @@
-// The group's deleted files. A deleted directory is one row, and one click restores it.
+// The group's deleted files. A deleted directory is one row, which one click restores. The owner can purge it.
 import { useState } from 'preact/hooks';
 import type { TrashRow } from '../../../codec/control/browse-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
+import { groups } from '../state/store.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
+import { PurgeDialog } from './purge.tsx';
 
 const REFRESH_MS = 3_000;
 const ROWS_PER_STEP = 100;
@@ -15,6 +17,9 @@ const ROWS_PER_STEP = 100;
 export function TrashView({ groupId }: { groupId: string }) {
   const [limit, setLimit] = useState(ROWS_PER_STEP);
   const [isBusy, setIsBusy] = useState(false);
+  // The dialog belongs to no row, because its row may leave the list while it is open.
+  const [chosen, setChosen] = useState<TrashRow | null>(null);
+  const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');
   const { answer, problem, refresh } = useAnswer('list_trash', { group_id: groupId, limit }, REFRESH_MS);
   const restore = async ({ path, since, at }: TrashRow) => {
     setIsBusy(true);
@@ -23,17 +28,15 @@ export function TrashView({ groupId }: { groupId: string }) {
     setIsBusy(false);
   };
   if (answer === null) return <Loading problem={problem} />;
-  if (answer.total === 0) {
-    return (
-      <div class="empty">
-        <h2>Trash is empty</h2>
-        <p class="quiet">Deleted files are listed here while some computer still has them.</p>
-      </div>
-    );
-  }
   return (
     <>
-      <ul class="cards">
+      {answer.total === 0 && (
+        <div class="empty">
+          <h2>Trash is empty</h2>
+          <p class="quiet">Deleted files are listed here as long as a computer still has them.</p>
+        </div>
+      )}
+      <ul class="cards trash">
         {answer.rows.map((row) => (
           <li key={`${row.since} ${row.user_id} ${row.path}`}>
             <FileIcon path={row.path} isFolder={row.is_directory} />
@@ -44,15 +47,28 @@ export function TrashView({ groupId }: { groupId: string }) {
                 {formatSize(row.size)} · deleted{row.user_id && ` by ${personLabel(row.user_id)}`}, {formatWhen(row.at)}
               </span>
             </span>
-            <button
-              type="button"
-              class="quiet-button"
-              disabled={isBusy}
-              aria-label={`Restore ${row.path}`}
-              onClick={() => restore(row)}
-            >
-              Restore
-            </button>
+            <div class="actions">
+              <button
+                type="button"
+                class="quiet-button"
+                disabled={isBusy}
+                aria-label={`Restore ${row.path}`}
+                onClick={() => restore(row)}
+              >
+                Restore
+              </button>
+              {isOwner && (
+                <button
+                  type="button"
+                  class="quiet-button"
+                  disabled={isBusy}
+                  aria-label={`Delete for good: ${row.path}`}
+                  onClick={() => setChosen(row)}
+                >
+                  Delete for good
+                </button>
+              )}
+            </div>
           </li>
         ))}
       </ul>
@@ -61,6 +77,7 @@ export function TrashView({ groupId }: { groupId: string }) {
           Show more
         </button>
       )}
+      {chosen && <PurgeDialog groupId={groupId} row={chosen} onClose={() => setChosen(null)} onPurged={refresh} />}
     </>
   );
 }

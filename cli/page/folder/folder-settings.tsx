@@ -4,11 +4,13 @@ import type { Selection } from '../../../codec/control/folder-api.ts';
 import { liftingText, matchesText, noMatchText, withSeparators } from '../../render/ignore-rules.ts';
 import { plural } from '../../render/numbers.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
+import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
 import { free, pin } from '../files/space.tsx';
 import { LastCopies } from '../state/last-copies.tsx';
 import { childrenOf, useListing } from '../state/listing.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
+import { groupName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -37,7 +39,7 @@ export function FolderSettings({ groupId, folder, isManager, onChanged }: Settin
       {folder && (
         <section>
           <h2>Folders on this computer</h2>
-          <p class="quiet">A folder that you clear leaves this disk and stays in the group.</p>
+          <p class="quiet">Untick a folder to remove it from this computer. It stays in the group.</p>
           <Directories groupId={groupId} directory="" selection={folder} onSelect={select} />
         </section>
       )}
@@ -45,12 +47,12 @@ export function FolderSettings({ groupId, folder, isManager, onChanged }: Settin
       {folder && (
         <section>
           <h2>Stop syncing</h2>
-          <p class="quiet">The files stay in {shortPath(folder.path)}, and changes no longer travel.</p>
+          <p class="quiet">The files stay in {shortPath(folder.path)}, but are no longer kept up to date.</p>
           <ConfirmButton
             action="Stop"
             of={`syncing ${shortPath(folder.path)}`}
             onYes={stop}
-            question={`Stop syncing ${shortPath(folder.path)} with ${groupId}? Its files stay on this computer, but changes no longer travel.`}
+            question={`Stop syncing ${shortPath(folder.path)} with ${groupName(groupId)}? Its files stay on this computer, but changes are no longer sent or received.`}
           >
             <LastCopies groupId={groupId} userId={null} />
           </ConfirmButton>
@@ -143,12 +145,21 @@ function ruleOf(typed: string, root: string | null): string {
 async function confirmLifting(groupId: string, pattern: string): Promise<boolean> {
   const choices = ['Go back', 'Share them'];
   return (
-    (await choose(`Share the files that match ${pattern}?`, liftingText(groupId, [pattern]), choices)) === choices[1]
+    (await choose(`Share the files that match ${pattern}?`, liftingText(groupName(groupId), [pattern]), choices)) ===
+    choices[1]
   );
 }
 
 /** @param root the synced folder, if there is one. */
-function IgnoreRules({ groupId, isManager, root }: { groupId: string; isManager: boolean; root: string | null }) {
+export function IgnoreRules({
+  groupId,
+  isManager,
+  root,
+}: {
+  groupId: string;
+  isManager: boolean;
+  root: string | null;
+}) {
   const isSynced = root !== null;
   const unchanged = { group_id: groupId, add: [], remove: [], local: false };
   const { answer, problem, refresh } = useAnswer('ignore', unchanged, REFRESH_MS);
@@ -162,6 +173,8 @@ function IgnoreRules({ groupId, isManager, root }: { groupId: string; isManager:
     await attempt(async () => {
       await ask('ignore', { ...unchanged, add: [rule], local });
       setPattern('');
+      // Counting would make a gateway read the whole group for one request.
+      if (isGateway) return setOutcome(`Added ${rule}.`);
       const [count = null] = (await ask('count_matches', { group_id: groupId, patterns: [rule] })).counts;
       setOutcome(count === 0 ? noMatchText(rule) : `Added ${rule}${matchesText(count)}.`);
     });
@@ -230,6 +243,7 @@ function IgnoreRules({ groupId, isManager, root }: { groupId: string; isManager:
           </button>
         </form>
       )}
+      {!isManager && <p class="quiet">Only the owner and admins can change the rules for everybody.</p>}
       <p role="status">{outcome}</p>
       <details>
         <summary>Built-in rules</summary>

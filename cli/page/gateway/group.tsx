@@ -6,6 +6,7 @@ import { FileManager } from '../files/files.tsx';
 import { HistoryView } from '../files/history.tsx';
 import { LinksView } from '../files/links.tsx';
 import { TrashView } from '../files/trash.tsx';
+import { IgnoreRules } from '../folder/folder-settings.tsx';
 import { PeopleView } from '../people/people.tsx';
 import { groupName } from '../state/names.ts';
 import { downloads, isOutside, manages, place, requestCounts } from '../state/store.ts';
@@ -45,12 +46,18 @@ export function GatewayGroup({ groupId }: { groupId: string }) {
         <Tab groupId={groupId} name="history" text="History" here={tab} />
         <Tab groupId={groupId} name="trash" text="Trash" here={tab} />
         <Tab groupId={groupId} name="links" text="Links" here={tab} />
+        <Tab groupId={groupId} name="settings" text="Settings" here={tab} />
       </nav>
       {tab === 'files' && <FileManager {...target} canEdit={canEdit} onShare={pick} />}
       {tab === 'people' && <PeopleView groupId={groupId} isManager={manages(groupId)} />}
       {tab === 'history' && <HistoryView groupId={groupId} />}
       {tab === 'trash' && <TrashView groupId={groupId} />}
       {tab === 'links' && <LinksView groupId={groupId} />}
+      {tab === 'settings' && (
+        <div class="settings">
+          <IgnoreRules groupId={groupId} isManager={manages(groupId)} root={null} />
+        </div>
+      )}
       {drop.isOver && (
         <div class="drop-here">Drop files or a folder to add them to {target.directory || groupName(groupId)}</div>
       )}
@@ -67,7 +74,7 @@ export function RunningDownloads() {
       {running.map((row, index) => (
         <li key={index}>
           <Icon name="download" />
-          <span class="name">{pathOf(row.file_name) || row.group_id}</span>
+          <span class="name">{pathOf(row.file_name) || groupName(row.group_id)}</span>
           <ProgressLine transfer={row} />
         </li>
       ))}

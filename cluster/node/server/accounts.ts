@@ -96,6 +96,12 @@ const changePassword: Handler<'change_password'> = async (context, caller, param
   );
 };
 
+const checkPassword: Handler<'check_password'> = async (context, caller, params, { timeoutMs }) => {
+  const { request, session, password } = params;
+  await verifyOwn(context, caller, { request, session, fingerprint: caller.fingerprint }, password, timeoutMs);
+  return {};
+};
+
 /** Verifies the password of the user who is logged in. @throws MtError NOT_LOGGED_IN, or as `verify`. */
 export async function verifyOwn(
   context: ServerContext,
@@ -160,4 +166,5 @@ export const accountHandlers = {
   login,
   browser_login: login,
   change_password: changePassword,
+  check_password: checkPassword,
 };

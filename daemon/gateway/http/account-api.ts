@@ -23,7 +23,7 @@ const METHODS = [
   'password_status',
   ...(['list_computers', 'list_only_copies', 'forget_computer', 'create_app_password'] as const),
   ...(['invite', 'list_invitations', 'revoke_invitation'] as const),
-  ...(['list_requests', 'accept_request', 'reject_request'] as const),
+  ...(['join_group', 'list_requests', 'accept_request', 'reject_request'] as const),
   ...(['change_role', 'make_admin', 'transfer_ownership', 'allow_edits', 'store_group'] as const),
   ...(['create_group', 'add_member', 'list_colleagues', 'find_display_name', 'set_display_name'] as const),
   ...(['list_last_copies', 'remove_member', 'leave_group'] as const),

@@ -78,6 +78,8 @@ export const AT_ONCE = {
   /** Requests for thumbnails, most of which wait for the one decoder. */
   linkThumbnails: { total: 256, each: 128 },
   memberThumbnails: { total: 128, each: 32 },
+  /** `each` is for one user, so that a wrong password is counted before the next one is checked. */
+  purges: { total: 32, each: 1 },
   /** The page's questions. `each` is for one user. */
   questions: { total: 256, each: 48 },
 } as const;

@@ -96,8 +96,7 @@ export class Logins {
         await browser.client.command('change_password', { old_password, new_password, login_code }, PASSWORD_WAIT);
         await renew();
       } catch (error) {
-        if (isMtError(error, 'BAD_CREDENTIALS'))
-          throw new MtError('BAD_CREDENTIALS', 'The password until now is wrong');
+        if (isMtError(error, 'BAD_CREDENTIALS')) throw new MtError('BAD_CREDENTIALS', 'The current password is wrong');
         // When the answer is lost, the repeated command finds its session ended. The new password then shows whether it was applied.
         if (!isMtError(error, 'NOT_LOGGED_IN', 'OUTCOME_UNKNOWN') || !(await renew())) throw error;
       }

@@ -20,11 +20,13 @@ import type { RouteContext } from './context.ts';
 import { memberOf } from './downloads.ts';
 import { forMember, logFailure, refuse, sentenceOf } from './errors.ts';
 import { checked, type Exchange, numberSchema, pathOf, queryOf, readJson } from './exchange.ts';
+import { groupSettingHandlers } from './group-api.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { Logins } from './logins.ts';
 import { memberHandlers } from './member-api.ts';
 import { isTusPath, MemberUploads } from './member-uploads.ts';
 import type { PackageRoutes } from './package-routes.ts';
+import { PurgeRoute } from './purge-route.ts';
 
 /** The page sees a finished download once or twice. */
 const FINISHED_MS = 2_500;
@@ -41,6 +43,7 @@ export class MemberRoutes {
   readonly #questions = new Slots(AT_ONCE.questions);
   readonly #uploads: MemberUploads;
   readonly #logins: Logins;
+  readonly #purges: PurgeRoute;
   readonly #packages: PackageRoutes;
   readonly #withoutSession: ReadonlyMap<string, (exchange: Exchange) => Promise<object>> = new Map([
     ['POST /api/login', (exchange: Exchange) => this.#logins.logIn(exchange)],
@@ -62,6 +65,7 @@ export class MemberRoutes {
       'POST /api/ask/second_factor_off',
       (exchange, browser) => this.#logins.setApp(exchange, browser, 'second_factor_off'),
     ],
+    ['POST /api/ask/purge', (exchange, browser) => this.#purges.purge(exchange, browser)],
     ['POST /api/preview', (exchange, browser) => this.#grantPreview(exchange, browser)],
     ['GET /api/content', (exchange, browser) => this.#sendPreview(exchange, browser)],
     ['POST /api/ask/read_thumbnail', (exchange, browser) => this.#context.thumbnails.answer(exchange, browser)],
@@ -75,6 +79,7 @@ export class MemberRoutes {
     this.#packages = packages;
     this.#context = context;
     this.#logins = new Logins(context);
+    this.#purges = new PurgeRoute(context);
     this.#uploads = new MemberUploads(context);
   }
 
@@ -117,7 +122,11 @@ export class MemberRoutes {
 
   readonly #ask: Route = async (exchange, browser) => {
     const { client, userId } = browser;
-    const handlers = { ...memberHandlers(client, userId), ...accountHandlers(browser, this.#context.url) };
+    const handlers = {
+      ...memberHandlers(client, userId),
+      ...groupSettingHandlers(client),
+      ...accountHandlers(browser, this.#context.url),
+    };
     const method = /^\/api\/ask\/(\w+)$/.exec(pathOf(exchange))?.[1] as keyof typeof handlers;
     if (exchange.request.method !== 'POST' || !Object.hasOwn(handlers, method)) {
       const routes = [

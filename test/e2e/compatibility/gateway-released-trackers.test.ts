@@ -42,6 +42,11 @@ test(
     safety.is((await browser.upload('lab', 'd/member', 'y')).status, 200);
     const app = { group_id: 'lab', path: '', write: false, name: '', life_ms: null };
     assert.match(JSON.stringify(await browser.ask('create_app_password', app)), 'needs trackers of release 0.5.0');
+    await a.ok('remove_file', 'd/1');
+    const purge = await browser.ask('purge', { group_id: 'lab', path: 'd/1', password: 'unchecked' });
+    safety.match(JSON.stringify(purge), 'needs a newer version of the server');
+    const extension = await browser.ask('extend_link', { group_id: 'lab', link_id: link.id, life_ms: 1e9 });
+    assert.match(JSON.stringify(extension), 'needs a newer version of the server');
   }, 1),
 );
 

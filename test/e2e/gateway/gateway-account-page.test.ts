@@ -92,7 +92,7 @@ testOrSkip(
     await page.getByLabel(/^(Current password|Password until now)/).fill('wrong');
     await page.getByLabel('New password').fill('a new password');
     await click('Change');
-    await see('The password until now is wrong');
+    await see('The current password is wrong');
     await inspect(page, 'password');
     await page.getByLabel(/^(Current password|Password until now)/).fill('pw-ann');
     const held = Promise.withResolvers<Route>();

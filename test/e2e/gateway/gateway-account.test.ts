@@ -141,12 +141,13 @@ runSideBySide('the account at the gateway', [
       await refusalsOf(member);
       assert.ok(await errorOf(admin, 'remove_member', of(scene.ann)));
       const own: Method[] = ['change_password', 'join', 'leave_group', 'list_last_copies'];
+      own.push('join_group', 'purge', 'preview_purge', 'extend_link', 'ignore', 'explain_ignore', 'lock', 'unlock');
       own.push('list_computers', 'list_only_copies', 'forget_computer', 'create_app_password');
       for (const [method, params] of [...managing, ...own.map((method) => [method, {}] as const)]) {
         safety.is((await gateway.visitor().post(`/api/ask/${method}`, params)).status, 401, method);
         safety.is((await owner.post(`/api/ask/${method}`, params, { origin: 'https://other.example' })).status, 403);
       }
-      for (const method of ['list_sessions', 'revoke_session', 'create_user', 'join_group', 'unsync', 'purge'])
+      for (const method of ['list_sessions', 'revoke_session', 'create_user', 'unsync'])
         assert.is((await owner.post(`/api/ask/${method}`, {})).status, 405, method);
 
       const only_copies = [{ group_id, path: 'draft.txt', version: 1 }];

@@ -1,0 +1,150 @@
+// Deleting a row of the Trash for good. The button appears only once the dialog has said what goes and what stays.
+import { useEffect, useState } from 'preact/hooks';
+import type { TrashRow } from '../../../codec/control/browse-api.ts';
+import type { Purged } from '../../../codec/control/purge-api.ts';
+import { plural } from '../../render/numbers.ts';
+import { isGateway } from '../api/mode.ts';
+import { type AnswerError, ask, request } from '../api/server.ts';
+import { Loading } from '../state/live.tsx';
+import { groupName, personName } from '../state/names.ts';
+import { Dialog } from '../widgets/dialog.tsx';
+import { attempt, tell } from '../widgets/notices.tsx';
+import { PasswordField } from '../widgets/passwords.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+
+const NAMED_MAX = 5;
+
+interface Plan extends Purged {
+  /** The ignore rule that keeps the files in members' folders. */
+  readonly rule: string | null;
+  /** The server has a copy from the time when it stored the group. */
+  readonly wasStored: boolean;
+}
+
+interface PurgeProps {
+  readonly groupId: string;
+  readonly row: TrashRow;
+  readonly onClose: () => void;
+  readonly onPurged: () => Promise<void>;
+}
+
+export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
+  const { path } = row;
+  const [plan, setPlan] = useState<Plan | null>(null);
+  const [problem, setProblem] = useState<AnswerError | null>(null);
+  const [hasChanged, setHasChanged] = useState(false);
+  const [password, setPassword] = useState('');
+  const preview = async (): Promise<Plan | null> => {
+    const found = (await planOf(groupId, row).catch(setProblem)) ?? null;
+    setPlan(found);
+    return found;
+  };
+  useEffect(() => void preview(), []);
+  const { isBusy, submit } = useSubmit(async () => {
+    // The dialog may have been open for long, and more may have been deleted under this name.
+    const now = await preview();
+    const isAsShown = now !== null && amountOf(now) === amountOf(plan!);
+    setHasChanged(!isAsShown);
+    if (!isAsShown) return;
+    const body = JSON.stringify({ group_id: groupId, path, ...(isGateway && { password }) });
+    if (!(await attempt(() => request('POST', '/ask/purge', { body })))) return;
+    await onPurged();
+    onClose();
+    tell(`Deleted ${path} for good.`);
+  });
+  return (
+    <Dialog title={`Delete ${path} for good`} onClose={onClose}>
+      {plan === null ? (
+        <Refusal path={path} problem={problem} />
+      ) : (
+        <form class="purge" onSubmit={submit}>
+          {hasChanged && (
+            <p role="alert">The Trash has changed, so nothing was deleted yet. Check the numbers again.</p>
+          )}
+          <p class="loss">
+            <b>
+              This destroys {amountOf(plan)} in {groupName(groupId)}, and cannot be undone.
+            </b>{' '}
+            {row.is_directory
+              ? 'That includes files that were deleted from this folder earlier.'
+              : 'That includes anything that was deleted under this name earlier.'}{' '}
+            Links to it stop working.
+          </p>
+          <h3>What stays</h3>
+          <ul class="effects">
+            {remainsOf(plan).map((line) => (
+              <li key={line}>{line}</li>
+            ))}
+          </ul>
+          {isGateway && <PasswordField text="Your password" value={password} onInput={setPassword} />}
+          <footer>
+            <button type="button" class="quiet-button" onClick={onClose}>
+              Go back
+            </button>
+            <button type="submit" class="danger-button" disabled={isBusy}>
+              Delete for good
+            </button>
+          </footer>
+        </form>
+      )}
+    </Dialog>
+  );
+}
+
+function Refusal({ path, problem }: { path: string; problem: AnswerError | null }) {
+  if (problem?.code === 'FILE_EXISTS') {
+    return (
+      <p class="problem" role="alert">
+        The group has a file or folder named {path} again, so nothing was deleted. Only a name that is no longer in use
+        can be deleted for good.
+      </p>
+    );
+  }
+  if (problem?.code !== 'SNAPSHOT_EXISTS') return <Loading problem={problem} />;
+  return (
+    <p class="problem" role="alert">
+      {problem.message}. Remove each such snapshot under History first.
+    </p>
+  );
+}
+
+async function planOf(group_id: string, { path, is_directory }: TrashRow): Promise<Plan> {
+  const [purged, { rule }, { was_stored }] = await Promise.all([
+    ask('preview_purge', { group_id, path }),
+    // A rule for directories matches only a path below a directory that no longer exists.
+    ask('explain_ignore', { group_id, path: is_directory ? `${path}/-` : path }),
+    ask('list_members', { group_id }),
+  ]);
+  return { ...purged, rule, wasStored: was_stored === true };
+}
+
+function amountOf({ files, versions }: Purged): string {
+  if (files === 0) return 'an empty folder';
+  return versions > 0 ? `${plural(files, 'file')} with ${plural(versions, 'version')}` : plural(files, 'file');
+}
+
+function remainsOf({ kept, bundles, waiting, older, rule, wasStored }: Plan): string[] {
+  const twins = kept.map(({ used_by, current }) => (current ? used_by : `an earlier version of ${used_by}`));
+  const lines = [
+    twins.length > 0 && `The same content under another name: ${someOf(twins)}. Delete that for good too.`,
+    bundles.length > 0 && `Earlier versions of ${someOf(bundles)}, which may contain it.`,
+    rule !== null && `Copies in members’ folders, because the rule ${rule} ignores them.`,
+    waiting.length > 0 && `Copies on these computers, until they sync again: ${computersOf(waiting)}.`,
+    older.length > 0 && `Copies on these computers, until their program is updated: ${computersOf(older)}.`,
+    wasStored && 'The copy from the time when the server stored this group. Ask its operator to delete that.',
+    'Copies that people have downloaded or saved elsewhere, and those of former members.',
+    'Backups and the server’s off-site copies, until they expire.',
+    'Its name, in History.',
+  ];
+  return lines.filter((line) => line !== false);
+}
+
+function computersOf(computers: Purged['waiting']): string {
+  return someOf(computers.map(({ user_id, name }) => `${personName(user_id)}’s ${name || 'computer'}`));
+}
+
+function someOf(all: readonly string[]): string {
+  const names = [...new Set(all)];
+  const shown = names.slice(0, NAMED_MAX).join(', ');
+  return names.length > NAMED_MAX ? `${shown} and ${names.length - NAMED_MAX} more` : shown;
+}

@@ -1,0 +1,45 @@
+// The control methods about a group's ignore rules, locks, links and purges that the page may ask of a gateway: this
+// list, and no other. The trackers answer each under the browser's own session. The purge is in purge-route.ts.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { pathProblem } from '../../../codec/group-path.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { waitOf } from '../../control/context.ts';
+import { listingOf, resolveRemovals } from '../../control/ignore.ts';
+import { purgeHandlers } from '../../control/purge.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import { explainOldTrackers } from './errors.ts';
+import { ignoreRulesOf, readSettings } from './member-api.ts';
+
+type GroupMethod = 'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'extend_link' | 'preview_purge';
+
+export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<ControlApi>, GroupMethod> {
+  return {
+    ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
+      if (local) throw new MtError('INVALID_ARGUMENT', 'A browser has no folder, so it has no ignore rules of its own');
+      const readRules = async () => ignoreRulesOf(await readSettings(client, group_id, waitOf(rest, signal)));
+      if (add.length + remove.length > 0) {
+        const change = resolveRemovals((await readRules()).rules, 'group', add, remove);
+        await client.command('change_ignore_rules', { group_id, ...change }, waitOf(rest));
+      }
+      return listingOf(await readRules());
+    },
+    explain_ignore: async ({ group_id, path, ...rest }, { signal }) => {
+      if (pathProblem(path) !== null) throw new MtError('INVALID_NAME', 'This is not a path in a group');
+      const rule = ignoreRulesOf(await readSettings(client, group_id, waitOf(rest, signal))).ignoredBy(path, false);
+      return { path, ignored: rule !== null, rule };
+    },
+    lock: async ({ timeout_ms, ...terms }) => ({
+      ...(await client.command('lock', { ...terms, automatic: false }, waitOf({ timeout_ms }))),
+      group_id: terms.group_id,
+      is_here: false,
+    }),
+    unlock: async ({ group_id, path, force, ...rest }) => {
+      const { user_id } = await client.command('unlock', { group_id, path, force, automatic: false }, waitOf(rest));
+      return { group_id, path, user_id };
+    },
+    extend_link: ({ timeout_ms, ...terms }) =>
+      client.command('extend_link', terms, waitOf({ timeout_ms })).catch(explainOldTrackers('Extending a link')),
+    preview_purge: purgeHandlers({ client }).preview_purge,
+  };
+}
