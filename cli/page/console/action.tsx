@@ -153,7 +153,7 @@ function useCode() {
     <>
       <p role="alert" class={demand.refusal === null ? undefined : 'refusal'}>
         {demand.refusal === null
-          ? 'Confirm this with your authenticator app. One code lasts for ten minutes.'
+          ? 'Confirm this with your authenticator app. You will not be asked again for ten minutes.'
           : `${demand.refusal}.`}
       </p>
       <CodeField text="Code of the app, or a recovery code" value={typed} onInput={setTyped} input={input} />

@@ -32,7 +32,7 @@ export function AuditTab() {
         <Filters filter={filter} onChange={setFilter} />
         <DialogButton text="Export CSV">{(close) => <ExportDialog filter={filter} onClose={close} />}</DialogButton>
       </div>
-      <PagedList query={JSON.stringify(filter)} load={load} empty="Nothing is recorded for this.">
+      <PagedList query={JSON.stringify(filter)} load={load} empty="No events match these filters.">
         {({ event, key }) => <AuditRow key={key} event={event} />}
       </PagedList>
     </>

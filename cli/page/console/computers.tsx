@@ -28,7 +28,7 @@ export function ComputerList({ userId }: { userId: string | null }) {
             />
           </span>
           {!computer.store && !computer.this_computer && computer.kind !== 'spool' && (
-            <ActionButton text="Forget" of={`${nameOf(computer)} of ${computer.user_id}`}>
+            <ActionButton text="Forget" of={`${nameOf(computer)} of ${personLabel(computer.user_id)}`}>
               <ForgetDialog computer={computer} />
             </ActionButton>
           )}
@@ -78,7 +78,7 @@ function ForgetDialog({ computer }: { computer: ComputerRow }) {
           <p>
             {app_password
               ? 'This app password stops working.'
-              : `It is logged out, and gets nothing more from any group. The files that it has already stay on it. The other computers of ${name} keep working.`}
+              : `It will be logged out, and lose access to every group. Files that are already on it stay there. ${name}’s other computers keep working.`}
           </p>
           <Effects
             lines={[
@@ -93,7 +93,7 @@ function ForgetDialog({ computer }: { computer: ComputerRow }) {
               ]),
               counted(plan.ended_browsers, 'browser', [`of ${name} is logged out`, `of ${name} are logged out`]),
               counted(plan.ended_invitations, 'invitation', [`by ${name} ends`, `by ${name} end`]),
-              stolen && `The password of ${name} still works. If the thief may know it, reset it too.`,
+              stolen && `${name}’s password still works. If the thief may know it, reset it too.`,
             ]}
           />
           <OnlyCopies copies={plan} fate="and will be unavailable to colleagues" />

@@ -54,8 +54,8 @@ export function ServerLogout({ plan }: { plan: { readonly logs_out_server: boole
   if (!plan.logs_out_server) return null;
   return (
     <p class="loss">
-      <b>This person is logged in on the server itself.</b> The folders that they sync there stop, until somebody logs
-      in on the server again.
+      <b>This person is logged in on the server itself.</b> Their folders there stop syncing until somebody logs in on
+      the server again.
     </p>
   );
 }

@@ -47,7 +47,9 @@ export function GroupTicks({ legend, ticked, tickedMax = Infinity, userId, onTog
           {owned.includes(id) && <span class="quiet">owner</span>}
         </label>
       ))}
-      {others.length > SHOWN_MAX && <p class="quiet">{others.length - SHOWN_MAX} more: type a part of the name.</p>}
+      {others.length > SHOWN_MAX && (
+        <p class="quiet">{others.length - SHOWN_MAX} more. Type part of a name to find one.</p>
+      )}
     </fieldset>
   );
 }

@@ -23,7 +23,7 @@ export function GroupsTab() {
       <PagedList
         query={part}
         load={load}
-        empty={part === '' ? 'There are no groups yet.' : 'No group has this in its name.'}
+        empty={part === '' ? 'There are no groups yet.' : 'No group matches your search.'}
       >
         {(group) => <GroupRow key={group.group_id} group={group} />}
       </PagedList>
@@ -49,11 +49,11 @@ function GroupRow({ group }: { group: OperatorGroup }) {
         <span class={isSafe ? 'quiet' : 'quiet is-lacking'}>{describeStoring(group)}</span>
       </span>
       {stored === 'waiting' && (
-        <ActionButton text="Store" of={group_id} isMain>
+        <ActionButton text="Store" of={groupLabel(group_id)} isMain>
           <StoreDialog group={group} />
         </ActionButton>
       )}
-      <ActionButton text="Change owner" of={`of ${group_id}`}>
+      <ActionButton text="Change owner" of={`of ${groupLabel(group_id)}`}>
         <OwnerDialog groupId={group_id} owner={owner} />
       </ActionButton>
     </li>
@@ -69,7 +69,7 @@ function describeStoring({ stored, on_server }: OperatorGroup): string {
     stored === 'off'
       ? 'Its owner has turned storing off.'
       : stored === null
-        ? 'Not stored: it is no team group.'
+        ? 'Not stored: it is not a team group.'
         : 'Not stored yet.';
   return on_server === 'all' || on_server === 'part'
     ? `${why} A member’s folder on the server has ${on_server === 'all' ? 'its' : 'some'} files.`
@@ -81,7 +81,7 @@ function StoreDialog({ group: { group_id, size } }: { group: OperatorGroup }) {
     const { stored } = await ask('operator_store', { group_id, ...code });
     if (stored === 'on') return `The server stores ${groupName(group_id)}.`;
     return {
-      shown: <p class="loss">The server has no store that runs, so it does not store this group yet. See Health.</p>,
+      shown: <p class="loss">The server’s store is not running, so this group is not stored yet. See Health.</p>,
     };
   };
   return (

@@ -80,7 +80,7 @@ function Warnings({ server }: { server: Server }) {
       {alarms.value.length + gaps.length === 0 && at !== null && (
         <p class="verdict">
           <Icon name="check" />
-          The server has no trouble. It was checked {formatWhen(at)}.
+          No problems were found. The server was checked {formatWhen(at)}.
         </p>
       )}
       <ul class="cards warnings">
@@ -117,7 +117,7 @@ function gapsOf({ version, offsite, last_backup_at }: Server): (readonly [title:
       'If the server is lost, so are earlier versions and the files that only it has. To set one up, run on the server: mt offsite start',
     ]);
   else if (offsite.state === 'running' && offsite.last_complete_at === null)
-    gaps.push(['The first off-site copy is not complete yet', 'Look here again later.']);
+    gaps.push(['The first off-site copy is not complete yet', 'Check again later.']);
   if (last_backup_at === null && offsite.state === 'off')
     gaps.push([
       'There is no backup of accounts and groups',
@@ -133,7 +133,7 @@ function ServerFacts({ server }: { server: Server }) {
   return (
     <>
       <Fact
-        text="Free on its disk"
+        text="Free disk space"
         value={
           disk_free === null || disk_size === null ? UNKNOWN : `${formatSize(disk_free)} of ${formatSize(disk_size)}`
         }
@@ -146,7 +146,7 @@ function ServerFacts({ server }: { server: Server }) {
         isGood={offsite.state !== 'failed' && offsite.state !== 'incomplete'}
       />
       {offsite.state !== 'off' && <Fact text="Last complete copy" value={when(offsite.last_complete_at, 'None yet')} />}
-      {certificate_until !== null && <Fact text="Certificate until" value={formatWhen(certificate_until)} />}
+      {certificate_until !== null && <Fact text="Certificate valid until" value={formatWhen(certificate_until)} />}
       <Fact text="Version" value={version ?? UNKNOWN} />
     </>
   );

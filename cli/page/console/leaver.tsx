@@ -25,7 +25,10 @@ export function SuspendDialog({ id }: { id: string }) {
     >
       {(plan) => (
         <>
-          <p>{name} can no longer log in or open any group. No file is deleted, and you can undo this with Resume.</p>
+          <p>
+            {name} will no longer be able to log in or open any group. No file is deleted, and you can undo this with
+            Resume.
+          </p>
           <Effects
             lines={[
               counted(plan.computers, 'login', ['on a computer or browser ends', 'on computers and browsers end']),
@@ -37,7 +40,7 @@ export function SuspendDialog({ id }: { id: string }) {
               counted(plan.invitations, 'invitation', ['ends', 'end']),
               plan.owned_groups > 0 &&
                 `${name} still owns ${plural(plan.owned_groups, 'group')}, until you name a successor.`,
-              'Files that are on their computers already stay there.',
+              'Files that are already on their computers stay there.',
             ]}
           />
           <OnlyCopies
@@ -63,7 +66,7 @@ export function ResumeDialog({ id }: { id: string }) {
     <ActionDialog title={`Resume ${personLabel(id)}`} action="Resume" run={run}>
       {() => (
         <p>
-          {name} can log in again with their present password, and open the same groups. Their links stay off until they
+          {name} can log in again with their current password, and open the same groups. Their links stay off until they
           resume each one.
         </p>
       )}
@@ -104,8 +107,8 @@ export function RemoveDialog({ id }: { id: string }) {
       {(plan) => (
         <>
           <p>
-            The account of {name} is deleted for good.{' '}
-            {plan.groups.some(({ ends }) => !ends) && 'In the groups that go on, their files pass to the owner.'}
+            {name}’s account will be deleted for good.{' '}
+            {plan.groups.some(({ ends }) => !ends) && 'In the groups that remain, their files pass to the owner.'}
           </p>
           <Effects lines={plan.groups.map((group) => !group.ends && describeLeaving(group))} />
           {plan.groups
@@ -129,8 +132,8 @@ export function RemoveDialog({ id }: { id: string }) {
             ))}
           {plan.groups.some((group) => !group.ends && countCopies(group) > 0) && (
             <p>
-              To lose nothing, go back. Let {name} log in, after Resume if they are suspended, until their computer has
-              synced.
+              To keep these files, go back and let {name}’s computer finish syncing. If the account is suspended, resume
+              it first.
             </p>
           )}
           <ServerLogout plan={plan} />

@@ -29,8 +29,8 @@ export function AddDialog({ groupId, id }: Membership) {
     >
       {() => (
         <p>
-          {id === userId.value ? 'You' : personName(id)} can then open all of its files and their earlier versions. The
-          group’s History and the audit trail show it.
+          {id === userId.value ? 'You' : personName(id)} can then open all of its files and their earlier versions. This
+          is recorded in the group’s History and in the audit trail.
         </p>
       )}
     </ActionDialog>
@@ -53,13 +53,13 @@ export function TakeOutDialog({ groupId, id }: Membership) {
     >
       {(plan) => (
         <>
-          <p>{name} can no longer open this group. Files that are on their computers already stay there.</p>
+          <p>{name} will lose access to this group. Files that are already on their computers stay there.</p>
           <Effects
             lines={[
               counted(plan.ended_links, 'link', ['that they made ends', 'that they made end']),
               plan.still_in.length > 0
                 ? `They stay a member of ${listOfNames(plan.still_in.map(groupName))}.`
-                : 'They keep their account, without a group.',
+                : 'They keep their account, but are no longer in any group.',
             ]}
           />
           <OnlyCopies copies={plan} fate="and will be lost" />
@@ -94,7 +94,7 @@ export function OwnerDialog({
     <ActionDialog title={`Change the owner of ${groupLabel(groupId)}`} action="Change owner" fields={fields} run={run}>
       {() => (
         <p>
-          {chosen ? personLabel(chosen) : 'The new owner'} can then open all of its files, and decides who is in it.{' '}
+          {chosen ? personLabel(chosen) : 'The new owner'} can then open all of its files, and decide who is in it.{' '}
           {personName(owner)} stays a member.
         </p>
       )}

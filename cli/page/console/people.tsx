@@ -28,7 +28,7 @@ export function PeopleTab() {
           <InviteDialog />
         </ActionButton>
       </div>
-      <PagedList query={part} load={load} empty="Nobody has this in their name.">
+      <PagedList query={part} load={load} empty="Nobody matches your search.">
         {(person) => (
           <li key={person.user_id}>
             <a class="name" href={hrefTo('server', 'people', person.user_id)}>
@@ -57,7 +57,7 @@ export function detailsOf({
     operator && 'operator',
     groups.length === 0 ? 'no group' : plural(groups.length, 'group'),
     app_counts === false
-      ? 'has an app that does not count for the role'
+      ? 'must set up the authenticator app again to act as an operator'
       : app
         ? 'has an authenticator app'
         : 'no authenticator app',
@@ -84,7 +84,7 @@ function InviteDialog() {
         <p>
           One person can create an account with it,{' '}
           {chosen.length === 0
-            ? 'and is then in no group.'
+            ? 'but will not be in any group yet.'
             : `and can then open and change all files of ${listOfNames(chosen.map(groupLabel))}.`}
         </p>
       )}

@@ -76,7 +76,9 @@ function Actions({ person: { user_id: id, operator, app, suspended_at } }: { per
     return (
       <div class="person-actions">
         {nameButton}
-        <p class="quiet">An operator’s account is reset, suspended or removed only in a shell on the server.</p>
+        <p class="quiet">
+          An operator’s account can be reset, suspended or removed only from a terminal on the server.
+        </p>
       </div>
     );
   }

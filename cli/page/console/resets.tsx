@@ -60,7 +60,7 @@ export function ResetPasswordDialog({ id }: { id: string }) {
               counted(plan.app_passwords, 'app password', ['ends', 'end']),
               counted(plan.invitations, 'invitation', ['ends', 'end']),
               plan.suspended_links > 0 &&
-                'Their links that show later changes or take uploads are off, until they resume them.',
+                'Their links that show later changes or take uploads are suspended until they resume them.',
             ]}
           />
           <ServerLogout plan={plan} />
@@ -85,9 +85,9 @@ export function ResetAppDialog({ id }: { id: string }) {
         <>
           <p>
             The authenticator app and the recovery codes of {personName(id)} stop working. You get a login code for
-            them. First make sure that it is really they who ask.
+            them. First make sure that the request really comes from them.
           </p>
-          <Effects lines={[logoutLine(plan.computers), 'Their password stays.']} />
+          <Effects lines={[logoutLine(plan.computers), 'Their password does not change.']} />
           <ServerLogout plan={plan} />
         </>
       )}
@@ -100,8 +100,8 @@ export function LoginCode({ id, code }: { id: string; code: string }) {
   return (
     <>
       <p>
-        Send {personName(id)} this login code. With their password it logs them in once, within a day. They should then
-        set up an authenticator app.
+        Send {personName(id)} this login code. It works once, together with their password, and expires in a day. They
+        should then set up an authenticator app.
       </p>
       <ShownSecret what="code" label="Login code" text={code} />
     </>

@@ -73,7 +73,7 @@ function AppNeeded({ canSetUp }: { canSetUp: boolean }) {
       <p>
         <b>
           {hasOtherApp
-            ? 'Your authenticator app does not count for managing people.'
+            ? 'To manage people here, you need to set up your authenticator app again.'
             : 'To manage people here, you need an authenticator app.'}
         </b>
         {!canSetUp && (

@@ -29,7 +29,9 @@ export function AccountView() {
       {canRunProgram && (
         <div class="program">
           <GetProgram code={null} />
-          <p class="quiet">Have your team’s files in a folder on this computer, also when you are offline.</p>
+          <p class="quiet">
+            Keep your team’s files in a folder on this computer, and use them even when you are offline.
+          </p>
         </div>
       )}
       <SecondFactor />

@@ -70,7 +70,7 @@ function Steps({ invitation }: { invitation: string | null }) {
         <p class="quiet">
           mini-torrent opens in a new tab of your browser. There you{' '}
           {invitation === null ? 'log in, and choose a folder' : 'enter a name and a password, and choose a folder'}.
-          {loaded.isLoginCode && ' The code works once, for an hour, while you stay logged in here.'}
+          {loaded.isLoginCode && ' The code works once. It expires in an hour, or when you log out here.'}
         </p>
       </li>
     </ol>

@@ -19,7 +19,7 @@ import { maskBidiInViews } from '../widgets/mask-bidi.ts';
 const NO_DIRECTORY = {
   code: 'INVALID_NAME',
   message: 'This link takes no folders',
-  suggestion: 'Send the files in it, or a ZIP archive.',
+  suggestion: 'Send the folder’s files, or a ZIP archive of it.',
 };
 
 const form = document.querySelector('form')!;

@@ -21,7 +21,7 @@ export function showViewer(name: string | null): void {
   render(
     <Viewer
       path={name}
-      file={file ?? noPreview('This page of the link has no such file')}
+      file={file ?? noPreview('This file is not listed on this page')}
       files={files}
       onLast={null}
       details={about && <p>{about}</p>}

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { groupIdsOf, invitationSentence, listOfNames } from '../../render/people.ts';
 import { ask, request } from '../api/server.ts';
 import { checkDrawnPassword } from '../state/drawn-password.ts';
-import { groupLabel, serverName } from '../state/names.ts';
+import { groupLabel, personLabel, serverName } from '../state/names.ts';
 import { go, groups, isOutside, refreshGroups, userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
@@ -68,7 +68,7 @@ export function Login() {
       {programCode !== null && (
         <div class="choice">
           <GetProgram code={programCode} class="wide" />
-          <p class="quiet">Install mini-torrent, and have the files in a folder.</p>
+          <p class="quiet">Install mini-torrent to keep the files in a folder on this computer.</p>
         </div>
       )}
       <form onSubmit={submit}>
@@ -86,7 +86,7 @@ export function Login() {
           </label>
         )}
         {programCode !== null && <h2>Or use the files in this browser</h2>}
-        {isJoining && <p>Choose a name and a password, or give those that you have.</p>}
+        {isJoining && <p>Choose a name and a password. If you already have an account, enter its name and password.</p>}
         <NameField text="User name" autocomplete="username" value={name} onInput={setName} />
         <PasswordField text="Password" value={password} onInput={setPassword} isNew={isJoining} />
         {field}
@@ -130,7 +130,7 @@ export function Invited() {
     <Dialog title={titleOf(opened)} onClose={close}>
       <form onSubmit={submit}>
         <p>
-          You are logged in as {userId.value}
+          You are logged in as {personLabel(userId.value ?? '')}
           {isIn && groupIds.length > 0 && `, a member of ${listOfNames(groupIds.map(groupLabel))}`}.{' '}
           {is_over && !isIn && OVER}
         </p>

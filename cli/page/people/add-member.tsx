@@ -64,8 +64,8 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
       {isTyping && <NameField text="User name" value={typed} onInput={type} />}
       <RoleSelect value={role} onChange={setRole} />
       <p class="quiet">
-        {user_id ? personLabel(user_id) : 'They'} can open all files and earlier versions at once, and will be told that
-        you added them. Somebody without an account needs an invitation.
+        {user_id ? personLabel(user_id) : 'They'} will be able to open all files and their earlier versions, and will be
+        told that you added them. Somebody without an account needs an invitation.
       </p>
     </FormDialog>
   );

@@ -9,6 +9,7 @@ import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
 import { DirectoryChooser } from '../files/directory-chooser.tsx';
 import { useAnswer } from '../state/live.tsx';
+import { groupLabel, groupName, personLabel } from '../state/names.ts';
 import { groups, userId } from '../state/store.ts';
 import { ConfirmButton, Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -59,7 +60,7 @@ export function AppPasswords({ groupId, rows, mayRevoke, onChanged }: AppPasswor
               <ConfirmButton
                 action="Revoke"
                 of={titleOf(row)}
-                question="The app password stops working for good. The files that the app has sent or fetched stay."
+                question="The app password stops working for good. No file is deleted."
                 onYes={() => revoke(row)}
               />
             )}
@@ -68,7 +69,7 @@ export function AppPasswords({ groupId, rows, mayRevoke, onChanged }: AppPasswor
       </Some>
       {mayMake && (
         <div class="offer">
-          <p class="quiet">For an app that speaks WebDAV, such as one that sends a phone’s photos.</p>
+          <p class="quiet">An app password connects a WebDAV app, such as one that uploads your phone’s photos.</p>
           <DialogButton text="New app password">
             {(close) => <NewDialog groupIds={groupIds} onMade={onChanged} onClose={close} />}
           </DialogButton>
@@ -83,7 +84,7 @@ function isJoined({ standing }: { standing: string }): boolean {
 }
 
 function titleOf(row: ComputerRow): string {
-  return row.user_id === userId.value ? nameOf(row) : `${nameOf(row)} of ${row.user_id}`;
+  return row.user_id === userId.value ? nameOf(row) : `${nameOf(row)} of ${personLabel(row.user_id)}`;
 }
 
 function describe(row: ComputerRow): string {
@@ -109,13 +110,14 @@ function NewDialog({ groupIds, onMade, onClose }: NewProps) {
     const terms = { group_id, path, write, name: name.normalize(), life_ms: null, ...(add && { add }) };
     if (await attempt(async () => setMade(await ask('create_app_password', terms)))) await onMade();
   });
-  const what = path === '' ? `all of ${group_id}` : `${group_id}/${path}`;
+  const what = path === '' ? `all of ${groupName(group_id)}` : `${groupName(group_id)}/${path}`;
   return (
     <Dialog title="New app password" onClose={onClose}>
       {made ? (
         <>
           <p>
-            Add a WebDAV account in the app. It can {describeAppRights({ add, write })} {what}. This is not shown again.
+            Add a WebDAV account in the app. It can {describeAppRights({ add, write })} {what}. The password is shown
+            only once.
           </p>
           <label>
             Address
@@ -146,13 +148,15 @@ function NewDialog({ groupIds, onMade, onClose }: NewProps) {
                 onChange={(event) => setPlace({ group_id: event.currentTarget.value, path: '' })}
               >
                 {groupIds.map((id) => (
-                  <option key={id}>{id}</option>
+                  <option key={id} value={id}>
+                    {groupLabel(id)}
+                  </option>
                 ))}
               </select>
             </label>
           )}
           <p>
-            It opens <b>{what}</b>
+            The app can open <b>{what}</b>
           </p>
           <DirectoryChooser groupId={group_id} directory={path} onChoose={(to) => setPlace({ group_id, path: to })} />
           <div role="radiogroup" aria-label="What the app may do">

@@ -63,7 +63,7 @@ function SetUpForm({ onDone }: { onDone: (recoveryCodes: readonly string[]) => v
         <div>
           <p>Scan this with an authenticator app on your phone, such as Aegis or Google Authenticator.</p>
           <p class="quiet">
-            Is this the phone? <a href={drawn.uri}>Open the app</a>, or enter this key in it:
+            Are you on that phone now? <a href={drawn.uri}>Open the app</a>, or enter this key in it:
           </p>
           <code>{drawn.secret.replaceAll(/(.{4})(?!$)/g, '$1 ')}</code>
         </div>
@@ -93,13 +93,13 @@ function RecoveryCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: 
   const copy = async () => {
     getSelection()?.selectAllChildren(list.current!);
     await navigator.clipboard?.writeText(text);
-    tell(navigator.clipboard ? 'The codes are copied.' : 'The codes are marked. Press Ctrl-C to copy them.');
+    tell(navigator.clipboard ? 'The codes are copied.' : 'The codes are selected. Press Ctrl-C to copy them.');
   };
   return (
     <>
       <p>
         The app is on. If you lose your phone, each of these codes logs you in once. Keep them away from that phone, and
-        out of a shared folder. They are not shown again.
+        out of shared folders. They are not shown again.
       </p>
       <ul ref={list} class="recovery-codes" aria-label="Recovery codes">
         {codes.map((code) => (

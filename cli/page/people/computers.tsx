@@ -106,12 +106,13 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
     return (
       <Dialog title="Suspended links" onClose={onClose}>
         <p>
-          These links may have been made on {titleOf(computer)}. Resume those that you know, under their group’s Links.
+          These links may have been made on {titleOf(computer)}. If you recognise one, you can resume it under Links in
+          its group.
         </p>
         <ul>
           {suspended.map(({ group_id, link_id, path = link_id }) => (
             <li key={link_id}>
-              {group_id}: {path || '/'}
+              {groupName(group_id)}: {path || '/'}
             </li>
           ))}
         </ul>
@@ -121,10 +122,10 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
   return (
     <Dialog title={`Forget ${titleOf(computer)}`} onClose={onClose}>
       <p>
-        {isOwn ? 'It is logged out.' : `It can no longer read ${groupName(groupId!)}.`} Nobody waits for it or counts
-        its copies, until {untilReturn(computer, 'somebody logs in on it again')}. The files on its disk stay there. App
-        passwords that it made{isOwn ? '' : ' for this group'} end. Links that it made{isOwn ? '' : ' in this group'}{' '}
-        are suspended, if they show later changes or take uploads.
+        {isOwn ? 'It will be logged out.' : `It will lose access to ${groupName(groupId!)}.`} Its files no longer count
+        as copies until {untilReturn(computer, 'somebody logs in on it again')}. The files on its disk stay there. App
+        passwords made on it{isOwn ? '' : ' for this group'} stop working. Links made on it
+        {isOwn ? '' : ' in this group'} are suspended if they show later changes or take uploads.
       </p>
       {!isOwn && (
         <p>

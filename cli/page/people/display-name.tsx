@@ -3,7 +3,14 @@ import { useState } from 'preact/hooks';
 import { displayNameProblem, tidyDisplayName } from '../../../codec/text/display-name.ts';
 import type { Named } from '../../../codec/tracker/people-api.ts';
 import { ask } from '../api/server.ts';
-import { displayNameOfGroup, displayNameOfPerson, refreshNames, serverName } from '../state/names.ts';
+import {
+  displayNameOfGroup,
+  displayNameOfPerson,
+  groupName,
+  personName,
+  refreshNames,
+  serverName,
+} from '../state/names.ts';
 import { refreshGroups, userId } from '../state/store.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -66,18 +73,18 @@ function NameDialog({ of, onSaved, onClose }: NameProps & { readonly onClose: ()
 
 function wordsFor(of: Named): { name: string | null; title: string; placeholder: string; note: string } {
   if (of.kind === 'server') {
-    const note = 'Everybody sees it on the pages, also before logging in.';
+    const note = 'Everybody sees this name, even before they log in.';
     return { name: serverName.value, title: 'The name of the server', placeholder: 'Your firm’s name', note };
   }
   const { id } = of;
   if (of.kind === 'group') {
-    const note = `Its id stays ${id}. Folders and links that exist keep their names.`;
-    return { name: displayNameOfGroup(id), title: `The name of ${id}`, placeholder: id, note };
+    const note = `Its id stays ${id}. Existing folders and links keep their names.`;
+    return { name: displayNameOfGroup(id), title: `Rename ${groupName(id)}`, placeholder: id, note };
   }
   const isOwn = id === userId.value;
   return {
     name: displayNameOfPerson(id),
-    title: isOwn ? 'Your name' : `The name of ${id}`,
+    title: isOwn ? 'Your name' : `Change the name of ${personName(id)}`,
     placeholder: 'First and last name',
     note: isOwn
       ? `Your colleagues see this name. You still log in as ${id}.`

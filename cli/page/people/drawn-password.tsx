@@ -34,7 +34,7 @@ export function DrawnPasswordView({ given, around = (work) => work(), children }
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>Choose your own password</h1>
-      <p>The password of {userId.value} was given to you, so somebody else knows it.</p>
+      <p>Somebody gave you the password for the account {userId.value}, so they know it too.</p>
       <form ref={form} onSubmit={submit}>
         {given === undefined && <PasswordField text="The given password" value={before} onInput={setBefore} />}
         <PasswordField text="New password" value={after} onInput={setAfter} isNew />

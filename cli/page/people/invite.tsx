@@ -84,9 +84,10 @@ export function MadeInvitation({ made }: { made: Result<ControlApi, 'invite'> })
   return (
     <>
       <p>
-        Send this {made.url ? 'address' : 'code'} to one person, as you would send a password. It works once, for a
-        week. {made.url ? 'They open it in a browser' : 'They open mini-torrent on their computer and paste it there'},
-        or type <code>mt join</code> and paste it.
+        Send this {made.url ? 'address' : 'code'} to one person, as you would send a password. It works once, and
+        expires in a week.{' '}
+        {made.url ? 'They open it in a browser' : 'They open mini-torrent on their computer and paste it there'}, or
+        type <code>mt join</code> and paste it.
       </p>
       {made.here_only && (
         <p>
@@ -101,7 +102,7 @@ export function MadeInvitation({ made }: { made: Result<ControlApi, 'invite'> })
       )}
       {made.unanswered && (
         <p>
-          <strong>No server answers at {made.unanswered.join(', ')}, where this code sends people.</strong>
+          <strong>No server answers at {made.unanswered.join(', ')}, which is the address in this code.</strong>
         </p>
       )}
       {made.url ? (

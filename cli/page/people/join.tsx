@@ -105,7 +105,10 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
           {host.is_login_code ? (
             <p>This code logs in {host.user_id}.</p>
           ) : (
-            <p>{invitationSentence(host)}. Choose a name and a password, or give those that you have.</p>
+            <p>
+              {invitationSentence(host)}. Choose a name and a password. If you already have an account, enter its name
+              and password.
+            </p>
           )}
           <UserFields {...{ name, setName, password, setPassword }} />
           {field}

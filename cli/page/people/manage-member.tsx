@@ -27,7 +27,7 @@ interface ManageProps {
 /** These actions are hard to undo, so they take a second click. */
 export function ManageButton(props: ManageProps) {
   return (
-    <DialogButton text="Manage" label={`Manage ${props.member.user_id}`}>
+    <DialogButton text="Manage" label={`Manage ${nameWithId(props.member.user_id, props.member.display_name)}`}>
       {(close) => <ManageDialog {...props} onClose={close} />}
     </DialogButton>
   );
@@ -35,18 +35,19 @@ export function ManageButton(props: ManageProps) {
 
 function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps & { readonly onClose: () => void }) {
   const { user_id } = member;
+  const name = member.display_name ?? user_id;
   const ofMember = { group_id: groupId, user_id };
   const { answer } = useAnswer('list_invitations', { group_id: groupId }, INVITATIONS_MS);
   const codes = answer?.invitations.length ?? 0;
   const changeRole = (role: 'member' | 'reader') =>
-    attempt(() => ask('change_role', { ...ofMember, role }), `${user_id} is a ${role} now.`).then(onDone);
-  const makeAdmin = () => attempt(() => ask('make_admin', ofMember), `${user_id} is an admin now.`).then(onDone);
+    attempt(() => ask('change_role', { ...ofMember, role }), `${name} is a ${role} now.`).then(onDone);
+  const makeAdmin = () => attempt(() => ask('make_admin', ofMember), `${name} is an admin now.`).then(onDone);
   const act = async (method: 'remove_member' | 'transfer_ownership', done: string) => {
     const send = async () => {
       const answered: Partial<Result<ControlApi, 'remove_member'>> = await ask(method, ofMember);
       // This kind of notice stays until it is closed.
       if ('was_last_group' in answered) tellFailed(lastGroupSentence(user_id));
-      if (answered.still_in) tellFailed(`${user_id} is still in ${listOfNames(answered.still_in.map(groupName))}.`);
+      if (answered.still_in) tellFailed(`${name} is still in ${listOfNames(answered.still_in.map(groupName))}.`);
     };
     if (!(await attempt(send, done))) return;
     onClose();
@@ -60,7 +61,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
           checked={member.role !== 'reader'}
           onChange={({ currentTarget }) => changeRole(currentTarget.checked ? 'member' : 'reader')}
         />
-        {user_id} may add and change files
+        {name} may add and change files
       </label>
       <label class="check">
         <input
@@ -68,31 +69,31 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
           checked={member.role === 'admin'}
           onChange={({ currentTarget }) => (currentTarget.checked ? makeAdmin() : changeRole('member'))}
         />
-        {user_id} is an admin, who invites and removes people and changes the settings
+        {name} is an admin, who invites and removes people and changes the settings
       </label>
       {isOwner && (
         <>
-          <p>The owner of {groupId} decides who is in it. There is one: you would be a member as the others.</p>
+          <p>A group has only one owner. If you hand {groupName(groupId)} over, you become an ordinary member.</p>
           <footer>
             <button
               type="button"
               class="quiet-button"
-              onClick={() => act('transfer_ownership', `${user_id} owns ${groupId} now.`)}
+              onClick={() => act('transfer_ownership', `${name} owns ${groupName(groupId)} now.`)}
             >
-              Make {user_id} the owner
+              Make {name} the owner
             </button>
           </footer>
         </>
       )}
       <p>
-        Files that only {user_id} shares leave the group with {user_id}, and the links that {user_id} made in it end.
+        If you remove {name}, the group loses the files that only they have. Their links in this group stop working.
         {codes > 0 &&
-          ` ${plural(codes, 'invitation')} can still be used afterwards, ${answer?.removals_hold ? 'under another name' : `also by ${user_id}`}. Revoke any whose code ${user_id} has.`}
+          ` ${plural(codes, 'invitation')} can still be used afterwards, ${answer?.removals_hold ? 'under another name' : `also by ${name}`}. Revoke any that ${name} may have seen.`}
       </p>
-      <LastCopies groupId={groupId} userId={user_id} />
+      <LastCopies groupId={groupId} userId={name} />
       <footer>
-        <button type="button" class="danger-button" onClick={() => act('remove_member', `Removed ${user_id}.`)}>
-          Remove {user_id}
+        <button type="button" class="danger-button" onClick={() => act('remove_member', `Removed ${name}.`)}>
+          Remove {name}
         </button>
       </footer>
     </Dialog>

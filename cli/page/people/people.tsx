@@ -1,5 +1,6 @@
 // The members of a group, people who ask to join it, and invitations that still work.
 
+import { nameWithId } from '../../../codec/text/display-name.ts';
 import { plural } from '../../render/numbers.ts';
 import { groupIdsOf, listOfNames } from '../../render/people.ts';
 import { ask } from '../api/server.ts';
@@ -78,7 +79,7 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
         {isManager && <NameButton of={{ kind: 'group', id: groupId }} text="Rename group" />}
         <ConfirmButton
           action="Leave group"
-          question={`Leave ${groupLabel(groupId)}? What you share there is no longer available to the others.`}
+          question={`Leave ${groupLabel(groupId)}? The group will lose any files that only you have.`}
           onYes={leave}
         >
           <LastCopies groupId={groupId} userId={userId.value} />
@@ -109,15 +110,15 @@ function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Pr
             <button
               type="button"
               class="quiet-button"
-              aria-label={`Reject ${user_id}`}
-              onClick={() => decide('reject_request', user_id, `Rejected ${user_id}.`)}
+              aria-label={`Reject ${nameWithId(user_id, display_name)}`}
+              onClick={() => decide('reject_request', user_id, `Rejected ${display_name ?? user_id}.`)}
             >
               Reject
             </button>
             <button
               type="button"
-              aria-label={`Accept ${user_id}`}
-              onClick={() => decide('accept_request', user_id, `${user_id} is a member now.`)}
+              aria-label={`Accept ${nameWithId(user_id, display_name)}`}
+              onClick={() => decide('accept_request', user_id, `${display_name ?? user_id} is a member now.`)}
             >
               Accept
             </button>

@@ -49,7 +49,7 @@ export function SecondFactor() {
 function describe({ app, required, recovery_codes_left: left }: FactorStatus): string {
   if (!app) {
     return required
-      ? 'This server requires one. Until you set up an authenticator app, each new login needs a login code.'
+      ? 'A second factor is required here. Until you set up an authenticator app, each new login needs a login code.'
       : 'Off. With an authenticator app, somebody who learns your password still cannot log in.';
   }
   const more = left <= FEW_RECOVERY_CODES ? ' Replace the app to get new ones.' : '';
@@ -68,7 +68,7 @@ function TurnOff({ isRequired, onClose }: { isRequired: boolean; onClose: () => 
       <p>
         {isRequired
           ? 'This server requires a second factor, so each new login then needs a login code.'
-          : 'Your password alone then opens your files.'}
+          : 'Anybody who knows your password will then be able to log in.'}
       </p>
       <CodeField text="Code of the app, or a recovery code" value={otp} onInput={setOtp} />
       <PasswordField text="Password" value={password} onInput={setPassword} />
@@ -85,8 +85,8 @@ function LoginCode({ onClose }: { onClose: () => void }) {
         <>
           <p>
             {made.url ? 'Open this address in the other browser, or paste it' : 'Paste this code'} into mini-torrent on
-            the other computer. It logs in {userId.value} once, with the password. It ends in an hour, or when you log
-            out here.
+            the other computer. Log in there as {userId.value}, with your password. The code works once. It expires in
+            an hour, or when you log out here.
           </p>
           <ShownSecret what={made.url ? 'address' : 'code'} label="Login code" text={made.url ?? made.code} />
         </>
@@ -103,8 +103,8 @@ export function FactorBanner() {
       <div class="trouble" role="alert">
         <Icon name="warning" />
         <p>
-          <b>Somebody probably has your password.</b> After too many wrong codes, your app’s codes are blocked until you
-          change the password under {ACCOUNT_VIEW}.
+          <b>Somebody probably has your password.</b> Too many wrong codes were entered, so your app’s codes are blocked
+          until you change your password under {ACCOUNT_VIEW}.
         </p>
       </div>
     );

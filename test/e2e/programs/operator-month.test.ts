@@ -138,7 +138,7 @@ testOrSkip(
       await desk.click('Suspend');
       // No code was typed on this computer, and giving access needs one.
       await desk.click('Resume');
-      await desk.see('can log in again with their present password');
+      await desk.see('can log in again with their current password');
       await desk.click('Resume');
       const code = desk.field('Code of the app, or a recovery code');
       await code.fill(phone.wrongCode());
