@@ -39,7 +39,7 @@ export class OutgoingCalls {
     if (signal?.aborted) return Promise.reject(new MtError('CANCELLED', `${name} was cancelled`));
     if (timeoutMs < 0) return Promise.reject(new MtError('TIMEOUT', `No time was left for ${name}`));
     const id = this.#nextId++;
-    const payload = encodeCbor([id, name, params, timeoutMs]);
+    const payload = encodeCbor([id, name, withoutUnset(params), timeoutMs]);
     if (payload.length > RPC_PAYLOAD_BYTES_MAX) {
       return Promise.reject(tooLarge(`${name} request`, payload.length, RPC_PAYLOAD_BYTES_MAX));
     }
@@ -113,4 +113,10 @@ export class OutgoingCalls {
   failAll(error: MtError): void {
     for (const call of [...this.#pending.values()]) call.settle(error);
   }
+}
+
+/** Leaves out the fields that are undefined. CBOR would carry their names, and release 0.1.0 refuses a field that it does not know. */
+function withoutUnset(params: unknown): unknown {
+  if (params?.constructor !== Object || !Object.values(params).includes(undefined)) return params;
+  return Object.fromEntries(Object.entries(params).filter(([, value]) => value !== undefined));
 }

@@ -131,6 +131,14 @@ test('calls made before the hello arrived are answered too', async () => {
   assert.equal(await client.call('add', { a: 1, b: 2 }), { sum: 3 });
 });
 
+test('a field without a value is not sent, since release 0.1.0 refuses unknown names', async () => {
+  const { connection, frames } = rawPeer();
+  connection.call('add', { a: 1, b: 2, later: undefined } as never).catch(() => {});
+  const call = await until('the call', () => frames.find(({ type }) => type === 'call'));
+  assert.equal(Object.keys(decodeCbor(call.payload, v.any(), 'call')[2]), ['a', 'b']);
+  connection.close();
+});
+
 test('both sides may serve and call at once', async () => {
   const [near, far] = duplexPair();
   const make = (duplex: Duplex) =>
