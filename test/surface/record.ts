@@ -12,6 +12,7 @@ import { metricsPort } from '../harness/program.ts';
 import { Computer } from '../harness/server.ts';
 import { makeTree } from '../harness/trees.ts';
 import { tus } from '../harness/tus.ts';
+import { until } from '../harness/until.ts';
 import { DavApp } from '../harness/webdav.ts';
 import type { Daemon, World } from '../harness/world.ts';
 
@@ -365,6 +366,7 @@ async function endings(surface: Surface, ann: Daemon, bob: Daemon): Promise<void
   await surface.run(bob, 'login ann new');
   const own = await surface.run<{ sessions: { session: string; this_daemon: boolean }[] }>(ann, 'sessions');
   await surface.run(ann, `revoke_session ${own!.sessions.find((row) => !row.this_daemon)!.session}`);
+  await until('the revoked daemon is logged out', async () => (await bob.ok('whoami')).user_id === null);
 }
 
 /** What release 0.7.0 added: Ann becomes an operator with an app, and deals with Cat, who uses Bob's computer. */
