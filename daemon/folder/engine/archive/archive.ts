@@ -7,6 +7,7 @@ import { MtError } from '../../../../codec/errors.ts';
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { conflictName } from '../../../system/conflict-name.ts';
+import { isErrno } from '../../../system/disk-error.ts';
 import { assumedRemote, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Stat } from '../../ports/disk.ts';
@@ -196,22 +197,32 @@ export class Archive {
     for (const page of archived.pages(1_000)) this.check(page.filter(({ name }) => !names.has(name)));
     for (const name of names) {
       const hash = NAME.exec(name)?.[1];
-      const stat = hash && !archived.get(name) ? disk.stat(this.diskPathOf({ name })) : null;
-      if (!hash || !stat) continue;
+      if (!hash || archived.get(name)) continue;
       const evicted = name in evicting ? trees.get(evicting[name]!) : null;
       if (evicted?.base?.local.content === hash) {
         this.#add(name, { ...evicted, local: evicted.base.local }, 'evicted');
         // The absence of the file is no deletion, and another file at its path is no edit.
         trees.update(evicted.path, { base: null, state: 'dirty' });
-      } else if (stat.kind === 'file' && this.#isAlsoVisible(stat)) {
-        // A second name of a file that is still visible: `replace` was interrupted before its rename.
-        disk.unlink(this.diskPathOf({ name }));
-      } else if (stat.kind === 'file') {
-        const path = trees.holding(hash)[0]?.path ?? UNKNOWN_PATH;
-        this.#add(name, { path, local: fileEntry(stat, hash), marks: {} }, 'unreceived');
-      } else if (stat.kind === 'directory') this.#sweepBundle(name, hash, stat);
+      } else this.#sweepLeftover(name, hash);
     }
     delete db.progress.evicting;
+  }
+
+  /** A file that the disk refuses stays for the next start. A bundle cannot wait, because its missing files would pass for deletions. */
+  #sweepLeftover(name: string, hash: string): void {
+    const { disk, trees } = this.#space;
+    try {
+      const stat = disk.stat(this.diskPathOf({ name }));
+      if (stat?.kind === 'file' && this.#isAlsoVisible(stat)) {
+        // A second name of a file that is still visible: `replace` was interrupted before its rename.
+        disk.unlink(this.diskPathOf({ name }));
+      } else if (stat?.kind === 'file') {
+        const path = trees.holding(hash)[0]?.path ?? UNKNOWN_PATH;
+        this.#add(name, { path, local: fileEntry(stat, hash), marks: {} }, 'unreceived');
+      } else if (stat?.kind === 'directory') this.#sweepBundle(name, hash, stat);
+    } catch (error) {
+      if (!isErrno(error) || trees.holding(hash).some(({ base }) => base?.local.kind === 'bundle')) throw error;
+    }
   }
 
   #sweepBundle(name: string, hash: string, { inode }: Stat): void {
