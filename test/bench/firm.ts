@@ -6,10 +6,12 @@
 // The month's edits are made at once, since only their number matters. The second laptop has the files on its disk before it joins.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { DaemonClient } from '../../cli/client/daemon-client.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { findTool } from '../../codec/system/base/tools.ts';
@@ -38,6 +40,9 @@ const FILES_PER_DIRECTORY = 10;
 const EDITED_EVERY = 17;
 /** Longer than the time within which changes count as a burst. */
 const BETWEEN_EDITS_MS = 3_000;
+const HANDLES = 15_000;
+const QUESTION_ROUNDS = 15;
+const BETWEEN_QUESTIONS_MS = 100;
 /** IPv4 and TCP with timestamps. */
 const HEADER_BYTES = 52;
 const MIB = 2 ** 20;
@@ -94,6 +99,8 @@ async function measure(what: string, processes: Processes, work: () => Promise<u
 }
 
 async function measureEdits(from: string, to: string, processes: Processes): Promise<void> {
+  await measureDelay('an edit, until the other laptop has it', from, to, 3);
+  await measureDelay('a new document', from, to, 5, '.md');
   await measure("a month's edits", processes, async () => {
     const missing = writeFiles(from, 2, EDITED_EVERY);
     const haveArrived = (): boolean => {
@@ -102,15 +109,56 @@ async function measureEdits(from: string, to: string, processes: Processes): Pro
     };
     await until('the edits have arrived', haveArrived, WAIT);
   });
+  await measureDelay('an edit after that month', from, to, 4);
+}
+
+/** From a save until the other laptop has it. */
+async function delayMsOf(from: string, to: string, path: string, content: string): Promise<number> {
+  const beganMs = performance.now();
+  writeFileSync(join(from, path), content);
+  const hasArrived = (): boolean => orNull(() => readFileSync(join(to, path), 'utf8')) === content;
+  await until(`${path} has arrived`, hasArrived, { ...WAIT, everyMs: 5 });
+  return performance.now() - beganMs;
+}
+
+/** @param suffix makes the saved files new ones, beside existing files. */
+async function measureDelay(what: string, from: string, to: string, version: number, suffix = ''): Promise<void> {
   const delaysMs: number[] = [];
   for (const index of [1, FILES >> 1, FILES - 1]) {
     await sleep(BETWEEN_EDITS_MS);
-    const beganMs = performance.now();
-    writeFileSync(join(from, pathOf(index)), contentOf(index, 3));
-    await until('the edit has arrived', () => read(to, index) === contentOf(index, 3), { ...WAIT, everyMs: 5 });
-    delaysMs.push(performance.now() - beganMs);
+    delaysMs.push(await delayMsOf(from, to, pathOf(index) + suffix, contentOf(index, version)));
   }
-  print('one edit, until the other laptop has it', `${(median(delaysMs) / 1_000).toFixed(2)} s`);
+  print(what, `${(median(delaysMs) / 1_000).toFixed(2)} s`);
+}
+
+async function measureBesideHandles(from: string, to: string): Promise<void> {
+  const handles = Array.from({ length: HANDLES }, () => openSync(import.meta.filename, 'r'));
+  await measureDelay(`an edit, while another program has ${HANDLES} handles`, from, to, 6);
+  for (const handle of handles) closeSync(handle);
+}
+
+/** What an open page asks again and again. */
+async function measureQuestions(what: string, laptop: Computer): Promise<void> {
+  const daemon = new DaemonClient((await laptop.ok<{ socket: string }>('status')).socket, WAIT.timeoutMs);
+  const options = { signal: new AbortController().signal };
+  const questions = {
+    status: () => daemon.ask('status', {}, options),
+    folder: () => daemon.ask('show_folder', { group_id: 'firm', brief: true }, options),
+    trash: () => daemon.ask('list_trash', { group_id: 'firm', limit: 100 }, options),
+  };
+  const figures: string[] = [];
+  for (const [name, ask] of Object.entries(questions)) {
+    const timesMs: number[] = [];
+    for (let round = 0; round < QUESTION_ROUNDS; round++) {
+      await sleep(BETWEEN_QUESTIONS_MS);
+      const beganMs = performance.now();
+      await ask();
+      timesMs.push(performance.now() - beganMs);
+    }
+    figures.push(`${name} ${median(timesMs).toFixed(1)} ms, ${JSON.stringify(await ask()).length} bytes`);
+  }
+  daemon.close();
+  print(what, figures.join('; '));
 }
 
 /** @param senders the processes whose traffic counts. */
@@ -146,8 +194,15 @@ async function ours(add: (name: string) => Computer, world: World): Promise<void
   const [ann, bob] = [add('ann'), add('bob')];
   for (const [at, laptop] of [ann, bob].entries())
     laptop.env.MT_PEERD_ADDRESS = formatAddress(world.daemon(`laptop-${at}`).address);
+  // The harness would end a command after two minutes.
+  const runLong = async ({ home, env }: Computer, ...words: string[]): Promise<void> => {
+    const child = world.startMt('', words, home, env);
+    child.stdout.resume();
+    const [errors, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
+    if (code !== 0) throw new Error(`mt ${words.join(' ')}: ${errors}`);
+  };
   const done = (computer: Computer) =>
-    computer.text('wait', 'firm', '--everyone', '--timeout', `${WAIT.timeoutMs / 1_000}`);
+    runLong(computer, 'wait', 'firm', '--everyone', '--timeout', `${WAIT.timeoutMs / 1_000}`);
   const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'operator', '--json'));
   await server.ok('login', 'operator', password);
   await server.ok('create_group', 'firm', '--team');
@@ -167,7 +222,7 @@ async function ours(add: (name: string) => Computer, world: World): Promise<void
   for (const laptop of [ann, bob]) writeFiles(laptop.path('Firm'), 1);
   // A file that was written just now is read again later.
   await sleep(BETWEEN_EDITS_MS);
-  const joinWith = (laptop: Computer) => laptop.text('sync', 'firm', 'Firm', '--quiet').then(() => done(laptop));
+  const joinWith = (laptop: Computer) => runLong(laptop, 'sync', 'firm', 'Firm', '--quiet').then(() => done(laptop));
   await measure(`publishing ${FILES} files`, processes, () => joinWith(ann));
   await measure('joining with the files on disk', processes, () => joinWith(bob));
 
@@ -182,15 +237,25 @@ async function ours(add: (name: string) => Computer, world: World): Promise<void
     print('the page', browser ? 'is open in a browser' : 'is not open, since no browser is installed');
     await measureEdits(ann.path('Firm'), bob.path('Firm'), processes);
     await measure('idle, with the page open', processes, () => sleep(Number(flags.idle) * 1_000));
+    await measureBesideHandles(ann.path('Firm'), bob.path('Firm'));
     await tab?.close();
     await measureRest(processes, senders);
     printMemory(processes, await bareNodeMiB());
   } finally {
     await desktop?.close();
   }
+  await measureQuestions("the page's questions", bob);
+  for (let index = 0; index < FILES; index += FILES_PER_DIRECTORY)
+    writeFileSync(bob.path('Firm', dirname(pathOf(index)), '.DS_Store'), '');
+  await done(bob);
+  await measureQuestions('the same with a .DS_Store in each directory', bob);
   const beganMs = performance.now();
   await server.text('server', 'backup', 'backup');
   print('a backup', `${((performance.now() - beganMs) / 1_000).toFixed(1)} s`);
+  await ann.text('daemon', 'stop');
+  await ann.text('daemon', 'start');
+  const delayMs = await delayMsOf(ann.path('Firm'), bob.path('Firm'), pathOf(FILES >> 1), contentOf(0, 7));
+  print("an edit just after the daemon's start", `${(delayMs / 1_000).toFixed(1)} s`);
 }
 
 async function syncthing(world: World): Promise<void> {
