@@ -23,9 +23,11 @@ import { followFactor } from './state/second-factor.ts';
 import {
   downloads,
   groups,
+  groupsProblem,
   hasKey,
   hrefTo,
   isLoading,
+  isServerDown,
   localGroups,
   place,
   start,
@@ -39,6 +41,7 @@ import { TransfersView } from './transfers/transfers.tsx';
 import { ComputerView, LogOutHere } from './views/computer.tsx';
 import { GroupView } from './views/group.tsx';
 import { GroupList } from './views/groups.tsx';
+import { HomeView } from './views/home.tsx';
 import { UpdateOffer } from './views/program.tsx';
 import { TroubleBar } from './views/trouble.tsx';
 import { Welcome } from './views/welcome.tsx';
@@ -63,7 +66,7 @@ function Page() {
       </main>
     );
   }
-  const [view = 'home', group] = place.value;
+  const [view = 'groups', group] = place.value;
   return (
     <div class={`frame at-${view}`}>
       <nav class="side" aria-label="Groups">
@@ -75,7 +78,8 @@ function Page() {
         {isGateway && <GetProgram code={null} class="quiet-button get-program" />}
       </nav>
       <nav class="bar" aria-label="Views">
-        <BarLink to="home" icon="group" text="Groups" isHere={view === 'home' || view === 'group'} />
+        <BarLink to="home" icon="home" text="Home" isHere={view === 'home'} />
+        <BarLink to="groups" icon="group" text="Groups" isHere={view === 'groups' || view === 'group'} />
         {isOperator.value && (
           <BarLink to="server" icon="server" text="Server" isHere={view === 'server'} count={alarms.value.length} />
         )}
@@ -111,7 +115,8 @@ function Page() {
         {view === 'computer' && !isGateway && <ComputerView />}
         {view === 'account' && isGateway && <AccountView />}
         {view === 'server' && <ServerView />}
-        {view === 'home' && <Home />}
+        {view === 'home' && <HomeView key={userId.value} />}
+        {view === 'groups' && <Arrival />}
         {isGateway && <Invited />}
         <AppSetUp />
       </main>
@@ -150,18 +155,20 @@ effect(() => {
 });
 
 /**
- * On a phone, the home view is the list of groups, which a user with one group skips on arrival. Wide screens show that list at the side,
- * and open the first group.
+ * On a phone, this view is the list of groups, which a user with one group skips on arrival. Wide screens have that list at the
+ * side, so they go on: to Home on the arrival of a user with several groups, and otherwise to the first group.
  */
-function Home() {
+function Arrival() {
   const own = groups.value?.filter(({ standing }) => standing === 'owner' || standing === 'member');
   // A group with a folder here comes first, so the choice is the same with and without a tracker.
   const first = localGroups.value[0] ?? own?.[0]?.group_id;
   const isOnly = own?.length === 1;
+  const isForHome = place.value.length === 0 && own !== undefined && own.length > 1;
+  const isDecided = own !== undefined || isServerDown.value || groupsProblem.value !== null;
   useEffect(() => {
     const opens = matchMedia('(min-width: 861px)').matches || (isOnly && arrivedId !== userId.value);
-    if (first && opens) location.replace(hrefTo('group', first));
-  }, [first, isOnly]);
+    if (first && opens && isDecided) location.replace(isForHome ? hrefTo('home') : hrefTo('group', first));
+  }, [first, isOnly, isForHome, isDecided]);
   if (groups.value === null || first) return <h1 class="hidden">Your groups</h1>;
   return (
     <section class="home-hint">
@@ -169,7 +176,7 @@ function Home() {
       <h1>Welcome, {personName(userId.value ?? '')}</h1>
       <p class="quiet">
         You are in no group yet.{' '}
-        {isGateway ? 'Create one, or ask for an invitation.' : 'Create one, or ask to join one that is there.'}
+        {isGateway ? 'Create one, or ask for an invitation.' : 'Create one, or ask to join one.'}
       </p>
     </section>
   );
@@ -181,8 +188,8 @@ function NoKey() {
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>This address is not complete</h1>
       <p>
-        Open mini-torrent from your computer’s menu, or use the whole address that it printed. That ends with a key,
-        which only you know.
+        Open mini-torrent from your computer’s menu, or use the whole address that it printed. That address ends with a
+        key that only you know.
       </p>
     </main>
   );

@@ -3,7 +3,7 @@ import type { HistoryType } from '../../codec/tracker/file-reads.ts';
 import { parentOf, pathOf as pathOfFileName } from './paths.ts';
 
 /** A longer pause ends a burst. */
-const PAUSE_MS_MAX = 60_000;
+export const PAUSE_MS_MAX = 60_000;
 /** Fewer files are listed one by one. */
 const BURST_FILES_MIN = 4;
 
@@ -20,9 +20,14 @@ export interface HistoryRow {
   readonly authority?: 'operator' | 'cluster_key' | undefined;
   /** Of the log entry. Daemons of release 0.2.0 do not tell it. */
   readonly revision?: number | undefined;
+  /** Only in the page's rows, where the trackers have joined the two events of a rename. */
+  readonly renamed_from?: string | null;
+  readonly is_directory?: boolean;
 }
 
-export interface Burst {
+export interface Burst<Row = HistoryRow> {
+  /** One for each change, oldest first. */
+  readonly rows: readonly Row[];
   /** Unix ms of its first event. */
   readonly at: number;
   readonly type: HistoryType | 'renamed';
@@ -42,10 +47,10 @@ export interface Burst {
 }
 
 /** @param rows oldest first. @returns oldest first, by the start of each burst. */
-export function burstsOf(rows: readonly HistoryRow[]): Burst[] {
+export function burstsOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Row>[] {
   const singles = singlesOf(rows);
   const runs = runsOf(singles);
-  const merged = new Map<Burst, Burst | null>();
+  const merged = new Map<Burst<Row>, Burst<Row> | null>();
   for (const run of runs) {
     const unnamed = run.reduce((sum, { path, count }) => sum + (path === '' ? count : 0), 0);
     const count = new Set(run.flatMap(({ path }) => path || [])).size + unnamed;
@@ -53,7 +58,7 @@ export function burstsOf(rows: readonly HistoryRow[]): Burst[] {
     const path = commonDirectory(run.map((one) => one.path!));
     const from = run[0]!.from === null ? null : commonDirectory(run.map((one) => one.from!));
     for (const one of run) merged.set(one, null);
-    merged.set(run[0]!, { ...run[0]!, count, path, from, version: null });
+    merged.set(run[0]!, { ...run[0]!, count, path, from, version: null, rows: run.flatMap((one) => one.rows) });
   }
   return singles.flatMap((single) => (merged.has(single) ? (merged.get(single) ?? []) : single));
 }
@@ -62,8 +67,8 @@ export function burstsOf(rows: readonly HistoryRow[]): Burst[] {
  * Joins the events of one user and type, also across other events. A burst is listed at its start, so it must not take
  * an event that depends on something in between: a change to the same file, or a restore, which may be a rewind.
  */
-function runsOf(singles: readonly Burst[]): Burst[][] {
-  const runs: Burst[][] = [];
+function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
+  const runs: B[][] = [];
   /** Indexes of runs: the open one of each user and type, and the one that last changed each path. */
   const open = new Map<string, number>();
   const lastChange = new Map<string, number>();
@@ -90,16 +95,28 @@ function runsOf(singles: readonly Burst[]): Burst[][] {
   return runs;
 }
 
-/** `removed 254 files in Papers/`, to follow the user's name. Paths are not escaped. */
-export function describeBurst({ type, count, path, from, version, act }: Burst): string {
+/**
+ * `removed 254 files in Papers/`, to follow the user's name. Paths are not escaped.
+ * @param isCut it may have more files than were read.
+ */
+export function describeBurst(burst: Burst, isCut = false): string {
+  const { type, count, path, from, act, rows } = burst;
   if (act !== undefined) return act;
   const verb = VERBS[type] ?? type;
+  if (path === null && type === 'purged') return 'deleted something for good';
   if (path === null) return type === 'linked' || type === 'unlinked' ? `${verb} the whole group` : verb;
-  if (count === 1 && from !== null) return `${verb} ${from} to ${path}`;
-  if (count === 1) return `${verb} ${path}${version === null || version === 1 ? '' : ` (version ${version})`}`;
+  if (count === 1) return wordsAroundPath(burst).join(path);
+  const files = `${isCut ? 'at least ' : ''}${count} ${rows.some(({ is_directory }) => is_directory) ? 'items' : 'files'}`;
   const directory = (name: string): string => (name === '' ? 'the top directory' : `${name}/`);
-  if (from !== null && from !== path) return `moved ${count} files from ${directory(from)} to ${directory(path)}`;
-  return `${type === 'linked' || type === 'unlinked' ? verb.replace('a link', 'links') : verb} ${count} files${path === '' ? '' : ` in ${path}/`}`;
+  if (from !== null && from !== path) return `moved ${files} from ${directory(from)} to ${directory(path)}`;
+  return `${type === 'linked' || type === 'unlinked' ? verb.replace('a link', 'links') : verb} ${files}${path === '' ? '' : ` in ${path}/`}`;
+}
+
+/** Of a burst about one file: the words before and after its path. */
+export function wordsAroundPath({ type, from, version }: Burst): [string, string] {
+  const verb = VERBS[type] ?? type;
+  if (from !== null) return [`${verb} ${from} to `, ''];
+  return [`${verb} `, version === null || version === 1 ? '' : ` (version ${version})`];
 }
 
 const VERBS: Partial<Record<Burst['type'], string>> = {
@@ -113,17 +130,18 @@ const VERBS: Partial<Record<Burst['type'], string>> = {
 };
 const CHANGES: ReadonlySet<HistoryType> = new Set(['published', 'replaced', 'restored', 'removed', 'received', 'lost']);
 
-function singlesOf(rows: readonly HistoryRow[]): Burst[] {
-  const singles: Burst[] = [];
+function singlesOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Row>[] {
+  const singles: Burst<Row>[] = [];
   const pathOf = ({ file_name }: HistoryRow): string | null => (file_name === null ? null : pathOfFileName(file_name));
   for (let index = 0; index < rows.length; index++) {
     const row = rows[index]!;
     const { at, type, user_id, version, revision } = row;
     const rewindTo = revision !== undefined && CHANGES.has(type) ? revision - 1 : null;
-    const single = { at, type, user_id, count: 1, path: pathOf(row), from: null, version, rewindTo };
+    const single = { at, type, user_id, count: 1, path: pathOf(row), from: null, version, rewindTo, rows: [row] };
     if (row.files !== undefined) singles.push({ ...single, count: row.files, path: '' });
     else if (row.by || row.authority) singles.push({ ...single, user_id: row.by ?? user_id, act: actOf(row) });
-    else if (!isRename(row, rows[index + 1])) singles.push(single);
+    else if (row.renamed_from) singles.push({ ...single, type: 'renamed', from: row.renamed_from });
+    else if (row.renamed_from === null || !isRename(row, rows[index + 1])) singles.push(single);
     else singles.push({ ...single, type: 'renamed', from: single.path, path: pathOf(rows[++index]!) });
   }
   return singles;

@@ -1,8 +1,15 @@
-// The control API for the page's file manager: listing, searching, changing entries, and the trash.
+// The control API for the page's file manager: listing, searching, changing entries, the trash, Home and History.
 import * as v from 'valibot';
 import { entryQueryEntries, pathTextSchema, sortKeySchema } from '../entry-order.ts';
 import { causeEntries } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
+import {
+  activityPageSchema,
+  activityQueryEntries,
+  changeEntries,
+  recentSchema,
+  undoEffectSchema,
+} from '../tracker/activity-rpc.ts';
 import { listedEntryEntries } from '../tracker/browse-rpc.ts';
 import { sha1TextSchema } from '../tracker/gateway-rpc.ts';
 import { ofGroup } from '../tracker/logged-commands.ts';
@@ -33,6 +40,9 @@ const trashRowSchema = v.strictObject({
   user_id: v.nullable(idSchema),
 });
 export type TrashRow = v.InferOutput<typeof trashRowSchema>;
+
+const foundEntrySchema = v.strictObject({ ...ofGroup, ...listedEntryEntries });
+export type FoundEntry = v.InferOutput<typeof foundEntrySchema>;
 
 const ofEntry = { ...ofGroup, path: pathTextSchema };
 const placed = v.strictObject({ path: v.string() });
@@ -65,4 +75,16 @@ export const browseApi = {
     v.strictObject({ rows: v.array(trashRowSchema), total: countSchema }),
   ),
   restore_deleted: change({ ...ofGroup, ...deletionEntries }, v.strictObject({ restored: countSchema })),
+  /** The first page of the matches in all of the user's groups, by name. */
+  search_groups: read(
+    { text: pathTextSchema },
+    v.strictObject({ entries: v.array(foundEntrySchema), total: countSchema }),
+  ),
+  /** These three need trackers of protocol 8 (codec/tracker/activity-rpc.ts). */
+  list_recent: read({}, recentSchema),
+  list_activity: read(activityQueryEntries, activityPageSchema),
+  undo_change: change(
+    { ...changeEntries, dry_run: v.boolean() },
+    v.strictObject({ effect: undoEffectSchema, path: v.string() }),
+  ),
 } as const;

@@ -20,7 +20,7 @@ export type Moment = v.InferOutput<typeof momentSchema>;
 
 const expected = { path: groupPathSchema, expect: countSchema };
 /** Makes `path` as it was at `revision`. `expect` is as in a commit. `from`: the entry has that name now, and moves back. */
-const revertSchema = v.strictObject({
+export const revertSchema = v.strictObject({
   ...expected,
   revision: countSchema,
   from: v.nullable(v.strictObject(expected)),

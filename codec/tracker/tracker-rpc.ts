@@ -25,6 +25,7 @@ import {
   SHORTFALLS_MAX,
 } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
+import { activityReads } from './activity-rpc.ts';
 import { appMethods } from './app-rpc.ts';
 import { auditMethods } from './audit-rpc.ts';
 import { batchReads } from './batch.ts';
@@ -235,6 +236,7 @@ export const trackerApi = {
   ...treeReads,
   ...proofReads,
   ...rewindReads,
+  ...activityReads,
   ...pathReads,
   ...computerReads,
   ...appMethods(requestIdSchema),

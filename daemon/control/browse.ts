@@ -10,6 +10,7 @@ import type { Engine } from '../folder/engine/engine.ts';
 import { listDeleted } from '../rewind/restore.ts';
 import { trackersOfGroup } from '../rewind/trackers.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
+import { activityHandlers } from './activity.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 /** The trackers commit concurrent commands together. */
@@ -55,6 +56,7 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
       return { kept };
     },
     ...trashHandlers(client),
+    ...activityHandlers(client),
   };
 }
 

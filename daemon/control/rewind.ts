@@ -23,12 +23,6 @@ export function rewindHandlers({
   dataPlane,
   uploads,
 }: ControlContext): Pick<Handlers<ControlApi>, keyof typeof rewindApi> {
-  const describe = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotRow> => {
-    for (;;) {
-      const { snapshot } = await client.read('describe_snapshot', { group_id, name }, wait);
-      if (snapshot !== null) return snapshot;
-    }
-  };
   const entriesOf = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotEntry[]> => {
     let page = await client.read('list_snapshot_entries', { group_id, name, after: null }, wait);
     const { revision, entries } = page;
@@ -60,10 +54,7 @@ export function rewindHandlers({
       await modes.requireReceiver(group_id).engine.store({ archiveLimitBytes: bytes ?? undefined });
       return {};
     },
-    snapshot: async ({ group_id, name, ...rest }, { signal }) => {
-      await client.command('create_snapshot', { group_id, name }, waitOf(rest));
-      return describe(group_id, name, waitOf(rest, signal));
-    },
+    ...snapshotHandlers(client),
     tracker_time: async (params, { signal }) => {
       const wait = waitOf(params, signal);
       const askedAtMs = performance.now();
@@ -74,15 +65,6 @@ export function rewindHandlers({
     },
     list_snapshot_names: ({ group_id, ...rest }, { signal }) =>
       client.read('list_snapshot_names', { group_id }, waitOf(rest, signal)),
-    list_snapshots: async ({ group_id, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
-      const snapshots: SnapshotRow[] = [];
-      for (const name of (await client.read('list_snapshot_names', { group_id }, wait)).names) {
-        const snapshot = await describe(group_id, name, wait).catch(nullOn('NO_SUCH_SNAPSHOT'));
-        if (snapshot) snapshots.push(snapshot);
-      }
-      return { snapshots };
-    },
     download_snapshot: async ({ group_id, name, directory, check, ...rest }, { signal }) => {
       const entries = await entriesOf(group_id, name, waitOf(rest, signal));
       const ports: SnapshotPorts = {
@@ -107,6 +89,32 @@ export function rewindHandlers({
       });
       const files = entries.filter(({ hash }) => hash !== null);
       return { files: files.length, size: files.reduce((sum, { size }) => sum + size, 0) };
+    },
+  };
+}
+
+export function snapshotHandlers(
+  client: ControlContext['client'],
+): Pick<Handlers<ControlApi>, 'snapshot' | 'list_snapshots'> {
+  const describe = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotRow> => {
+    for (;;) {
+      const { snapshot } = await client.read('describe_snapshot', { group_id, name }, wait);
+      if (snapshot !== null) return snapshot;
+    }
+  };
+  return {
+    snapshot: async ({ group_id, name, ...rest }, { signal }) => {
+      await client.command('create_snapshot', { group_id, name }, waitOf(rest));
+      return describe(group_id, name, waitOf(rest, signal));
+    },
+    list_snapshots: async ({ group_id, ...rest }, { signal }) => {
+      const wait = waitOf(rest, signal);
+      const snapshots: SnapshotRow[] = [];
+      for (const name of (await client.read('list_snapshot_names', { group_id }, wait)).names) {
+        const snapshot = await describe(group_id, name, wait).catch(nullOn('NO_SUCH_SNAPSHOT'));
+        if (snapshot) snapshots.push(snapshot);
+      }
+      return { snapshots };
     },
   };
 }

@@ -82,7 +82,7 @@ export async function restore(trackers: RestoreTrackers, deleted: readonly Delet
   return { restored: deleted.filter((one) => !refusals.has(one)), refusals: [...refusals.values()] };
 }
 
-function refusalOf(reason: string, path: string): MtError {
+export function refusalOf(reason: string, path: string): MtError {
   switch (reason) {
     case 'forbidden':
       return new MtError(

@@ -1,68 +1,182 @@
-// What happened in a group, newest first. Many similar events in a row are one line.
-import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
-import { type Burst, burstsOf, describeBurst, type HistoryRow } from '../../render/bursts.ts';
-import { isGateway } from '../api/mode.ts';
+// What happened in a group, newest first, with filters by person and by folder.
+import type { JSX } from 'preact';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
+import { ActivityFeed, type Shown } from '../../render/activity-feed.ts';
 import { AnswerError, ask } from '../api/server.ts';
-import { Loading } from '../state/live.tsx';
+import { Loading, useAnswer } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
-import { keepFresh } from '../state/store.ts';
-import { formatWhen } from '../widgets/when.ts';
-import { RewindButton, Snapshots } from './rewind.tsx';
+import { isInBanner, keepFresh, userId } from '../state/store.ts';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+import { DirectoryChooser } from './directory-chooser.tsx';
+import { LinkedFile } from './entry-link.tsx';
+import { HistoryLine, keyOf } from './history-line.tsx';
+import { RewindDialog, Snapshots } from './rewind.tsx';
+import { UndoDialog } from './undo.tsx';
 
 const HISTORY_MS = 5_000;
-/** More is for `mt history`. */
-const LINES_MAX = 200;
 
-export function HistoryView({ groupId }: { groupId: string }) {
-  const bursts = useSignal<readonly Burst[] | null>(null);
-  const problem = useSignal<AnswerError | null>(null);
-  useEffect(() => {
-    let after: string | null = null;
-    let rows: readonly HistoryRow[] = [];
-    // Only new events are fetched: the whole history may have thousands.
-    const refresh = async () => {
-      try {
-        const page: Awaited<ReturnType<typeof ask<'history'>>> = await ask('history', {
-          group_id: groupId,
-          file_name: null,
-          after,
-          revisions: true,
-        });
-        after = page.cursor;
-        rows = rows.concat(page.events.filter(({ type }) => type !== 'fetched'));
-        if (bursts.value === null || page.events.length > 0) bursts.value = burstsOf(rows).slice(-LINES_MAX).reverse();
-        problem.value = null;
-      } catch (error) {
-        if (error instanceof AnswerError) problem.value = error;
-      }
-    };
-    return keepFresh(refresh, HISTORY_MS);
-  }, [groupId]);
-  if (bursts.value === null) return <Loading problem={problem.value} />;
+export function HistoryView({ groupId }: { groupId: string }): JSX.Element {
+  const [person, setPerson] = useState('');
+  const [directory, setDirectory] = useState('');
+  const [showsSnapshots, setShowsSnapshots] = useState(false);
+  /** Those who were seen in the history, which includes former members. */
+  const [authors, setAuthors] = useState<readonly string[]>([]);
+  const members = useAnswer('list_members', { group_id: groupId }, HISTORY_MS).answer?.members ?? [];
+  const canEdit = members.some(({ user_id, role }) => user_id === userId.value && role !== 'reader');
+  const people = [...new Set([...members.map(({ user_id }) => user_id), ...authors])];
+  const folder = (
+    <>
+      <Icon name="folder" />
+      <span class="name">{directory || 'All folders'}</span>
+    </>
+  );
   return (
     <>
-      {!isGateway && <Snapshots groupId={groupId} />}
-      <ol class="history">
-        {bursts.value.map((burst) => (
-          <li key={`${burst.at} ${burst.type} ${burst.user_id} ${burst.path}`}>
-            <span>
-              {personLabel(burst.user_id)} {describeBurst(burst)}
-            </span>
-            <time class="quiet" dateTime={new Date(burst.at).toISOString()}>
-              {formatWhen(burst.at)}
-            </time>
-            {burst.rewindTo !== null && !isGateway && (
-              <RewindButton
-                groupId={groupId}
-                to={{ revision: burst.rewindTo }}
-                text="Rewind to here"
-                label={`before ${burst.user_id} ${describeBurst(burst)}`}
-              />
-            )}
-          </li>
+      <div class="history-tools">
+        <select aria-label="Changes by" value={person} onChange={({ currentTarget }) => setPerson(currentTarget.value)}>
+          <option value="">Everybody</option>
+          {people
+            .sort((a, b) => personLabel(a).localeCompare(personLabel(b)))
+            .map((id) => (
+              <option key={id} value={id}>
+                {personLabel(id)}
+              </option>
+            ))}
+        </select>
+        <DialogButton text={folder} label={`Changes in: ${directory || 'All folders'}`}>
+          {(close) => <FolderFilter groupId={groupId} first={directory} onChoose={setDirectory} onClose={close} />}
+        </DialogButton>
+        <button
+          type="button"
+          class="quiet-button"
+          aria-expanded={showsSnapshots}
+          onClick={() => setShowsSnapshots(!showsSnapshots)}
+        >
+          Snapshots
+        </button>
+      </div>
+      {showsSnapshots && <Snapshots groupId={groupId} canEdit={canEdit} />}
+      <h2 class={showsSnapshots ? undefined : 'hidden'}>Changes</h2>
+      <Changes
+        key={`${person}/${directory}`}
+        groupId={groupId}
+        person={person || null}
+        directory={directory}
+        canEdit={canEdit}
+        onAuthors={(ids) => setAuthors((known) => [...new Set([...known, ...ids])])}
+      />
+      <LinkedFile groupId={groupId} />
+    </>
+  );
+}
+
+interface ChangesProps {
+  readonly groupId: string;
+  readonly person: string | null;
+  readonly directory: string;
+  readonly canEdit: boolean;
+  readonly onAuthors: (ids: readonly string[]) => void;
+}
+
+function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProps): JSX.Element {
+  const [shown, setShown] = useState<Shown | null>(null);
+  const [problem, setProblem] = useState<AnswerError | null>(null);
+  // A dialog belongs to no line, because new events may merge that line into a burst.
+  const [dialog, setDialog] = useState<JSX.Element | null>(null);
+  const feed = useMemo(
+    () =>
+      new ActivityFeed((range) => ask('list_activity', { group_id: groupId, user_id: person, directory, ...range })),
+    [],
+  );
+  const show = async (loading: Promise<Shown>): Promise<void> => {
+    try {
+      setShown(await loading);
+      setProblem(null);
+    } catch (error) {
+      if (!(error instanceof AnswerError)) throw error;
+      if (!isInBanner(error)) setShown(null);
+      setProblem(error);
+    }
+  };
+  useEffect(() => keepFresh(() => show(feed.refresh()), HISTORY_MS), []);
+  useEffect(() => onAuthors(shown?.lines.map(({ user_id }) => user_id) ?? []), [shown]);
+  const older = useSubmit(() => show(feed.showOlder()));
+  const close = (): void => {
+    setDialog(null);
+    void show(feed.refresh());
+  };
+  const actions = {
+    undo: (row: Activity, label: string) =>
+      setDialog(<UndoDialog groupId={groupId} row={row} label={label} onClose={close} />),
+    rewind: (revision: number, label: string) =>
+      setDialog(
+        <RewindDialog
+          groupId={groupId}
+          to={{ revision }}
+          path={directory || null}
+          by={person}
+          label={label}
+          onClose={close}
+        />,
+      ),
+  };
+  return (
+    <>
+      {shown === null && <NoActivity problem={problem} />}
+      {shown?.lines.length === 0 && (
+        <p class="empty">{shown.hasOlder ? 'None of the latest changes match.' : 'There are no changes to show.'}</p>
+      )}
+      <ol class="changes">
+        {shown?.lines.map((line) => (
+          <HistoryLine key={keyOf(line.rows[0]!)} groupId={groupId} line={line} actions={canEdit ? actions : null} />
         ))}
       </ol>
+      {shown?.hasOlder && (
+        <footer class="listing-end">
+          <button type="button" class="quiet-button" onClick={older.submit}>
+            {older.isBusy ? 'Loading …' : 'Show older changes'}
+          </button>
+        </footer>
+      )}
+      {dialog}
     </>
+  );
+}
+
+/** The placeholder for changes that have not come. */
+export function NoActivity({ problem }: { problem: AnswerError | null }): JSX.Element {
+  if (problem?.code !== 'PROTOCOL_VERSION') return <Loading problem={problem} />;
+  return <p class="problem">The server is too old to list changes on this page. Ask whoever runs it to update it.</p>;
+}
+
+interface FolderFilterProps {
+  readonly groupId: string;
+  readonly first: string;
+  readonly onChoose: (directory: string) => void;
+  readonly onClose: () => void;
+}
+
+function FolderFilter({ groupId, first, onChoose, onClose }: FolderFilterProps): JSX.Element {
+  const [directory, setDirectory] = useState(first);
+  const choose = (chosen: string): void => {
+    onChoose(chosen);
+    onClose();
+  };
+  return (
+    <Dialog title="Show the changes in one folder" onClose={onClose}>
+      <p class="wraps">{directory || 'Choose a folder.'}</p>
+      <DirectoryChooser groupId={groupId} directory={directory} onChoose={setDirectory} />
+      <footer>
+        <button type="button" class="quiet-button" onClick={() => choose('')}>
+          Show all folders
+        </button>
+        <button type="button" disabled={directory === ''} onClick={() => choose(directory)}>
+          Show this folder
+        </button>
+      </footer>
+    </Dialog>
   );
 }

@@ -1,12 +1,11 @@
 // The groups: one's own first, then those that one may ask to join.
 import { useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
-import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
 import { JoinForm } from '../people/join.tsx';
 import { NewGroup } from '../people/new-group.tsx';
 import { Loading } from '../state/live.tsx';
-import { groupLabel, groupName } from '../state/names.ts';
+import { groupLabel, groupName, personName } from '../state/names.ts';
 import {
   type Group,
   groups,
@@ -39,7 +38,7 @@ export function GroupList() {
   const own = found
     .filter(isOwn)
     .sort((a, b) => (a.display_name ?? a.group_id).localeCompare(b.display_name ?? b.group_id));
-  const others = isGateway ? [] : found.filter((group) => !isOwn(group));
+  const others = found.filter((group) => !isOwn(group));
   return (
     <div class="groups">
       {all.length >= SEARCH_FROM && (
@@ -82,7 +81,7 @@ export function GroupList() {
           <OtherGroup key={group.group_id} {...group} />
         ))}
         {others.length > OTHERS_MAX && (
-          <li class="quiet">{others.length - OTHERS_MAX} more: type a part of the name above.</li>
+          <li class="quiet">{others.length - OTHERS_MAX} more. To find one, type part of its name above.</li>
         )}
       </ul>
     </div>
@@ -106,7 +105,10 @@ function LocalGroups() {
 function GroupLink({ groupId, children }: { groupId: string; children?: preact.ComponentChildren }) {
   return (
     <li>
-      <a href={hrefTo('group', groupId)} aria-current={place.value[1] === groupId ? 'page' : undefined}>
+      <a
+        href={hrefTo('group', groupId)}
+        aria-current={place.value[0] === 'group' && place.value[1] === groupId ? 'page' : undefined}
+      >
         <Icon name="folder" />
         <span class="name" title={groupLabel(groupId)}>
           {groupName(groupId)}
@@ -130,14 +132,17 @@ export function Waiting({ count }: { count: number }) {
 
 function OtherGroup({ group_id, owner, standing }: Group) {
   const join = () =>
-    attempt(() => ask('join_group', { group_id }), `Asked ${owner} to let you into ${groupLabel(group_id)}.`);
+    attempt(
+      () => ask('join_group', { group_id }),
+      `Asked ${personName(owner)} to let you into ${groupLabel(group_id)}.`,
+    );
   return (
     <li class="other-group">
       <span class="name" title={groupLabel(group_id)}>
         {groupName(group_id)}
       </span>
       {standing === 'requested' ? (
-        <span class="quiet">Waiting for {owner}</span>
+        <span class="quiet">Waiting for {personName(owner)}</span>
       ) : (
         <button type="button" class="quiet-button" onClick={() => join().then(refreshGroups)}>
           Ask to join

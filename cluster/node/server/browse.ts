@@ -1,14 +1,18 @@
-// The reads of a file manager (codec/tracker/browse-rpc.ts). The state decides; this file adds the data from heartbeats.
+// The reads of a file manager (codec/tracker/browse-rpc.ts and activity-rpc.ts). The state decides; this file adds the data from heartbeats.
 
+import type { activityReads } from '../../../codec/tracker/activity-rpc.ts';
 import { browseReads } from '../../../codec/tracker/browse-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import { checkSchema } from '../../../codec/wire/cbor.ts';
 import { TREE_SINCE } from '../../state/model/tree-records.ts';
+import { listActivity, listRecent } from '../../state/queries/activity-queries.ts';
 import { browse } from '../../state/queries/browse-queries.ts';
 import { directoryTotals } from '../../state/queries/totals.ts';
 import { listDeleted } from '../../state/queries/trash.ts';
+import { planUndo } from '../../state/queries/undo-plan.ts';
 import { requireRules } from './commands.ts';
 import type { HandlerTable, ServerContext } from './context.ts';
+import { reading } from './tree.ts';
 
 async function read<R>(context: ServerContext, timeoutMs: number, query: () => R): Promise<R> {
   await context.engine.readBarrier(timeoutMs);
@@ -16,7 +20,10 @@ async function read<R>(context: ServerContext, timeoutMs: number, query: () => R
   return inOwnTurn(query);
 }
 
-export const browseHandlers: HandlerTable<keyof typeof browseReads> = {
+export const browseHandlers: HandlerTable<keyof typeof browseReads | keyof typeof activityReads> = {
+  list_activity: reading(({ state }, actor, params) => listActivity(state(), actor, params)),
+  list_recent: reading(({ state }, actor) => listRecent(state(), actor)),
+  plan_undo: reading(({ state }, actor, params) => planUndo(state(), actor, params)),
   browse: (context, { fingerprint }, request, { timeoutMs }) => {
     // A request may have a later release's order, and the order chooses a part of the SQL.
     const { session, ...params } = checkSchema(request, browseReads.browse.params, 'browse request');

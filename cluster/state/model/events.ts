@@ -34,6 +34,7 @@ export type HistoryEvent = Stored<typeof EVENTS>;
 export type EventKey = Pick<HistoryEvent, 'log_index' | 'position'>;
 
 export const BEFORE_ALL_EVENTS: EventKey = { log_index: 0, position: 0 };
+export const AFTER_ALL_EVENTS: EventKey = { log_index: Number.MAX_SAFE_INTEGER, position: 0 };
 
 export class Events {
   readonly table: Table<typeof EVENTS>;
@@ -61,6 +62,14 @@ export class Events {
     });
   }
 
+  /** The group's events between two keys, newest first. */
+  before({ number }: Group, key: EventKey, after: EventKey = BEFORE_ALL_EVENTS): Generator<HistoryEvent> {
+    return paged<HistoryEvent>((last, limit) => {
+      const { log_index, position } = last ?? key;
+      return this.table.select('age', BETWEEN, number, log_index, position, after.log_index, after.position, limit);
+    });
+  }
+
   /** The key behind which the group has this many events. */
   keyBeforeLatest({ number, counts }: Group, count: number): EventKey {
     if (counts.events <= count) return BEFORE_ALL_EVENTS;
@@ -85,5 +94,7 @@ export class Events {
 }
 
 const BEHIND = `(log_index, position) > (?, ?) ORDER BY log_index, position ${LIMIT}`;
+const BETWEEN = `tree = ? AND (log_index, position) < (?, ?) AND (log_index, position) > (?, ?)
+  ORDER BY log_index DESC, position DESC ${LIMIT}`;
 const LATEST =
   'SELECT log_index, position FROM events WHERE tree = ? ORDER BY log_index DESC, position DESC LIMIT 1 OFFSET ?';

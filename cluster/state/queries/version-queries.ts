@@ -69,16 +69,22 @@ export function history(
   return {
     events: page.rows.map((event) => ({
       key: keyOf(event),
-      at: event.at,
-      type: event.type as HistoryType,
-      user_id: event.user,
-      file_name: event.file || null,
-      version: (event.file && event.version) || null,
-      ...(event.file === '' && event.version > 0 && { files: event.version }),
-      ...authorOf(state, group.id, event),
+      ...describeEvent(state, group.id, event),
     })),
     next: page.next(keyOf),
     ...(!hasOldRules(state) && { history_since: historyStartOf(group) }),
+  };
+}
+
+export function describeEvent(state: State, groupId: string, event: HistoryEvent) {
+  return {
+    at: event.at,
+    type: event.type as HistoryType,
+    user_id: event.user,
+    file_name: event.file || null,
+    version: (event.file && event.version) || null,
+    ...(event.file === '' && event.version > 0 && { files: event.version }),
+    ...authorOf(state, groupId, event),
   };
 }
 

@@ -281,7 +281,7 @@ export function stateOfEntry(state: State, group: Group, id: number, revision: n
   return span !== undefined && revision < span.ended ? stateOfSpan(span, path) : null;
 }
 
-function stateOf(entry: Entry, path: string): PathState {
+export function stateOf(entry: Entry, path: string): PathState {
   const { revision, stamp, kind, id, content, target, mtime, executable } = entry;
   return {
     path,

@@ -8,28 +8,34 @@ import { fileNameOfPath, pathProblem } from '../../../codec/group-path.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
+import { activityHandlers } from '../../control/activity.ts';
 import { trashHandlers } from '../../control/browse.ts';
 import { commandHandlers } from '../../control/commands.ts';
 import { waitOf } from '../../control/context.ts';
 import { groupHandlers } from '../../control/groups.ts';
 import { linkHandlers } from '../../control/links.ts';
 import { purgeHandlers } from '../../control/purge.ts';
+import { snapshotHandlers } from '../../control/rewind.ts';
 import { IgnoreRules } from '../../folder/rules/ignore.ts';
+import { trackersOfGroup } from '../../rewind/trackers.ts';
 import { originalOf } from '../../system/conflict-name.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
+import { boundedRewind } from './rewinds.ts';
 
-/** The page shows the latest 200 lines, and a group's history may have millions of events. */
+/** A group's history may have millions of events. */
 const HISTORY_ROWS_MAX = 10_000;
 
 type MemberMethod =
+  | `${'list_recent' | 'search_groups' | 'list_activity' | 'undo_change'}`
+  | `${'rewind' | 'snapshot' | 'list_snapshots' | 'remove_snapshot'}`
   | `list_${'groups' | 'members' | 'entries' | 'locks' | 'versions' | 'seeders' | 'trash' | 'links'}`
   | `${'make_directory' | 'move_entry' | 'delete_entry' | 'restore_file' | 'restore_deleted' | 'history'}`
   | `${`${'create' | 'revoke' | 'preview' | 'resume'}_link` | 'allow_links'}`;
 
-export function memberHandlers(client: TrackerClient): Pick<Handlers<ControlApi>, MemberMethod> {
+export function memberHandlers(client: TrackerClient, userId: string): Pick<Handlers<ControlApi>, MemberMethod> {
   const { list_groups, list_members } = groupHandlers({ client });
-  const { restore_file, resume_link, allow_links } = commandHandlers({ client });
+  const { restore_file, resume_link, allow_links, remove_snapshot } = commandHandlers({ client });
   const edit = async (group_id: string, path: string, to: string | null, wait: CallSettings) => {
     const problem = pathProblem(path) ?? pathProblem(to ?? path);
     if (problem !== null) throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
@@ -87,6 +93,11 @@ export function memberHandlers(client: TrackerClient): Pick<Handlers<ControlApi>
       return { events, cursor };
     },
     ...trashHandlers(client),
+    ...activityHandlers(client),
+    ...snapshotHandlers(client),
+    remove_snapshot,
+    rewind: ({ group_id, ...request }, { signal }) =>
+      boundedRewind(trackersOfGroup(client, group_id, waitOf(request, signal)), userId, request),
     make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, waitOf(rest)),
     move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, waitOf(rest)),
     delete_entry: async ({ group_id, path, ...rest }, call) => {

@@ -255,10 +255,12 @@ testOrSkip(
           answerSlow = () => resolve({});
         }),
       show_downloads: () => ({ downloads: [DOWNLOAD] }),
-      history: () => ({
-        events: [{ at: 1, type: 'put_to_rest' as 'joined', user_id: 'bob', file_name: 'a.txt', version: null }],
-        cursor: null,
-      }),
+      list_activity: ({ after }) => {
+        const key = { log_index: 1, position: 0 };
+        const event = { at: 1, type: 'put_to_rest' as 'joined', user_id: 'bob', file_name: 'a.txt', version: null };
+        const row = { ...event, key, renamed_from: null, present_path: null, is_directory: false };
+        return { rows: after ? [] : [row], next: null, newest: key, purged: 0 };
+      },
     },
     async ({ tab, asked }) => {
       await tab.getByText('50% · The unfinished download cannot be found', { exact: true }).waitFor();

@@ -207,8 +207,9 @@ atPage(
     b.write(all('Plan\nbob\nEnd'));
     await b.ok('wait');
     await click(page, 'Resume');
-    await page.getByText('was changed in two places').nth(2).waitFor();
+    await page.getByText('3 files were changed in two places').waitFor();
     await settle(a, b);
+    await click(page, 'Show conflicts');
     for (const [name, choice] of Object.entries({ a: 'mine', b: 'theirs', c: 'both' })) {
       await page.getByRole('button', { name: `Compare ${name} (ann` }).click();
       await page.locator('mark').first().waitFor();
@@ -218,7 +219,7 @@ atPage(
       );
       if (name === 'a') await inspect(page, 'conflict');
       await click(page, `Keep ${choice}`);
-      await page.getByRole('dialog').waitFor({ state: 'detached' });
+      await page.getByRole('dialog', { name: 'Two versions' }).waitFor({ state: 'detached' });
     }
     await settle(a, b);
     safety.equal(b.content(), {
@@ -256,6 +257,7 @@ atPage('rewind from the history and to a snapshot', { 'a.txt': 'one' }, async ({
   b.write({ 'a.txt': 'two' });
   await a.untilHas('a.txt', 'two');
   await follow(page, 'History');
+  await click(page, 'Snapshots');
   await click(page, 'Take a snapshot');
   await page.getByRole('dialog').getByLabel('Name').fill('second');
   await page.keyboard.press('Enter');

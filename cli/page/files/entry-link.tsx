@@ -1,0 +1,35 @@
+// A link to a file or a directory from outside its listing.
+import type { ComponentChildren, JSX } from 'preact';
+import { parentOf } from '../../render/paths.ts';
+import { localGroups } from '../state/store.ts';
+import { hrefOf } from './files.tsx';
+import { OpenFile, openFile } from './open-file.tsx';
+
+interface EntryLinkProps {
+  readonly groupId: string;
+  readonly path: string;
+  readonly isDirectory: boolean;
+  /** Called before the viewer opens. */
+  readonly onOpen?: () => void;
+  readonly children: ComponentChildren;
+}
+
+/** A file opens in `LinkedFile`, so the view behind it keeps its state. In a new tab, it opens above its directory. */
+export function EntryLink({ groupId, path, isDirectory, onOpen, children }: EntryLinkProps): JSX.Element {
+  if (isDirectory) return <a href={hrefOf(groupId, path)}>{children}</a>;
+  const open = (event: MouseEvent): void => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+    event.preventDefault();
+    onOpen?.();
+    openFile(path);
+  };
+  return (
+    <a href={`${hrefOf(groupId, parentOf(path))}?view=${encodeURIComponent(path)}`} onClick={open}>
+      {children}
+    </a>
+  );
+}
+
+export function LinkedFile({ groupId }: { groupId: string }): JSX.Element {
+  return <OpenFile groupId={groupId} entries={[]} hasFolder={localGroups.value.includes(groupId)} onLast={null} />;
+}

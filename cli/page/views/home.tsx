@@ -1,0 +1,173 @@
+// Home: what changed lately in all of the user's groups, and one search across them.
+import type { ComponentChildren, JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { RecentRow } from '../../../codec/tracker/activity-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc-types.ts';
+import { plural } from '../../render/numbers.ts';
+import { lastNameOf, parentOf, pathOf } from '../../render/paths.ts';
+import { AnswerError, ask } from '../api/server.ts';
+import { EntryLink, LinkedFile } from '../files/entry-link.tsx';
+import { NoActivity } from '../files/history.tsx';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { groupName, personLabel } from '../state/names.ts';
+import { hrefTo, isInBanner, isOutside, place } from '../state/store.ts';
+import { FileIcon } from '../widgets/file-icon.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { formatWhen } from '../widgets/when.ts';
+
+const RECENT_MS = 5_000;
+/** A search reads every name, so it waits for a pause in the typing, and is never polled. */
+const TYPING_MS = 150;
+
+const DEEDS: Partial<Record<RecentRow['type'], string>> = {
+  published: 'Added by',
+  restored: 'Restored by',
+  removed: 'Deleted by',
+  received: 'Uploaded through a link for',
+  lost: 'Its last copy left with',
+};
+
+export function HomeView(): JSX.Element {
+  const [words, setWords] = useState('');
+  const text = words.trim();
+  const [, viewedGroup] = place.value;
+  return (
+    <section class="home">
+      <h1>Home</h1>
+      <label class="search">
+        <Icon name="search" />
+        <input
+          type="search"
+          placeholder="Search all your groups"
+          aria-label="Search all your groups"
+          maxLength={200}
+          value={words}
+          onInput={({ currentTarget }) => setWords(currentTarget.value)}
+        />
+      </label>
+      {text === '' ? <Recent /> : <Found text={text} />}
+      {viewedGroup !== undefined && <LinkedFile key={viewedGroup} groupId={viewedGroup} />}
+    </section>
+  );
+}
+
+function Recent(): JSX.Element {
+  const { answer, problem } = useAnswer('list_recent', {}, RECENT_MS);
+  if (answer === null || (problem && !isInBanner(problem))) return <NoActivity problem={problem} />;
+  if (answer.rows.length === 0) return <p class="empty">There are no recent changes to show.</p>;
+  return (
+    <>
+      <h2>Recent changes</h2>
+      <ul aria-label="Recent changes">
+        {answer.rows.map((row) => {
+          const path = row.present_path ?? pathOf(row.file_name!);
+          return (
+            <Row
+              key={`${row.group_id}/${path}`}
+              groupId={row.group_id}
+              path={path}
+              isDirectory={row.is_directory}
+              isGone={row.present_path === null}
+              at={row.at}
+            >
+              {deedOf(row)} {personLabel(row.user_id)}
+            </Row>
+          );
+        })}
+      </ul>
+      <p class="quiet">These are the latest few changes. Each group’s History has the rest.</p>
+    </>
+  );
+}
+
+function deedOf({ type, renamed_from, file_name }: RecentRow): string {
+  if (renamed_from === null) return DEEDS[type] ?? 'Changed by';
+  return lastNameOf(renamed_from) === lastNameOf(file_name!) ? 'Moved by' : 'Renamed by';
+}
+
+function Found({ text }: { text: string }): JSX.Element {
+  const [found, setFound] = useState<(Result<ControlApi, 'search_groups'> & { text: string }) | AnswerError | null>(
+    null,
+  );
+  useEffect(() => {
+    const typed = new AbortController();
+    const search = async (): Promise<void> => {
+      const result = await ask('search_groups', { text }, { signal: typed.signal }).then(
+        (answer) => ({ ...answer, text }),
+        (error: AnswerError) => error,
+      );
+      if (!typed.signal.aborted) setFound(result);
+    };
+    const timer = setTimeout(search, TYPING_MS);
+    return () => {
+      clearTimeout(timer);
+      typed.abort();
+    };
+  }, [text]);
+  if (found === null || found instanceof AnswerError) return <Loading problem={found} />;
+  const { entries, total } = found;
+  return (
+    <>
+      <h2 aria-live="polite">
+        {total === 0 ? 'No results' : plural(total, 'result')} for “{found.text}”
+      </h2>
+      {total === 0 && <p class="quiet">The search looks at the names of files and folders. Try fewer words.</p>}
+      {total > entries.length && (
+        <p class="quiet">These are the first {entries.length}. Add a word to narrow the search.</p>
+      )}
+      <ul aria-label="Results">
+        {entries
+          .filter(({ group_id }) => !isOutside(group_id))
+          .map(({ group_id, path, kind, changed_at, editor }) => (
+            <Row
+              key={`${group_id}/${path}`}
+              groupId={group_id}
+              path={path}
+              isDirectory={kind === 'directory'}
+              at={changed_at}
+            >
+              {editor && personLabel(editor)}
+            </Row>
+          ))}
+      </ul>
+    </>
+  );
+}
+
+interface RowProps {
+  readonly groupId: string;
+  readonly path: string;
+  readonly isDirectory: boolean;
+  /** The row then leads to the history, where the deletion can be undone. */
+  readonly isGone?: boolean;
+  readonly at: number | null;
+  readonly children: ComponentChildren;
+}
+
+function Row({ groupId, path, isDirectory, isGone = false, at, children }: RowProps): JSX.Element {
+  const cells = (
+    <>
+      <FileIcon path={path} isFolder={isDirectory} />
+      <span class="what">
+        {isGone ? <s>{lastNameOf(path)}</s> : <b>{lastNameOf(path)}</b>}
+        <span class="quiet">{[groupName(groupId), ...parentOf(path).split('/').filter(Boolean)].join(' › ')}</span>
+      </span>
+      <span class="quiet deed">{children}</span>
+      <span class="quiet when">{at !== null && formatWhen(at)}</span>
+    </>
+  );
+  // The viewer's own part of the address has only the path.
+  const nameGroup = (): void => history.replaceState(null, '', hrefTo('home', groupId));
+  return (
+    <li>
+      {isGone ? (
+        <a href={hrefTo('group', groupId, 'history')}>{cells}</a>
+      ) : (
+        <EntryLink groupId={groupId} path={path} isDirectory={isDirectory} onOpen={nameGroup}>
+          {cells}
+        </EntryLink>
+      )}
+    </li>
+  );
+}

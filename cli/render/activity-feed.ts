@@ -1,0 +1,102 @@
+// The part of a group's history that a page shows. It reads backwards only as far as it is asked to, and then polls for newer
+// events. It has no browser in it, so that tests can count its calls.
+import type { Activity, ActivityPage, ActivityQuery } from '../../codec/tracker/activity-rpc.ts';
+import { type Burst, burstsOf, type HistoryRow, PAUSE_MS_MAX } from './bursts.ts';
+
+/** What one step adds, unless its calls run out first. */
+const LINES_PER_STEP = 40;
+const FIRST_CALLS_MAX = 8;
+const FURTHER_CALLS_MAX = 40;
+/** After this many polled rows it begins anew, so that an open page does not grow. */
+const POLLED_ROWS_MAX = 2_000;
+
+export interface Line extends Burst<Activity> {
+  /** It may begin in the part that was not read. */
+  readonly isCut: boolean;
+}
+
+export interface Shown {
+  /** Newest first. */
+  readonly lines: readonly Line[];
+  readonly hasOlder: boolean;
+}
+
+type Read = (range: Pick<ActivityQuery, 'before' | 'after'>) => Promise<ActivityPage>;
+
+export class ActivityFeed {
+  readonly #read: Read;
+  #loaded: ActivityPage | null = null;
+  #shown: Shown = { lines: [], hasOlder: false };
+  #stepCount = 1;
+  #callCount = 0;
+  #polledCount = 0;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(read: Read) {
+    this.#read = read;
+  }
+
+  /** @returns the same object as before if nothing has changed. */
+  refresh(): Promise<Shown> {
+    return this.#inTurn(async () => {
+      const loaded = this.#loaded;
+      if (loaded === null) return this.#load(null);
+      const page = await this.#read({ before: null, after: loaded.newest });
+      this.#polledCount += page.rows.length;
+      if (this.#polledCount > POLLED_ROWS_MAX || !continues(loaded, page)) return this.#load(null);
+      this.#loaded = { ...loaded, newest: page.newest };
+      if (page.rows.length > 0) this.#show({ ...this.#loaded, rows: [...page.rows, ...loaded.rows] });
+    });
+  }
+
+  showOlder(): Promise<Shown> {
+    return this.#inTurn(() => {
+      this.#stepCount++;
+      return this.#load(this.#loaded);
+    });
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<Shown> {
+    const done = this.#turn.then(work, work);
+    this.#turn = done;
+    return done.then(() => this.#shown);
+  }
+
+  /** @param known null: from the newest event. */
+  async #load(known: ActivityPage | null): Promise<void> {
+    let all = known ?? (await this.#read({ before: null, after: null }));
+    let callCount = known ? this.#callCount : 1;
+    const callsMax = FIRST_CALLS_MAX + (this.#stepCount - 1) * FURTHER_CALLS_MAX;
+    while (all.next !== null && callCount < callsMax && linesOf(all).length < this.#stepCount * LINES_PER_STEP) {
+      const { rows, next } = await this.#read({ before: all.next, after: null });
+      all = { ...all, rows: [...all.rows, ...rows], next };
+      callCount++;
+    }
+    this.#callCount = callCount;
+    if (known === null) this.#polledCount = 0;
+    this.#show(all);
+  }
+
+  #show(loaded: ActivityPage): void {
+    const all = linesOf(loaded);
+    const lines = all.slice(0, this.#stepCount * LINES_PER_STEP);
+    this.#loaded = loaded;
+    this.#shown = { lines, hasOlder: loaded.next !== null || lines.length < all.length };
+  }
+}
+
+/** Whether a poll has brought every new row, and leaves the earlier rows and their `present_path` true. */
+function continues(loaded: ActivityPage, { rows, next, purged, newest }: ActivityPage): boolean {
+  if (next !== null || purged !== loaded.purged || newest.log_index < loaded.newest.log_index) return false;
+  return !rows.some(
+    ({ type, renamed_from }) => renamed_from !== null || ['removed', 'restored', 'lost'].includes(type),
+  );
+}
+
+function linesOf({ rows, next }: ActivityPage): Line[] {
+  const oldestFirst = rows.map((row): Activity & HistoryRow => ({ ...row, revision: row.key.log_index })).reverse();
+  const isCut = ({ count, at }: Burst): boolean => next !== null && count > 1 && at - rows.at(-1)!.at <= PAUSE_MS_MAX;
+  return burstsOf(oldestFirst)
+    .map((burst) => ({ ...burst, isCut: isCut(burst) }))
+    .reverse();
+}

@@ -1,0 +1,81 @@
+// The listings of codec/tracker/activity-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import type { Activity, ActivityPage, ActivityQuery, RecentRow } from '../../../codec/tracker/activity-rpc.ts';
+import { isBarred, requireSession } from '../access/guards.ts';
+import type { Actor } from '../log/types.ts';
+import { AFTER_ALL_EVENTS, type HistoryEvent } from '../model/events.ts';
+import type { Group } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { flatPrefixAt } from '../tree/path-history.ts';
+import { ActivityReader } from './activity-reader.ts';
+import { PAGE_BYTES_MAX, ROW_BYTES_MAX } from './timeline-queries.ts';
+import { syncedGroup } from './tree-queries.ts';
+
+/** Each row takes a few queries, and an event that the filter drops takes none. */
+const PAGE_ROWS_MAX = 250;
+const PAGE_EXAMINED_MAX = 1_000;
+
+/** With the longest paths, they still fit a frame. */
+const RECENT_ROWS_MAX = 40;
+/** So that an import into one group does not hide the others. */
+const RECENT_PER_GROUP_MAX = 10;
+/** The groups share it evenly. In a large team, most events are fetches. */
+const RECENT_EXAMINED_MAX = 4_000;
+const FILE_CHANGES: ReadonlySet<string> = new Set(['published', 'replaced', 'restored', 'removed', 'received', 'lost']);
+
+export function listActivity(state: State, actor: Actor, query: ActivityQuery): ActivityPage {
+  const group = syncedGroup(state, actor, query.group_id);
+  const reader = new ActivityReader(state, group, query.before ?? AFTER_ALL_EVENTS, query.after ?? undefined);
+  const rows: Activity[] = [];
+  let bytes = 0;
+  for (const change of reader.changes(PAGE_EXAMINED_MAX, filterOf(state, group, query))) {
+    const row = reader.describe(change);
+    bytes += ROW_BYTES_MAX + 3 * [row.file_name, row.renamed_from, row.present_path].join('').length;
+    if (rows.push(row) === PAGE_ROWS_MAX || bytes > PAGE_BYTES_MAX) break;
+  }
+  return { rows, next: reader.next, newest: state.events.keyBeforeLatest(group, 0), purged: group.tree?.purged ?? 0 };
+}
+
+function filterOf(state: State, group: Group, { user_id, directory }: ActivityQuery): (event: HistoryEvent) => boolean {
+  const present = state.directories.find(group, directory);
+  const prefix = fileNameOfPath(`${directory}/`);
+  const isInDirectory = ({ type, file, log_index }: HistoryEvent): boolean => {
+    if (type === 'purged') return false;
+    const name = `${file}\u2215`;
+    return name.startsWith(prefix) || (!!present && name.startsWith(flatPrefixAt(state, present, log_index)));
+  };
+  return (event) => (user_id === null || event.user === user_id) && (directory === '' || isInDirectory(event));
+}
+
+export function listRecent(state: State, actor: Actor): { rows: RecentRow[] } {
+  const { daemon } = requireSession(state, actor);
+  const groups = [...daemon.user.groups]
+    .filter((group) => group.tree !== null && !isBarred(group, daemon))
+    .sort((a, b) => b.tree!.revision - a.tree!.revision)
+    .slice(0, RECENT_ROWS_MAX);
+  const examinedMax = Math.min(PAGE_EXAMINED_MAX, RECENT_EXAMINED_MAX / groups.length);
+  let rows: RecentRow[] = [];
+  for (const group of groups) {
+    if (group.tree!.revision < (rows[RECENT_ROWS_MAX - 1]?.key.log_index ?? 0)) break;
+    rows = [...rows, ...recentIn(state, group, examinedMax)]
+      .sort((a, b) => b.key.log_index - a.key.log_index)
+      .slice(0, RECENT_ROWS_MAX);
+  }
+  return { rows };
+}
+
+function recentIn(state: State, group: Group, examinedMax: number): RecentRow[] {
+  // Whatever follows the tree's revision, such as a new computer's fetches, has changed no file.
+  const reader = new ActivityReader(state, group, { log_index: group.tree!.revision + 1, position: 0 });
+  const names = new Set<string>();
+  const rows = new Map<string, RecentRow>();
+  const wants = ({ type, file }: HistoryEvent): boolean => FILE_CHANGES.has(type) && !names.has(file);
+  for (const change of reader.changes(examinedMax, wants)) {
+    const row = reader.describe(change);
+    const path = row.present_path ?? change.path;
+    names.add(row.file_name!);
+    if (!rows.has(path)) rows.set(path, { group_id: group.id, ...row });
+    if (rows.size === RECENT_PER_GROUP_MAX) break;
+  }
+  return [...rows.values()];
+}

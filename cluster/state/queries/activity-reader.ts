@@ -1,0 +1,157 @@
+// Reads a group's events backwards, as changes to entries. An event has only the path of its time, so the tree's history
+// says which entry it was about. That joins the two events of a rename, and shows whether the file was purged since.
+import { fileNameOfPath, lastName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
+import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
+import type { Entry } from '../model/entry.ts';
+import type { EventKey, HistoryEvent } from '../model/events.ts';
+import type { Group } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { type PathState, stateOf, stateOfPath } from '../tree/path-history.ts';
+import { describeEvent } from './version-queries.ts';
+
+export interface Change {
+  readonly event: HistoryEvent;
+  /** '' if it is about no entry. */
+  readonly path: string;
+  /** Of a rename: the old path. */
+  readonly from: string | null;
+  /** The entry after the change, or before its removal. Null if that is not known. */
+  readonly subject: PathState | null;
+}
+
+export class ActivityReader {
+  readonly #state: State;
+  readonly #group: Group;
+  readonly #events: Iterator<HistoryEvent, undefined>;
+  /** Read from the table, and not yet examined. */
+  readonly #ahead: HistoryEvent[] = [];
+  #last: HistoryEvent | undefined;
+  #examinedCount = 0;
+
+  constructor(state: State, group: Group, before: EventKey, after?: EventKey) {
+    this.#state = state;
+    this.#group = group;
+    this.#events = state.events.before(group, before, after);
+  }
+
+  /** Where another reader would go on; null at the end. */
+  get next(): EventKey | null {
+    return this.#last && this.#peek(0) ? keyOf(this.#last) : null;
+  }
+
+  /** Newest first. @param wants a rename needs only one of its two events to pass. */
+  *changes(examinedMax: number, wants: (event: HistoryEvent) => boolean): Generator<Change> {
+    while (this.#examinedCount < examinedMax && this.#peek(0)) {
+      const removal = this.#pairedRemoval();
+      const event = this.#take();
+      if (event.type === 'fetched') continue;
+      const isWanted = wants(event);
+      if (!isWanted && !(removal && wants(removal))) continue;
+      const change = this.#changeOf(event, removal);
+      if ((isWanted || change.from !== null) && !this.#isPurged(change)) yield change;
+    }
+  }
+
+  describe(change: Change): Activity {
+    const { event, path, from, subject } = change;
+    const is_directory = subject?.kind === 'directory';
+    return {
+      ...describeEvent(this.#state, this.#group.id, { ...event, file: fileNameOfPath(path) }),
+      ...(is_directory && { version: null }),
+      key: keyOf(event),
+      renamed_from: from,
+      present_path: this.#presentEntry(change)?.path ?? null,
+      is_directory,
+    };
+  }
+
+  #changeOf(event: HistoryEvent, removal: HistoryEvent | undefined): Change {
+    const { type, file, log_index: revision } = event;
+    if (file === '' || type === 'purged') return { event, path: '', from: null, subject: null };
+    const path = pathOfFileName(file);
+    const subject = this.#stateAt(path, type === 'removed' || type === 'lost' ? revision - 1 : revision);
+    const from = removal && pathOfFileName(removal.file);
+    if (!from || !subject || this.#stateAt(from, revision - 1)?.id !== subject.id)
+      return { event, path, from: null, subject };
+    this.#take();
+    const move = this.#outermostMove({ event, path, from, subject });
+    // The move of a small directory has two events for each of its files.
+    while (this.#isAtFileOf(move)) {
+      this.#take();
+      this.#take();
+    }
+    return move;
+  }
+
+  /** The move of the directory that took this entry along, or else the entry's own. */
+  #outermostMove(move: Change): Change {
+    const { event } = move;
+    const path = parentOf(move.path);
+    const from = parentOf(move.from!);
+    if (path === '' || from === '' || lastName(move.path) !== lastName(move.from!)) return move;
+    const subject = this.#stateAt(path, event.log_index);
+    const hasMoved = subject !== null && subject.id === this.#stateAt(from, event.log_index - 1)?.id;
+    return hasMoved ? this.#outermostMove({ event, path, from, subject }) : move;
+  }
+
+  #isAtFileOf({ event, path, from }: Change): boolean {
+    const removal = this.#pairedRemoval();
+    if (removal?.log_index !== event.log_index) return false;
+    const added = pathOfFileName(this.#peek(0)!.file);
+    return added.startsWith(`${path}/`) && pathOfFileName(removal.file) === from + added.slice(path.length);
+  }
+
+  /** The second event from here, if the two may be a rename. */
+  #pairedRemoval(): HistoryEvent | undefined {
+    const added = this.#peek(0);
+    const removal = added?.type === 'published' ? this.#peek(1) : undefined;
+    return removal?.type === 'removed' && removal.log_index === added!.log_index ? removal : undefined;
+  }
+
+  #stateAt(path: string, revision: number): PathState | null {
+    const entry = this.#state.entries.at(this.#group, path);
+    if (entry && entry.pathRevision <= revision) return stateOf(entry, path);
+    return stateOfPath(this.#state, this.#group, path, revision);
+  }
+
+  /** A file that came back from the Trash has a new id, and continues the versions of its name. */
+  #presentEntry({ event, path, subject }: Change): Entry | undefined {
+    if (subject === null) return undefined;
+    const { entries } = this.#state;
+    const same = subject.entry ?? entries.withId(this.#group, subject.id);
+    if (same) return same;
+    const successor = entries.at(this.#group, path);
+    return successor?.kind === 'file' && successor.origin <= event.version ? successor : undefined;
+  }
+
+  /** A purge deletes a file's spans under all of its names, so an earlier event without a subject counts as purged. */
+  #isPurged({ event, path, subject }: Change): boolean {
+    const { entries, purges } = this.#state;
+    const group = this.#group;
+    if (path === '' || (group.tree?.purged ?? 0) < event.log_index) return false;
+    if (subject === null) return true;
+    if (subject.entry ?? entries.withId(group, subject.id)) return false;
+    // The spans of a directory stay, and so may those from before a file came back from the Trash.
+    return purges.timeOf(group, path) >= event.at || (subject.size > 0 && purges.hasContent(group, subject.content));
+  }
+
+  #peek(index: number): HistoryEvent | undefined {
+    while (this.#ahead.length <= index) {
+      const { value } = this.#events.next();
+      if (value === undefined) break;
+      this.#ahead.push(value);
+    }
+    return this.#ahead[index];
+  }
+
+  /** Only after `#peek` has shown it. */
+  #take(): HistoryEvent {
+    this.#examinedCount++;
+    this.#last = this.#ahead.shift()!;
+    return this.#last;
+  }
+}
+
+function keyOf({ log_index, position }: EventKey): EventKey {
+  return { log_index, position };
+}

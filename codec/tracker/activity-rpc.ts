@@ -1,0 +1,69 @@
+// The trackers' reads for the page's Home and History (protocol 8). Part of tracker-rpc.ts. Unlike `history`, they begin at the
+// newest event, and leave out fetches and purged files. Each call examines a bounded number of events.
+import * as v from 'valibot';
+import { pathTextSchema } from '../entry-order.ts';
+import { countSchema, idSchema, tokenSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+import { historyEventEntries } from './file-reads.ts';
+import { revertSchema } from './rewind-rpc.ts';
+
+/** An event's place in the log. */
+const eventKeySchema = v.strictObject({ log_index: countSchema, position: countSchema });
+
+const activitySchema = v.strictObject({
+  ...historyEventEntries,
+  key: eventKeySchema,
+  /** A rename is one `published` row, which has the old path here. */
+  renamed_from: v.nullable(pathTextSchema),
+  /** Where the entry is now. null: it is deleted, or the event is about none. */
+  present_path: v.nullable(pathTextSchema),
+  is_directory: v.boolean(),
+});
+export type Activity = v.InferOutput<typeof activitySchema>;
+
+export const activityQueryEntries = {
+  group_id: idSchema,
+  /** Only events between these two. */
+  before: v.nullable(eventKeySchema),
+  after: v.nullable(eventKeySchema),
+  user_id: v.nullable(idSchema),
+  /** '' for the whole group. It also matches under the names that the directory had earlier. */
+  directory: pathTextSchema,
+};
+export type ActivityQuery = v.InferOutput<v.StrictObjectSchema<typeof activityQueryEntries, undefined>>;
+
+export const activityPageSchema = v.strictObject({
+  /** Newest first. There may be none although `next` is set. */
+  rows: v.array(activitySchema),
+  /** The next page's `before`. */
+  next: v.nullable(eventKeySchema),
+  /** The group's latest event, as `after` for a poll. */
+  newest: eventKeySchema,
+  /** The revision of the latest purge. When it changes, earlier answers may name purged files. */
+  purged: countSchema,
+});
+export type ActivityPage = v.InferOutput<typeof activityPageSchema>;
+
+export const recentSchema = v.strictObject({
+  rows: v.array(v.strictObject({ group_id: idSchema, ...activitySchema.entries })),
+});
+export type RecentRow = v.InferOutput<typeof recentSchema>['rows'][number];
+
+/** One row. With `at`, a key from before a restore of the trackers cannot name another event. */
+export const changeEntries = { group_id: idSchema, key: eventKeySchema, at: countSchema };
+export type OfChange = v.InferOutput<v.StrictObjectSchema<typeof changeEntries, undefined>>;
+
+export const undoEffectSchema = v.picklist(['delete', 'restore', 'earlier_version', 'move_back']);
+const undoPlanSchema = v.strictObject({ effect: undoEffectSchema, revert: revertSchema });
+export type UndoPlan = v.InferOutput<typeof undoPlanSchema>;
+
+export const activityReads = {
+  list_activity: {
+    params: v.strictObject({ session: tokenSchema, ...activityQueryEntries }),
+    result: activityPageSchema,
+  },
+  /** The last change of the latest few files in each of the user's groups, newest first. */
+  list_recent: { params: v.strictObject({ session: tokenSchema }), result: recentSchema },
+  /** The revert that undoes one change. Fails if it would overwrite a later one. */
+  plan_undo: { params: v.strictObject({ session: tokenSchema, ...changeEntries }), result: undoPlanSchema },
+} as const satisfies Api;
