@@ -1,7 +1,7 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { type FolderRow, SELECTED_PATHS_MAX, type Selection, type Waiting } from '../../codec/control/folder-api.ts';
-import type { FirstSync } from '../../codec/control/preview-api.ts';
+import type { Comparison, FirstSync } from '../../codec/control/preview-api.ts';
 import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
@@ -17,11 +17,19 @@ import { readGroupPath } from '../input/group-paths.ts';
 import { askLine } from '../input/passwords.ts';
 import { archiveLimitWarnings } from '../render/archive-limit.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { firstFetchText, firstSyncWarnings, gitignoreOffer, offerText } from '../render/first-sync.ts';
+import {
+  comparisonJson,
+  comparisonLines,
+  comparisonNotes,
+  firstFetchText,
+  firstSyncWarnings,
+  gitignoreOffer,
+  offerText,
+} from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { confirmWarnings, guardReport } from '../render/guard.ts';
 import { describeIgnoredUploads } from '../render/links.ts';
-import { formatSize } from '../render/numbers.ts';
+import { formatSize, plural } from '../render/numbers.ts';
 import { quoted } from '../render/quoted.ts';
 import { endedLines } from '../render/top-folder.ts';
 
@@ -44,11 +52,12 @@ The guard stops publishing when this computer deletes or overwrites at least 100
 
 A file that a .gitignore has kept private waits when its line disappears, as after a git checkout. --confirm publishes such files; at a terminal it lists them first, and asks.
 
-Before the first sync of a directory that has files, it says how many will go to how many people, and asks. If the group does not fit on the disk, it says so and offers a selection.
+Before the first sync of a directory that has files, it shows which are equal to the group's, new, different, or elsewhere in the group, and asks. --dry-run only shows that. If the group does not fit on the disk, it says so and offers a selection.
 
 Syncing continues across restarts until mt unsync. If you move the folder, run the command again with the new path. For one direction only, use mt watch (send) or mt keep (receive).`;
   static override examples = [
     'mt sync lab ~/Team',
+    { description: 'Compare a directory with the group first:', command: 'mt sync lab ~/Team --dry-run' },
     { description: 'List the synced folders:', command: 'mt sync' },
     { description: 'Show one folder in detail:', command: 'mt sync lab' },
     { description: 'Keep a large directory off this computer:', command: 'mt sync lab --skip video/raw' },
@@ -70,6 +79,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       description: 'Publish the held changes, and the files that wait for confirmation',
     }),
     undo: Flags.boolean({ description: 'Give up the held changes' }),
+    'dry-run': Flags.boolean({ description: 'Compare the directory with the group, and change nothing' }),
     yes: Flags.boolean({ description: 'Do not ask before publishing files or deleting earlier versions' }),
     'archive-limit': Flags.string({
       description: 'Disk space for earlier versions, "default" (a fifth of the disk) or "none" (no limit)',
@@ -91,6 +101,16 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (answer && (!isGuardOnly || flags.guard || (flags.confirm && flags.undo)))
       throw new MtError('USAGE', `--${answer} takes only the group`, `For example: mt sync lab --${answer}`);
     const action = answer ?? flags.guard;
+    if (flags['dry-run']) {
+      const hasOther = selects || paused !== null || action || flags['archive-limit'] !== undefined;
+      if (args.group_id !== undefined && args.directory !== undefined && !hasOther)
+        return await this.#dryRun(requireId('group', args.group_id), args.directory);
+      throw new MtError(
+        'USAGE',
+        '--dry-run takes a group and a directory, and no flag that changes the folder',
+        'For example: mt sync lab ~/Team --dry-run',
+      );
+    }
     if (flags['archive-limit'] !== undefined) {
       if (args.group_id && isGuardOnly && !action)
         return await this.#limitArchive(args.group_id, flags['archive-limit'], flags.yes);
@@ -145,6 +165,27 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     });
   }
 
+  async #dryRun(group_id: string, directory: string): Promise<void> {
+    const path = await requireNotEverything(this.absolutePath(directory));
+    const comparison = await this.#compare({ group_id, path, whole: true });
+    const lines =
+      comparison.findings.length > 0
+        ? comparisonLines(group_id, comparison)
+        : [`There are no files to sync in ${path}.`];
+    this.answer(comparisonJson(comparison), () => lines.map(escapeForTerminal).join('\n').trimEnd());
+    if (this.globals.json) for (const note of comparisonNotes(comparison)) this.warning(note);
+    this.note(escapeForTerminal(`Nothing was changed. To sync: mt sync ${group_id} ${quoted(path)}`));
+  }
+
+  #compare(request: { group_id: string; path: string; whole?: boolean }): Promise<Comparison> {
+    let isSilent = !this.canAsk;
+    const onEvent = ({ files }: { files: number }): void => {
+      if (!isSilent) this.note(`Comparing ${plural(files, 'file')} …`);
+      isSilent = true;
+    };
+    return this.ask('compare_directory', request, { unbounded: true, onEvent });
+  }
+
   /** Lists the files that wait, and asks. @returns what limits the confirmation to that list. */
   async #askToPublish(group_id: string): Promise<{ only_held?: true; only_waiting?: Waiting[] }> {
     const preview = await unlessTooOld(this.ask('preview_confirm', { group_id }, { unbounded: true }));
@@ -174,8 +215,14 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     await this.#warnOfOuterGitignore(group_id, path);
     const otherSync = otherSyncAt(path);
     if (otherSync) this.warning(describeOtherSync(otherSync));
-    const warnings = isConfirmed ? [] : firstSyncWarnings(group_id, path, first);
-    await this.confirm(warnings.map(escapeForTerminal), 'Sync it?');
+    if (!isConfirmed && first && first.files > 0) {
+      // A script that fills an empty group need not wait for a second walk.
+      const isAllNew = !mayAsk && request.selection === null && fetch?.files === 0;
+      const comparison = isAllNew ? null : await unlessTooOld(this.#compare({ group_id, path }));
+      const details = comparison && mayAsk ? comparisonLines(group_id, comparison) : [];
+      const warnings = firstSyncWarnings(group_id, path, first, comparison);
+      await this.confirm([...details, ...warnings].map(escapeForTerminal), 'Sync it?');
+    }
     return { selection, sizes: mayAsk ? null : sizes };
   }
 

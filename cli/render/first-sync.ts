@@ -1,23 +1,43 @@
 // What the first sync of a directory will do, in words, for the question that `mt sync` and the page ask.
-import type { FirstSync } from '../../codec/control/preview-api.ts';
+import type { Comparison, Example, Finding, FirstSync } from '../../codec/control/preview-api.ts';
 import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
-/** One sentence for each consequence. Empty if there is nothing to ask about. */
+/** One sentence for each consequence. Empty if there is nothing to ask about. @param comparison null: every file counts as new. */
 export function firstSyncWarnings(
   groupId: string,
   directory: string,
   first: FirstSync | null,
+  comparison: Comparison | null,
   medium: 'terminal' | 'page' = 'terminal',
 ): string[] {
   if (first === null || first.files === 0) return [];
-  const { files, size, is_complete, others } = first;
-  const contents = `${is_complete ? '' : 'more than '}${plural(files, 'file')} (${formatSize(size)})`;
+  const { others } = first;
+  const contents = publishedText(first, comparison);
+  if (contents === null) return [`Syncing ${directory} publishes none of the files that it has now.`];
   const people =
     others === 0
       ? `${groupId}, where you are the only person so far. Whoever joins later gets them`
       : `${plural(others, 'other person', 'other people')} in ${groupId}, and to whoever joins later`;
   return [`Syncing ${directory} publishes ${contents} to ${people}.`, ...gitignoreAdvice(groupId, first, medium)];
+}
+
+/** @returns null if nothing is published. */
+function publishedText(first: FirstSync, comparison: Comparison | null): string | null {
+  const unsure =
+    comparison?.findings.filter(
+      ({ outcome }) => outcome === 'unknown' || (outcome === 'follow' && comparison.has_synced),
+    ) ?? [];
+  const parts = comparison
+    ? [...comparison.findings.filter(({ outcome }) => outcome === 'publish'), ...unsure]
+    : [first];
+  const files = parts.reduce((sum, part) => sum + part.files, 0);
+  const size = parts.reduce((sum, part) => sum + part.size, 0);
+  const amount = `${plural(files, 'file')} (${formatSize(size)})`;
+  if (comparison === null) return first.is_complete ? amount : `more than ${amount}`;
+  const bounded = unsure.length > 0 || !comparison.is_exact || comparison.has_synced ? `up to ${amount}` : amount;
+  if (!first.is_complete) return `${bounded} of its first ${first.files}, and whatever is new among the rest,`;
+  return files === 0 ? null : bounded;
 }
 
 function gitignoreAdvice(
@@ -51,4 +71,81 @@ export function offerText({ selection: { only, skip }, files, size }: NonNullabl
 /** For somebody who may change the group's setting. */
 export function gitignoreOffer(groupId: string, directory: string): string {
   return `${directory} has a .gitignore. ${groupId} can leave out what such files list, on every member's computer.`;
+}
+
+export interface FindingText {
+  /** Such as "8 different". */
+  readonly title: string;
+  /** What syncing does with these files. */
+  readonly effect: string;
+  readonly examples: readonly string[];
+}
+
+export function describeFinding(finding: Finding, { has_synced }: Comparison): FindingText {
+  const { kind, outcome, files, paths } = finding;
+  const rest = files - paths.reduce((sum, example) => sum + example.files, 0);
+  return {
+    title: `${files} ${kind === 'new' && outcome === 'follow' ? 'outdated' : kind}`,
+    effect: effectOf(finding, has_synced),
+    examples: kind === 'equal' ? [] : [...paths.map(describeExample), ...(rest > 0 ? [`and ${rest} more`] : [])],
+  };
+}
+
+/** @param hasSynced the folder's own records decide then, and the comparison does not read those. */
+function effectOf({ kind, outcome, files }: Finding, hasSynced: boolean): string {
+  const them = files === 1 ? 'it' : 'them';
+  if (kind === 'equal') return `The group already has ${them}.`;
+  if (kind === 'unchecked') return `Syncing will compare ${them}. If you changed a file, both versions are kept.`;
+  if (outcome === 'withhold') return `You may not publish ${them}, so only this computer will have ${them}.`;
+  const { fact, publish, follow } = {
+    new: {
+      fact: `The group does not have ${them}.`,
+      publish: `Syncing adds ${them} to the group.`,
+      follow: `The group has deleted or replaced ${them}. Syncing removes ${them} here too.`,
+    },
+    different: {
+      fact: 'The group has another version.',
+      publish: 'Syncing keeps both versions. Yours becomes a conflict copy.',
+      follow: 'The group has a newer version, which will replace yours.',
+    },
+    elsewhere: {
+      fact: `The group has ${them} under another name.`,
+      publish: `The group has ${them} under another name. Rename yours to match first, or everybody will have ${them} twice.`,
+      follow: `The group has moved or renamed ${them}. Syncing does the same here.`,
+    },
+  }[kind];
+  return hasSynced ? fact : outcome === 'follow' ? follow : publish;
+}
+
+function describeExample({ path, group_path, files }: Example): string {
+  if (group_path === undefined) return path;
+  if (!path.endsWith('/')) return `${path} is ${group_path} in the group`;
+  const there = group_path === '/' ? 'the top level of the group' : `${group_path} in the group`;
+  return `The folder ${path} is ${there} (${plural(files, 'file')})`;
+}
+
+/** What limits the comparison. */
+export function comparisonNotes({ is_exact, has_synced }: Comparison): string[] {
+  if (has_synced) return ['This folder has synced before, so your edits since then become new versions.'];
+  return is_exact
+    ? []
+    : [
+        'Some new or different files could not be checked fully. They may be copies of files that the group has or once had.',
+      ];
+}
+
+/** For a terminal; not escaped. */
+export function comparisonLines(groupId: string, comparison: Comparison): string[] {
+  const lines = comparison.findings.flatMap((finding) => {
+    const { title, effect, examples } = describeFinding(finding, comparison);
+    return [title, `  ${effect}`, ...examples.map((example) => `    ${example}`)];
+  });
+  return [`Your files, compared with ${groupId}:`, '', ...lines, '', ...comparisonNotes(comparison)];
+}
+
+/** The answer of `mt sync --dry-run --json`. Each file counts once. */
+export function comparisonJson({ findings }: Comparison): object {
+  const counts = { equal: 0, new: 0, different: 0, elsewhere: 0, unchecked: 0 };
+  for (const { kind, files } of findings) counts[kind] += files;
+  return { ...counts, examples: findings.filter(({ kind }) => kind !== 'equal') };
 }

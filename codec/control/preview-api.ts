@@ -18,9 +18,47 @@ const firstSyncSchema = v.strictObject({
 });
 export type FirstSync = v.InferOutput<typeof firstSyncSchema>;
 
+/** A file, or a renamed directory. Both paths of a directory end in `/`. */
+const exampleSchema = v.strictObject({ path: v.string(), group_path: v.optional(v.string()), files: countSchema });
+export type Example = v.InferOutput<typeof exampleSchema>;
+
+/** The local files of one kind and outcome. */
+const findingSchema = v.strictObject({
+  kind: v.picklist(['equal', 'new', 'different', 'elsewhere', 'unchecked']),
+  /** What a first sync does. `follow`: they are old copies, so the group's later change applies. `withhold`: the user lacks the right. */
+  outcome: v.picklist(['none', 'publish', 'follow', 'withhold', 'unknown']),
+  files: countSchema,
+  size: countSchema,
+  /** Some of them. */
+  paths: v.array(exampleSchema),
+});
+export type Finding = v.InferOutput<typeof findingSchema>;
+
+const comparisonSchema = v.strictObject({
+  findings: v.array(findingSchema),
+  /** False: a new or different file was not hashed, or the trackers do not list the past. So fewer files may be published. */
+  is_exact: v.boolean(),
+  /** The directory is or was a folder of the group, so its bases decide the outcomes instead. */
+  has_synced: v.boolean(),
+});
+export type Comparison = v.InferOutput<typeof comparisonSchema>;
+
 export const previewApi = {
-  /** What `sync` would publish from this directory. null: it is the group's two-way folder already, here or before a move. */
-  preview_sync: read({ ...ofGroup, path: pathSchema }, v.strictObject({ first: v.nullable(firstSyncSchema) })),
+  /** How the directory's files compare with the group's. Without `whole`, it stops at as many files as `preview_sync`. */
+  compare_directory: {
+    ...read({ ...ofGroup, path: pathSchema, whole: v.optional(v.boolean()) }, comparisonSchema),
+    event: v.strictObject({ files_done: countSchema, files: countSchema }),
+  },
+  /** The files that `sync` would take from this directory. null: it is the group's two-way folder already, here or before a move. */
+  preview_sync: read(
+    {
+      ...ofGroup,
+      path: pathSchema,
+      /** Also in the folder's own place, if its marker is not there. */
+      anyway: v.optional(v.boolean()),
+    },
+    v.strictObject({ first: v.nullable(firstSyncSchema) }),
+  ),
   /**
    * A .gitignore above a folder's top that would cover the synced file `path`, while .gitignore files count as rules.
    * The parameter `path` is a directory that is about to be synced; null stands for the group's folders here.

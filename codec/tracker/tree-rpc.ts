@@ -296,6 +296,26 @@ export type GroupSettings = v.InferOutput<typeof groupSettingsSchema>;
 /** Since rules 4: the Unix ms from which the trackers have a group's whole history; null if that is the group's creation. */
 export const historySinceSchema = v.optional(v.nullable(countSchema));
 
+/** The protocol that brought `list_past`. */
+export const PAST_PROTOCOL = 8;
+
+const pastPositionSchema = v.strictObject({
+  phase: v.picklist(['moves', 'paths']),
+  revision: countSchema,
+  dir: countSchema,
+  name: targetSchema,
+});
+export type PastPosition = v.InferOutput<typeof pastPositionSchema>;
+
+const pastPageSchema = v.strictObject({
+  /** The directory that is now at `to` once had the last name of `from`, in the directory that is now the parent of `from`. */
+  moves: batchOf(v.strictObject({ from: v.string(), to: v.string() })),
+  /** The contents that each path once had, as the first 12 hex digits of their hashes. Lost and purged ones are left out. */
+  paths: batchOf(v.strictObject({ path: v.string(), marks: v.array(v.pipe(v.string(), v.length(12))) })),
+  next: v.nullable(pastPositionSchema),
+});
+export type PastPage = v.InferOutput<typeof pastPageSchema>;
+
 const ofGroup = { session: tokenSchema, group_id: idSchema };
 
 export const treeReads = {
@@ -354,6 +374,8 @@ export const treeReads = {
     }),
     result: v.strictObject({ past: v.array(v.boolean()) }),
   },
+  /** What `check_past` answers from, for a daemon that must not name its files yet. Pass `next` as `after` until it is null. */
+  list_past: { params: v.strictObject({ ...ofGroup, after: v.nullable(pastPositionSchema) }), result: pastPageSchema },
   /** What the group knows of each content: 0 if nothing, null if it is a current version, else when it was last replaced or removed (Unix ms). */
   check_contents: {
     params: v.strictObject({ ...ofGroup, hashes: batchOf(sha256Schema) }),

@@ -12,6 +12,7 @@ import { needsProofRules, payloadOfCommit } from '../../state/log/commit-payload
 import type { Actor } from '../../state/log/types.ts';
 import { samplesWith } from '../../state/model/state.ts';
 import { PROOF_SINCE, TREE_SINCE } from '../../state/model/tree-records.ts';
+import { listPast } from '../../state/queries/past-listing.ts';
 import { locateHolders } from '../../state/queries/proof-queries.ts';
 import { leftOf } from '../../state/queries/queries.ts';
 import { changes, checkContents, checkFolder, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
@@ -114,6 +115,7 @@ type TreeMethod =
   | 'changes'
   | 'check_folder'
   | 'check_past'
+  | 'list_past'
   | 'check_contents'
   | 'list_devices'
   | 'watch_tree';
@@ -128,6 +130,7 @@ export const treeHandlers: HandlerTable<TreeMethod> = {
   },
   check_folder: reading(({ state }, actor, params) => checkFolder(state(), actor, params)),
   check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
+  list_past: reading(({ state }, actor, params) => listPast(state(), actor, params)),
   check_contents: reading(({ state, leases }, actor, params) =>
     checkContents(state(), actor, params, leases.shortfallOf),
   ),

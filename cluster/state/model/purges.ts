@@ -58,6 +58,12 @@ export class Purges {
     );
   }
 
+  /** Whether a content with this mark was purged, under any path. */
+  hasMark({ number, tree }: Group, mark: string): boolean {
+    const condition = 'tree = ? AND hash >= ? AND hash < ? LIMIT 1';
+    return Boolean(tree?.purgeCount) && this.table.first('key', condition, number, mark, `${mark}g`) !== undefined;
+  }
+
   /** Unix ms of the latest purge of the content at that path; 0 if there was none. @param hash a manifest hash in hex, or NO_CONTENT. */
   timeAt(group: Group, hash: string, path: string): number {
     return Math.max(0, ...this.#rowsAt(group, hash, path).map(({ at }) => Math.max(1, at)));

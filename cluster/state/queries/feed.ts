@@ -272,8 +272,8 @@ function changeOf(entry: Entry): Change {
   };
 }
 
-const ROWS = `retired = 0 AND tree = ? AND (revision, dir, name) > (?, ?, ?) ORDER BY revision, dir, name ${LIMIT}`;
-const MOVES = `tree = ? AND (revision, dir) >= (?, ?) AND revision > ? ORDER BY revision, dir ${LIMIT}`;
+export const ROWS = `retired = 0 AND tree = ? AND (revision, dir, name) > (?, ?, ?) ORDER BY revision, dir, name ${LIMIT}`;
+export const MOVES = `tree = ? AND (revision, dir) >= (?, ?) AND revision > ? ORDER BY revision, dir ${LIMIT}`;
 const IN_DIRECTORY = `dir = ? AND stage = ? AND name > ? ORDER BY name ${LIMIT}`;
 const NEXT_CHILD = `SELECT min(id) FROM (SELECT min(id) AS id FROM directories INDEXED BY directories_child WHERE parent = ? AND id >= ?
   UNION ALL SELECT min(dir) FROM moves INDEXED BY moves_child WHERE old_parent = ? AND dir >= ?)`;

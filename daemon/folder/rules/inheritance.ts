@@ -4,6 +4,9 @@
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { type KeptRules, keepLostRules, mergeKeptRules } from './kept-rules.ts';
 
+/** The kind of a record that is a private mark. */
+export const INHERITED_MARK = 'mark';
+
 /** A stored record of engine/private/exclusions.ts: why a path is ignored though no rule matches it. */
 export interface ExclusionRecord {
   readonly kind: string;
@@ -54,6 +57,11 @@ export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): 
     negations: [...new Set(sources.flatMap(({ negations }) => negations))],
     localNegations: [...new Set(sources.flatMap(({ localNegations }) => localNegations))],
   };
+}
+
+/** The paths that stay private because a rule has covered them, such as `site/.env` after the rename of `site`. */
+export function privatePathsOf({ records }: Inheritance): Set<string> {
+  return new Set(records.flatMap(({ kind, path, isOfRule }) => (kind === INHERITED_MARK && isOfRule ? path : [])));
 }
 
 /** For a folder whose `known` settings are from another log, or of an earlier group of that name. */

@@ -18,12 +18,16 @@ import { shareHolder } from '../../shares/holder.ts';
 import type { Shares } from '../../shares/registry.ts';
 import type { Sqlite } from '../../store/store.ts';
 import { attributesOf, type FileAttributes } from '../../system/attributes.ts';
+import type { DirectoryIdentity } from '../../system/directory-handle.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { SharedDisk } from '../core/shared-disk.ts';
+import { RealDisk } from '../disk/real-disk.ts';
 import { diskPathWithin, pathWithin } from '../disk/root.ts';
+import { Watcher } from '../disk/watcher.ts';
 import { checkDatabase, createDatabase, readRows } from '../engine/engine.ts';
+import type { Disk } from '../ports/disk.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
@@ -246,6 +250,28 @@ export class Folders implements FolderPort {
     return this.#parts.dataDirectories.flatMap((path) => (path === root ? '' : (pathWithin(root, path) ?? [])));
   }
 
+  /** The directories that a two-way folder at `path` would leave out. It would take the place of the group's receiving folder. */
+  nestedAt(groupId: string, path: string): string[] {
+    const replaced = this.receiver(groupId)?.record;
+    return nestedIn(
+      { groupId, path },
+      this.#allRecords().filter((record) => record !== replaced),
+    );
+  }
+
+  /** Reads a directory that need not be a folder, with the same care as a folder's. @throws MtError */
+  async withDisk<T>(directory: DirectoryIdentity, read: (disk: Disk) => Promise<T>): Promise<T> {
+    const watcher = new Watcher(() => {});
+    const disk = new RealDisk(() => directory, watcher, this.#parts.hasher);
+    try {
+      await disk.open();
+      return await read(disk);
+    } finally {
+      disk.release();
+      watcher.close();
+    }
+  }
+
   #requireRunning(): void {
     if (this.#userId === null) throw notLoggedIn();
     if (this.#unstarted) throw this.#unstarted.failure;
@@ -343,7 +369,7 @@ function attributesAt(copy: LocalCopy | undefined): FileAttributes | null {
 }
 
 /** Directories inside a folder that it leaves out: they are shared with the same group already, or receive another group's files. */
-function nestedIn(outer: FolderRecord, records: readonly FolderRecord[]): string[] {
+function nestedIn(outer: Pick<FolderRecord, 'groupId' | 'path'>, records: readonly FolderRecord[]): string[] {
   return records
     .filter(({ isActive, groupId, mode }) => isActive && (groupId === outer.groupId || mode !== 'send'))
     .flatMap(({ path, movingFrom }) => [path, movingFrom?.path ?? []].flat())

@@ -242,6 +242,18 @@ export class Modes {
     throw notSynced(groupId);
   }
 
+  /** @throws MtError if no folder may be in this directory. */
+  requireUsable(path: string): void {
+    if (this.#folders.dataIn(path).includes('')) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        worded(`${path} holds the daemon's private data`, 'own_data', { path }),
+        'Name another directory.',
+      );
+    }
+    if (hasTopMarker(path)) throw isTopFolder(path);
+  }
+
   /** What a folder in this directory would ignore, apart from the group's rules. @throws MtError */
   async inheritanceAt(
     groupId: string,
@@ -313,14 +325,7 @@ export class Modes {
     wait: CallSettings,
     moved?: Folder,
   ): Promise<Folder> {
-    if (this.#folders.dataIn(path).includes('')) {
-      throw new MtError(
-        'INVALID_ARGUMENT',
-        worded(`${path} holds the daemon's private data`, 'own_data', { path }),
-        'Name another directory.',
-      );
-    }
-    if (hasTopMarker(path)) throw isTopFolder(path);
+    this.requireUsable(path);
     const there = this.#at(groupId, path);
     const folder = moved ?? there ?? this.#endedMovedTo(groupId, path);
     this.#requireOwnEvictions({ ...folder?.record, groupId, path, ...change });

@@ -4,8 +4,9 @@ import { isBelow, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
 import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
+import { resolveNames } from '../../rules/spellings.ts';
 import { extrasIn } from '../bundles/contents.ts';
-import { isSameTarget, needsListing, resolveNames } from '../scan/names.ts';
+import { isSameTarget, needsListing } from '../scan/names.ts';
 import { hasBirths } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

@@ -8,11 +8,10 @@ import { isSame, type Local, type Row, type Unapplied } from '../../core/entries
 import { MESSAGES } from '../../core/messages.ts';
 import { describeFlaw, flawOf, GITIGNORE, listGitignore } from '../../rules/gitignore.ts';
 import type { IgnoreRules, Rules } from '../../rules/ignore.ts';
-import type { ExclusionRecord } from '../../rules/inheritance.ts';
+import { type ExclusionRecord, INHERITED_MARK } from '../../rules/inheritance.ts';
 import type { FolderContext } from '../base/folder-context.ts';
 import { Departures } from './departures.ts';
 import { GitignoreFiles } from './gitignore-files.ts';
-import { INHERITED_MARK } from './imported-marks.ts';
 import { coverAt, liftedBy, negatedBy, originOf, type Revision, revised } from './mark.ts';
 import { PrivateFiles } from './private-files.ts';
 

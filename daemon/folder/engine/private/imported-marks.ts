@@ -3,13 +3,12 @@
 
 import { join } from '../../../../codec/group-path.ts';
 import type { Local } from '../../core/entries.ts';
+import { INHERITED_MARK } from '../../rules/inheritance.ts';
 import type { FolderDb } from '../store/folder-db.ts';
 import { PathRecords } from '../store/path-records.ts';
 import { coversOfLines } from './look-back.ts';
 import { type Cover, coverAt, type Mark, merged, transferred, UNREAD } from './mark.ts';
 import type { Identity, MarkTable } from './mark-table.ts';
-
-export const INHERITED_MARK = 'mark';
 
 /** A record did not say whose rule it had. `liftedBy` finds that out from the origin. */
 const SOURCES = { rules: 'local', gitignore: 'gitignore', uncovered: 'gitignore', link: 'symlink' } as const;

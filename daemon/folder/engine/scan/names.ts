@@ -6,18 +6,6 @@ import type { Disk } from '../../ports/disk.ts';
 /** FAT, NTFS and SMB drop dots and spaces at an end, have short names such as `LONGNA~1`, and name a stream after a colon. */
 const MAY_BE_ALIAS = /[. ]$|^ |~\d|:/;
 
-/** By the name in the trees, the name on the disk. Of two names with one NFC form, the loser keeps its own spelling as its key. */
-export function resolveNames(names: readonly string[]): Map<string, string> {
-  const resolved = new Map<string, string>();
-  const decomposed: string[] = [];
-  for (const name of names) {
-    if (isAscii(name) || name === name.normalize()) resolved.set(name, name);
-    else decomposed.push(name);
-  }
-  for (const name of decomposed.sort()) resolved.set(resolved.has(name.normalize()) ? name : name.normalize(), name);
-  return resolved;
-}
-
 /** Whether `stat` cannot tell if the directory has exactly this name: it may have other spellings, or the disk may ignore case or a final dot. */
 export function needsListing(disk: Disk, directory: string, name: string): boolean {
   if (!isAscii(name) || MAY_BE_ALIAS.test(name)) return true;

@@ -23,6 +23,7 @@ import { unconfirmed } from '../../core/reconcile.ts';
 import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
+import { resolveNames } from '../../rules/spellings.ts';
 import { Debounce } from '../base/debounce.ts';
 import type { Bundles } from '../bundles/bundles.ts';
 import { hasStoredStamp } from '../store/row-codec.ts';
@@ -32,7 +33,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { Bursts } from './bursts.ts';
 import type { Hasher } from './hasher.ts';
 import { isFinishedSave } from './lone-edits.ts';
-import { needsListing, resolveNames } from './names.ts';
+import { needsListing } from './names.ts';
 import { type ObserverParts, observe, unreadable } from './observer.ts';
 import { formerRowOf } from './renames.ts';
 

@@ -1,0 +1,71 @@
+// `list_past`: a group's directory moves, and then the earlier contents of its paths. With them, a daemon can foresee the answers of
+// `check_past` without naming a file of its own.
+import type { PastPage, PastPosition } from '../../../codec/tracker/tree-rpc.ts';
+import { lostMarksOf, marksOf, NO_CONTENT } from '../base/past-contents.ts';
+import type { Actor } from '../log/types.ts';
+import type { Group } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { storedName } from '../storage/database.ts';
+import { MOVES, ROWS } from './feed.ts';
+import type { OfGroup } from './queries.ts';
+import { syncedGroup } from './tree-queries.ts';
+
+/** Bounds the time of one call. */
+const ROWS_MAX = 1_000;
+/** A page ends with the row that exceeds this, and so fits a frame. */
+const PAGE_BYTES = 256 * 1024;
+/** An upper bound of what a row or a mark takes when encoded, apart from paths. */
+const ITEM_BYTES = 24;
+const START: PastPosition = { phase: 'moves', revision: 0, dir: 0, name: '' };
+
+export function listPast(
+  state: State,
+  actor: Actor,
+  { group_id, after }: OfGroup & { readonly after: PastPosition | null },
+): PastPage {
+  const group = syncedGroup(state, actor, group_id);
+  return after?.phase === 'paths' ? pathsAfter(state, group, after) : movesAfter(state, group, after ?? START);
+}
+
+function movesAfter({ directories }: State, { number }: Group, after: PastPosition): PastPage {
+  const rows = directories.moves.select('age', MOVES, number, after.revision, after.dir + 1, 0, ROWS_MAX);
+  const moves: PastPage['moves'] = [];
+  let bytes = 0;
+  for (const { revision, dir, old_parent, old_name } of rows) {
+    const from = directories.get(old_parent).prefix + old_name;
+    const to = directories.get(dir).prefix.slice(0, -1);
+    moves.push({ from, to });
+    bytes += ITEM_BYTES + 3 * (from.length + to.length);
+    if (bytes > PAGE_BYTES || moves.length === ROWS_MAX) return { moves, paths: [], next: { ...START, revision, dir } };
+  }
+  return { moves, paths: [], next: { ...START, phase: 'paths' } };
+}
+
+function pathsAfter(state: State, group: Group, after: PastPosition): PastPage {
+  const rows = state.entries.select(
+    'feed',
+    ROWS,
+    group.number,
+    after.revision,
+    after.dir,
+    storedName(after.name),
+    ROWS_MAX,
+  );
+  const paths: PastPage['paths'] = [];
+  let bytes = 0;
+  let count = 0;
+  for (const { path, past, revision, dir, leaf } of rows) {
+    const lost = lostMarksOf(past);
+    // Even a short hash of a purged content would let a member test guesses of it offline.
+    const marks = marksOf(past).filter(
+      (mark) => mark !== NO_CONTENT && !lost.includes(mark) && !state.purges.hasMark(group, mark),
+    );
+    if (marks.length > 0) {
+      paths.push({ path, marks });
+      bytes += ITEM_BYTES * (1 + marks.length) + 3 * path.length;
+    }
+    if (bytes > PAGE_BYTES || ++count === ROWS_MAX)
+      return { moves: [], paths, next: { phase: 'paths', revision, dir: dir.id, name: leaf } };
+  }
+  return { moves: [], paths, next: null };
+}

@@ -1,0 +1,74 @@
+// Sorts a directory's files by what a first sync would do with each. docs/folders.md has the table.
+import type { Finding } from '../../../codec/control/preview-api.ts';
+import { parentOf } from '../../../codec/group-path.ts';
+import type { GroupPast } from './group-past.ts';
+
+/** Of one content. A licence text may be at thousands of paths. */
+const TWINS_MAX = 16;
+
+export interface LocalFile {
+  /** As the group would spell it. */
+  readonly path: string;
+  readonly size: number;
+}
+
+export interface GroupEntry extends LocalFile {
+  readonly kind: 'file' | 'bundle' | 'directory' | 'link';
+  /** Hex; '' unless it is a file. */
+  readonly hash: string;
+  readonly mayEdit: boolean;
+}
+
+export interface Verdict extends LocalFile, Pick<Finding, 'kind' | 'outcome'> {
+  /** For `elsewhere`: the group's paths with this content. */
+  readonly twins?: readonly string[];
+}
+
+export class Comparer {
+  readonly #entries: ReadonlyMap<string, GroupEntry>;
+  readonly #past: GroupPast;
+  readonly #isReader: boolean;
+  readonly #sizes = new Set<number>();
+  readonly #twins = new Map<string, string[]>();
+
+  /** @param entries by path. They include the bundles, and all that have the path or the size of a local file. */
+  constructor(entries: ReadonlyMap<string, GroupEntry>, past: GroupPast, isReader: boolean) {
+    this.#entries = entries;
+    this.#past = past;
+    this.#isReader = isReader;
+    for (const { kind, path, size, hash } of entries.values()) {
+      if (kind !== 'file') continue;
+      this.#sizes.add(size);
+      const twins = this.#twins.get(hash) ?? [];
+      // One empty file is no copy of another.
+      if (size > 0 && twins.length < TWINS_MAX) this.#twins.set(hash, [...twins, path]);
+    }
+  }
+
+  /** Whether the file's content can change its verdict. */
+  needsHash({ path, size }: LocalFile): boolean {
+    return !this.#isInBundle(path) && (this.#sizes.has(size) || this.#past.marksAt(path).length > 0);
+  }
+
+  /** @param hash null: the file was not read. */
+  judge({ path, size }: LocalFile, hash: string | null): Verdict {
+    const entry = this.#entries.get(path);
+    const mayBeEqual = entry?.kind === 'file' && entry.size === size;
+    if (this.#isInBundle(path) || (mayBeEqual && hash === null))
+      return { path, size, kind: 'unchecked', outcome: 'unknown' };
+    if (entry?.hash === hash) return { path, size, kind: 'equal', outcome: 'none' };
+
+    const moved = this.#past.placesOf(path).filter((place) => this.#entries.get(place)?.hash === hash);
+    const isOld = moved.length > 0 || this.#past.marksAt(path).some((mark) => hash?.startsWith(mark));
+    const outcome = isOld ? 'follow' : this.#isReader || entry?.mayEdit === false ? 'withhold' : 'publish';
+    if (entry) return { path, size, kind: 'different', outcome };
+    const twins = moved.length > 0 ? moved : this.#twins.get(hash ?? '');
+    return twins ? { path, size, kind: 'elsewhere', outcome, twins } : { path, size, kind: 'new', outcome };
+  }
+
+  /** The trackers have no hash for each file of a bundle. */
+  #isInBundle(path: string): boolean {
+    const parent = parentOf(path);
+    return parent !== '' && (this.#entries.get(parent)?.kind === 'bundle' || this.#isInBundle(parent));
+  }
+}

@@ -1,0 +1,122 @@
+// Compares a directory's files with a group. It reads the group's whole tree and past, so that no request depends on a local name or hash.
+import { setImmediate } from 'node:timers/promises';
+import type { Comparison } from '../../../codec/control/preview-api.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { pagesOf } from '../../../codec/pages.ts';
+import { type GroupSettings, PAST_PROTOCOL, type PastPosition } from '../../../codec/tracker/tree-rpc.ts';
+import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
+import { isErrno } from '../../system/disk-error.ts';
+import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
+import { Comparer, type GroupEntry, type Verdict } from '../core/comparison.ts';
+import { findingsOf } from '../core/findings.ts';
+import { GroupPast } from '../core/group-past.ts';
+import { type Disk, RootChanged } from '../ports/disk.ts';
+import type { FoundFile } from './preview-walk.ts';
+
+/** Somebody waits for the answer. */
+const HASHING_MS_MAX = 10_000;
+/** The daemon's other work gets a turn this often. */
+const TURN_MS = 15;
+const PROGRESS_MS = 250;
+
+export interface CompareRequest {
+  readonly client: Pick<TrackerClient, 'read' | 'connection'>;
+  readonly wait: CallSettings;
+  readonly groupId: string;
+  readonly group: GroupSettings;
+  readonly userId: string;
+  readonly disk: Pick<Disk, 'read' | 'hash'>;
+  readonly files: readonly FoundFile[];
+  readonly onProgress: (filesDone: number) => void;
+}
+
+/** @param startDeadline its signal ends the hashing. @throws MtError */
+export async function compareFiles(
+  request: CompareRequest,
+  startDeadline = (): AbortSignal => AbortSignal.timeout(HASHING_MS_MAX),
+): Promise<Pick<Comparison, 'findings' | 'is_exact'>> {
+  const { files, disk, group, wait, onProgress } = request;
+  const entries = await readEntries(request);
+  const past = await readPast(request);
+  const comparer = new Comparer(entries, past ?? new GroupPast(), group.reader === true);
+  const deadline = startDeadline();
+  const signal = AbortSignal.any([deadline, ...(wait.signal ? [wait.signal] : [])]);
+  const verdicts: Verdict[] = [];
+  let isExact = past !== null || entries.size === 0;
+  let yieldedAtMs = performance.now();
+  let reportedAtMs = yieldedAtMs;
+  // Small files first, so that one video does not use up the time. Among those, the ones that may reveal a renamed directory.
+  const rankOf = ({ path, size }: FoundFile): number =>
+    size > SMALL_FILE_BYTES_MAX ? size : Number(entries.get(path)?.size === size);
+  for (const found of files.toSorted((a, b) => rankOf(a) - rankOf(b))) {
+    const needsHash = comparer.needsHash(found);
+    const hash = needsHash && !deadline.aborted ? await hashOf(disk, found, signal) : null;
+    const verdict = comparer.judge(found, hash);
+    verdicts.push(verdict);
+    if (needsHash && hash === null && verdict.kind !== 'unchecked') isExact = false;
+    if (performance.now() - yieldedAtMs < TURN_MS) continue;
+    await setImmediate();
+    wait.signal?.throwIfAborted();
+    yieldedAtMs = performance.now();
+    if (yieldedAtMs - reportedAtMs < PROGRESS_MS) continue;
+    reportedAtMs = yieldedAtMs;
+    onProgress(verdicts.length);
+  }
+  return { findings: findingsOf(verdicts), is_exact: isExact };
+}
+
+/** @returns null if the file cannot be read, or the time is up. */
+async function hashOf(
+  disk: CompareRequest['disk'],
+  { diskPath, size }: FoundFile,
+  signal: AbortSignal,
+): Promise<string | null> {
+  try {
+    if (size <= SMALL_FILE_BYTES_MAX) return hashBytes(disk.read(diskPath)).hash;
+    return hashedFrom(await disk.hash(diskPath, size, signal)).hash;
+  } catch (error) {
+    if (signal.aborted || isErrno(error) || isMtError(error) || error instanceof RootChanged) return null;
+    throw error;
+  }
+}
+
+/** Keeps only the entries that can matter to these files. */
+async function readEntries({
+  client,
+  wait,
+  groupId,
+  group,
+  userId,
+  files,
+}: CompareRequest): Promise<Map<string, GroupEntry>> {
+  const paths = new Set(files.map(({ path }) => path));
+  const sizes = new Set(files.map(({ size }) => size));
+  const editsAll = group.everyone_edits || group.owner === userId || group.admin === true;
+  const entries = new Map<string, GroupEntry>();
+  for await (const page of pagesOf((after) => client.read('changes', { group_id: groupId, since: 0, after }, wait))) {
+    for (const { path, kind, size, hash, publisher, locked_by = userId } of page.changes) {
+      // A path that changes between two pages comes again.
+      entries.delete(path);
+      if (kind === 'removed' || !(kind === 'bundle' || paths.has(path) || sizes.has(size))) continue;
+      const mayEdit = kind === 'directory' || (locked_by === userId && (editsAll || publisher === userId));
+      entries.set(path, {
+        path,
+        kind,
+        size,
+        hash: kind === 'file' && hash ? Buffer.from(hash).toString('hex') : '',
+        mayEdit,
+      });
+    }
+  }
+  return entries;
+}
+
+/** @returns null if the trackers are too old to list it. */
+async function readPast({ client, wait, groupId }: CompareRequest): Promise<GroupPast | null> {
+  if ((client.connection?.version ?? 0) < PAST_PROTOCOL) return null;
+  const past = new GroupPast();
+  const read = (after: PastPosition | null) => client.read('list_past', { group_id: groupId, after }, wait);
+  for await (const page of pagesOf(read)) past.add(page);
+  return past;
+}

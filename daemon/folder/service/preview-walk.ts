@@ -1,0 +1,119 @@
+// Lists what a folder would sync from a directory, without the database and the marker that the engine's scanner needs.
+import { createReadStream, existsSync } from 'node:fs';
+import { lstat, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
+import { pathProblem } from '../../../codec/group-path.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { isKeyBackup, KEY_BACKUP_HEAD_SIZE } from '../../../codec/system/files/key-backups.ts';
+import { FILE_SIZE_MAX } from '../../pieces/geometry.ts';
+import { dataFiles } from '../../process/paths.ts';
+import type { LocalFile } from '../core/comparison.ts';
+import type { Disk } from '../ports/disk.ts';
+import { GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../rules/gitignore.ts';
+import { type IgnoreRules, PRIVATE_DIRECTORY } from '../rules/ignore.ts';
+import { resolveNames } from '../rules/spellings.ts';
+
+/** Somebody waits for the answer. This many take a few seconds. */
+export const ENTRIES_MAX = 200_000;
+/** A few ms of synchronous calls. */
+const FILES_PER_TURN = 256;
+/** The size of an SQLite file is a multiple of this, so few files must be opened to rule out a backup with the cluster key. */
+const SQLITE_PAGE_BYTES_MIN = 512;
+
+export interface Entry {
+  /** As the disk spells it. */
+  readonly path: string;
+  readonly isDirectory: boolean;
+  /** Another name in its directory has the same NFC form, and is the one that syncs. */
+  readonly isTwin?: boolean;
+}
+
+export interface FoundFile extends LocalFile {
+  readonly diskPath: string;
+}
+
+export interface WalkRules {
+  readonly rules: IgnoreRules;
+  /** Ignored though no rule matches them. */
+  readonly privatePaths?: ReadonlySet<string>;
+  readonly onGitignore?: () => void;
+}
+
+export async function syncedFiles(
+  disk: Disk,
+  rules: WalkRules,
+  countMax: number,
+  signal: AbortSignal,
+): Promise<{ files: FoundFile[]; isComplete: boolean }> {
+  const files: FoundFile[] = [];
+  for await (const { path, isDirectory } of syncedEntries(disk.root, rules, signal)) {
+    const stat = isDirectory ? null : orNull(() => disk.stat(path));
+    if (stat?.kind !== 'file' || stat.size > FILE_SIZE_MAX) continue;
+    if (stat.size % SQLITE_PAGE_BYTES_MIN === 0 && orNull(() => isKeyBackup(disk.readHead(path, KEY_BACKUP_HEAD_SIZE))))
+      continue;
+    if (files.length === countMax) return { files, isComplete: false };
+    files.push({ path: path.normalize(), diskPath: path, size: stat.size });
+    if (files.length % FILES_PER_TURN === 0) await setImmediate();
+  }
+  return { files, isComplete: true };
+}
+
+/** The entries with valid names that neither the rules nor, if they count, the directory's .gitignore files exclude. */
+export function syncedEntries(
+  root: string,
+  { rules, privatePaths, onGitignore }: WalkRules,
+  signal: AbortSignal,
+): AsyncGenerator<Entry> {
+  const gitignores = new Map<string, string[]>();
+  const isWanted = ({ path: diskPath, isDirectory, isTwin }: Entry): boolean => {
+    const path = diskPath.normalize();
+    if (isTwin || privatePaths?.has(path) || pathProblem(path) !== null) return false;
+    if (rules.ignoredBy(path, isDirectory, (directory) => gitignores.get(directory)) !== null) return false;
+    return !isDirectory || !isForeign(join(root, diskPath));
+  };
+  return diskEntries(root, isWanted, signal, async (directory) => {
+    onGitignore?.();
+    if (rules.usesGitignore) gitignores.set(directory.normalize(), await readGitignore(join(root, directory)));
+  });
+}
+
+/** Whether it is another folder, or a daemon's data directory. */
+function isForeign(directory: string): boolean {
+  const { identity, store } = dataFiles(directory);
+  return existsSync(join(directory, PRIVATE_DIRECTORY)) || (existsSync(identity) && existsSync(store));
+}
+
+export async function readGitignore(directory: string): Promise<string[]> {
+  const file = join(directory, GITIGNORE);
+  if (!(await lstat(file).catch(() => null))?.isFile()) return [];
+  const head = createReadStream(file, { end: GITIGNORE_BYTES_MAX });
+  return await buffer(head).then(parseGitignore, () => []);
+}
+
+/** The wanted entries below a directory, level by level. It follows no link, and skips what it cannot read. */
+export async function* diskEntries(
+  root: string,
+  isWanted: (entry: Entry) => boolean,
+  signal: AbortSignal,
+  onGitignore?: (directory: string) => Promise<void>,
+): AsyncGenerator<Entry> {
+  const directories = [''];
+  for (const directory of directories) {
+    signal.throwIfAborted();
+    const listing = await readdir(join(root, directory), { withFileTypes: true }).catch(() => []);
+    if (listing.some((found) => found.name === GITIGNORE && found.isFile())) await onGitignore?.(directory);
+    const spellings = resolveNames(listing.map(({ name }) => name));
+    for (const found of listing) {
+      const entry = {
+        path: directory === '' ? found.name : `${directory}/${found.name}`,
+        isDirectory: found.isDirectory(),
+        isTwin: spellings.get(found.name.normalize()) !== found.name,
+      };
+      if (!isWanted(entry)) continue;
+      if (entry.isDirectory) directories.push(entry.path);
+      yield entry;
+    }
+  }
+}
