@@ -7,13 +7,14 @@ import { lastNameOf } from '../../render/paths.ts';
 import { ask } from '../api/server.ts';
 import { viewedFileOf } from '../files/viewed-file.ts';
 import { reloadListings, useEntry } from '../state/listing.ts';
+import { personName } from '../state/names.ts';
 import { userId } from '../state/store.ts';
 import { Content } from '../viewer/content.tsx';
+import { changedLines } from '../viewer/formats/line-diff.ts';
 import { readText, TEXT_BYTES_MAX, useLoaded, type ViewedFile } from '../viewer/source.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt, tell } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
-import { changedLines } from './line-diff.ts';
 
 /** Unchanged lines that are shown around a change. */
 const CONTEXT_LINES = 3;
@@ -88,7 +89,9 @@ function useWholeText(file: ViewedFile | null | undefined): string | null {
 }
 
 function describe({ size, changed_at }: EntryRow, author: string | null | undefined): string {
-  return [author, changed_at && formatWhen(changed_at), formatSize(size)].filter(Boolean).join(' · ');
+  return [author && personName(author), changed_at && formatWhen(changed_at), formatSize(size)]
+    .filter(Boolean)
+    .join(' · ');
 }
 
 function Lines({ lines, changed }: { lines: readonly string[]; changed: ReadonlySet<number> }) {

@@ -1,14 +1,17 @@
 // The set-up after a login on a computer that has no folder yet: choose a top folder, and start at login.
 import { effect, signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { directoryName } from '../../../codec/text/directory-name.ts';
 import type { AtLogin } from '../../desktop/web/answers.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
 import { checkDrawnPassword } from '../state/drawn-password.ts';
 import { Loading } from '../state/live.tsx';
+import { groupLabel, groupName } from '../state/names.ts';
 import { computer, go, groups, groupsProblem, refreshDaemon, refreshGroups } from '../state/store.ts';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
-import { type FirstSyncPlan, planFirstSync } from './team-folder.tsx';
+import { useFirstSync } from './first-sync.tsx';
+import { FolderField } from './folder-field.tsx';
 import { inHome, proposeTopFolder, TopFolderField } from './top-folder.tsx';
 
 export const NOT_AT_LOGIN = 'After a restart, nothing syncs until you open mini-torrent.';
@@ -132,11 +135,12 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
     <Step title="Choose the folder" action="Continue" onSubmit={finish}>
       <TopFolderField path={top} onInput={(path) => setOffer({ top: path })} />
       <p>
-        Each of your groups gets a folder in it. What you put into a group’s folder goes to everybody in that group.
+        Each of your groups gets a folder inside this one. What you put into a group’s folder goes to everybody in that
+        group.
       </p>
       {[...named].map(([groupId, folder]) => (
         <p key={groupId} role="status">
-          {groupId} stays in {folder}.
+          {groupName(groupId)} stays in {folder}.
         </p>
       ))}
       {left.length > 0 && (
@@ -160,9 +164,10 @@ function GroupFolderStep({ groupIds, onSynced, children }: GroupFolderProps) {
   const home = computer.value?.home ?? '';
   const [groupId, setGroupId] = useState(groupIds.find((id) => id === firstRun.value?.groupId) ?? groupIds[0]!);
   const [typed, setPath] = useState<string | null>(null);
-  const path = typed ?? inHome(groupId);
-  /** Set once the user has been shown its warning. */
-  const [shown, setShown] = useState<FirstSyncPlan | null>(null);
+  const name = groupName(groupId);
+  const newName = directoryName(name, []);
+  const path = typed ?? inHome(newName);
+  const firstSync = useFirstSync();
   const sync = async () => {
     if (path.replace(/[\\/]+$/, '').length <= home.length && home.startsWith(path.replace(/[\\/]+$/, ''))) {
       const suggestion = 'Choose a folder inside it.';
@@ -172,45 +177,27 @@ function GroupFolderStep({ groupIds, onSynced, children }: GroupFolderProps) {
         suggestion,
       });
     }
-    const plan = shown ?? (await planFirstSync(groupId, path));
-    if (shown === null && plan.warning !== null) return setShown(plan);
-    await ask('sync', { group_id: groupId, path, selection: plan.selection, paused: null });
+    if (!(await firstSync.start(groupId, path))) return;
     go('group', groupId);
     onSynced(groupId, path);
   };
   return (
-    <Step title="Choose the folder" action={shown === null ? 'Continue' : 'Sync it'} onSubmit={sync}>
+    <Step title="Choose the folder" action="Continue" onSubmit={sync}>
       {groupIds.length > 1 && (
         <label>
           Group (you can add the others later)
-          <select
-            value={groupId}
-            onChange={({ currentTarget }) => {
-              setGroupId(currentTarget.value);
-              setShown(null);
-            }}
-          >
+          <select value={groupId} onChange={({ currentTarget }) => setGroupId(currentTarget.value)}>
             {groupIds.map((id) => (
-              <option key={id}>{id}</option>
+              <option key={id} value={id}>
+                {groupLabel(id)}
+              </option>
             ))}
           </select>
         </label>
       )}
-      <label>
-        Folder for {groupId}
-        <input
-          required
-          spellcheck={false}
-          value={path}
-          onInput={({ currentTarget }) => {
-            setPath(currentTarget.value);
-            setShown(null);
-          }}
-        />
-      </label>
-      <p role="status">
-        {shown?.warning ?? `The files of ${groupId} appear here, and what you put here goes to everybody.`}
-      </p>
+      <FolderField label={`Folder for ${name}`} path={path} newName={newName} onChosen={setPath} />
+      <p>The files of {name} appear in this folder. What you put into it goes to everybody in the group.</p>
+      {firstSync.dialog}
       {children}
     </Step>
   );

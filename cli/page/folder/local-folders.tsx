@@ -8,6 +8,7 @@ import { formatSize, plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
 import { useAnswer } from '../state/live.tsx';
+import { groupName } from '../state/names.ts';
 import { hrefTo } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
@@ -35,7 +36,7 @@ export function LocalFolders() {
             <li key={`${group_id} ${path}`}>
               <Icon name={status === 'attention' || status === 'held' ? 'warning' : 'folder'} />
               <span class="name">
-                <a href={hrefTo('group', group_id)}>{group_id}</a>
+                <a href={hrefTo('group', group_id)}>{groupName(group_id)}</a>
                 <span class="quiet">
                   {shortPath(path)} · {DIRECTIONS[mode]} · {quota ? sentenceOf(quota) : summaryOf(folder)}
                 </span>
@@ -51,7 +52,7 @@ export function LocalFolders() {
 
 const DIRECTIONS: Readonly<Record<FolderRow['mode'], string>> = {
   'two-way': 'synced',
-  receive: 'kept for everybody',
+  receive: 'keeps a copy for the group',
   send: 'only sends',
 };
 
@@ -68,11 +69,11 @@ function StopButton({
   return (
     <ConfirmButton
       action="Stop"
-      of={isKept ? `keeping ${group_id}` : `sending to ${group_id}`}
+      of={isKept ? `keeping ${groupName(group_id)}` : `sending to ${groupName(group_id)}`}
       question={
         isKept
-          ? `Stop keeping the files of ${group_id}? Those that are here stay, and stay shared.`
-          : `Stop sending new files from ${shortPath(path)} to ${group_id}? Those that were sent stay shared.`
+          ? `Stop keeping the files of ${groupName(group_id)}? The files that are already here stay, and the group can still get them.`
+          : `Stop sending new files from ${shortPath(path)} to ${groupName(group_id)}? The files that were already sent stay in the group.`
       }
       onYes={() => attempt(stop, `The files stay in ${path}.`).then(onStopped)}
     >

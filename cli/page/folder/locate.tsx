@@ -1,14 +1,15 @@
 // The two ways to continue with a folder that is missing: name its new place, or fetch its files into the old one.
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
-import { firstSyncWarnings } from '../../render/first-sync.ts';
 import { ask } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
+import { groupName } from '../state/names.ts';
 import { computer } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { Chooser } from '../widgets/chooser.tsx';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt, tell } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
+import { type FirstSyncFlow, useFirstSync } from './first-sync.tsx';
 
 export interface FolderProps {
   readonly folder: FolderRow;
@@ -17,11 +18,12 @@ export interface FolderProps {
 
 export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
   const { group_id } = folder;
+  const { dialog, confirm } = useFirstSync();
   const continueIn = (path: string) =>
     attempt(async () => {
-      if (!(await isConfirmed(folder, path))) return;
+      if (!(await isConfirmed(folder, path, confirm))) return;
       await ask('sync', { group_id, path, selection: null, paused: null });
-      tell(`${shortPath(path)} is the folder of ${group_id} now.`);
+      tell(`${shortPath(path)} now syncs with ${groupName(group_id)}.`);
       await onChanged();
       reloadListings();
     });
@@ -32,8 +34,8 @@ export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
       </button>
       <DialogButton text="Locate folder" class="">
         {(close) => (
-          <Dialog title={`Where is the folder of ${group_id} now?`} onClose={close}>
-            <p>It was {shortPath(folder.path)}. Open it in its new place.</p>
+          <Dialog title={`Where is the folder of ${groupName(group_id)} now?`} onClose={close}>
+            <p>It used to be at {shortPath(folder.path)}. Open it below, then choose “Use this folder”.</p>
             <Chooser start="" onFile={null}>
               {({ path }) => (
                 <button type="button" disabled={path === computer.value?.home} onClick={() => continueIn(path)}>
@@ -44,20 +46,32 @@ export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
           </Dialog>
         )}
       </DialogButton>
+      {dialog}
     </>
   );
 }
 
 /** The moved folder itself needs no question. Any other directory does, because its files would be published. */
-async function isConfirmed({ group_id, path: before }: FolderRow, path: string): Promise<boolean> {
+async function isConfirmed(
+  { group_id, path: before }: FolderRow,
+  path: string,
+  confirm: FirstSyncFlow['confirm'],
+): Promise<boolean> {
   const place = shortPath(path);
-  const arrival = `The files of ${group_id} are downloaded into ${place}. Changes in the missing folder that had not synced are not among them.`;
-  if (path === before) {
-    const text = `${arrival} Anything that is in ${place} now is shared with ${group_id}. If its disk is only unplugged, connect it instead.`;
-    return (await choose('Download the files again?', text, ['Go back', 'Download'])) === 'Download';
+  const name = groupName(group_id);
+  const arrival = `The files of ${name} will be downloaded into ${place}. Changes that the missing folder had not synced yet will not be there.`;
+  const { first } = await ask('preview_sync', { group_id, path, ...(path === before && { anyway: true }) }).catch(
+    (error) => {
+      // An older daemon does not know `anyway`.
+      if (path === before) return { first: null };
+      throw error;
+    },
+  );
+  if (first !== null && (path !== before || first.files > 0)) {
+    const title = 'This is not the missing folder';
+    return confirm({ groupId: group_id, path, first, title, remarks: [arrival], isDoubtful: true });
   }
-  const { first } = await ask('preview_sync', { group_id, path });
-  if (first === null) return true;
-  const text = [...firstSyncWarnings(group_id, place, first, 'page'), arrival].join(' ');
-  return (await choose('This is not the missing folder', text, ['Sync it anyway', 'Go back'])) === 'Sync it anyway';
+  if (path !== before) return true;
+  const text = `${arrival} Anything that is in ${place} now will be shared with ${name}. If its disk is only unplugged, connect it instead.`;
+  return (await choose('Download the files again?', text, ['Go back', 'Download'])) === 'Download';
 }

@@ -1,36 +1,30 @@
 // A synced folder's status line, with what needs a decision, and the offer to start syncing.
 import { useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import type { Selection } from '../../../codec/control/folder-api.ts';
 import { heldChanges } from '../../../codec/control/hold-text.ts';
-import type { FirstSync } from '../../../codec/control/preview-api.ts';
+import { directoryName } from '../../../codec/text/directory-name.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import { firstFetchText, firstSyncWarnings, gitignoreOffer, offerText } from '../../render/first-sync.ts';
 import { DEVICE_REASONS } from '../../render/folder-status.ts';
-import { formatSize, plural } from '../../render/numbers.ts';
+import { formatSize } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { useAnswer } from '../state/live.tsx';
-import { computer } from '../state/store.ts';
+import { groupName, personName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
-import { lazy } from '../viewer/lazy.tsx';
-import { Chooser } from '../widgets/chooser.tsx';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
 import { Icon, type IconName } from '../widgets/icons.tsx';
-import { attempt } from '../widgets/notices.tsx';
-import { choose } from '../widgets/question.tsx';
+import { attempt, tell } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
+import { Conflicts } from './conflicts.tsx';
+import { useFirstSync } from './first-sync.tsx';
+import { FolderChooser } from './folder-field.tsx';
 import { TroubleList } from './trouble-list.tsx';
 import { summaryOf, type Trouble } from './troubles.ts';
 import { WaitingFiles } from './waiting-files.tsx';
 
-/** It shows files as the viewer does. */
-const ConflictDialog = lazy(async () => (await import('./conflict.tsx')).ConflictDialog);
-
 export type SyncedFolder = Result<ControlApi, 'show_folder'>;
 
 const TOTALS_MS = 10_000;
-const REASONS: typeof DEVICE_REASONS = { ...DEVICE_REASONS, held: 'waiting for an answer about many changes' };
-const CONFLICTS_SHOWN = 3;
+const REASONS: typeof DEVICE_REASONS = { ...DEVICE_REASONS, held: 'waiting for its user to confirm many changes' };
 const ICONS: Readonly<Record<SyncedFolder['status'], IconName>> = {
   up_to_date: 'check',
   syncing: 'sync',
@@ -51,7 +45,6 @@ interface StatusProps {
 export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps) {
   const { group_id, path, status, devices, conflict_files } = folder;
   const [showsDevices, setShowsDevices] = useState(false);
-  const [conflict, setConflict] = useState<SyncedFolder['conflict_files'][number] | null>(null);
   const isPaused = status === 'paused';
   const pause = () =>
     attempt(() => ask('sync', { group_id, path: null, selection: null, paused: !isPaused })).then(onChanged);
@@ -105,7 +98,7 @@ export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps
           <ConfirmButton
             action="Publish"
             of="these changes"
-            question={`Apply these changes (${heldChanges(folder.held)}) for everybody in ${group_id}?`}
+            question={`Apply these changes (${heldChanges(folder.held)}) for everybody in ${groupName(group_id)}?`}
             onYes={() => decide('confirm')}
           />
           <button type="button" onClick={() => decide('undo')}>
@@ -114,43 +107,15 @@ export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps
         </div>
       )}
       <WaitingFiles groupId={group_id} waiting={folder.waiting ?? []} onChanged={onChanged} />
-      {conflict_files.slice(0, CONFLICTS_SHOWN).map((one) => (
-        <div key={one.path} class="team-folder decision">
-          <Icon name="warning" />
-          <span class="name">
-            <b>{one.original}</b> was changed in two places.
-          </span>
-          <button
-            type="button"
-            class="quiet-button"
-            aria-label={`Compare ${one.path}`}
-            onClick={() => setConflict(one)}
-          >
-            Compare
-          </button>
-        </div>
-      ))}
-      {folder.conflicts > CONFLICTS_SHOWN && (
-        <p class="quiet consequence">After these: {plural(folder.conflicts - CONFLICTS_SHOWN, 'more conflict')}.</p>
-      )}
-      {conflict && (
-        <ConflictDialog
-          groupId={group_id}
-          {...conflict}
-          onClose={() => {
-            setConflict(null);
-            void onChanged();
-          }}
-        />
-      )}
+      {conflict_files.length > 0 && <Conflicts groupId={group_id} conflicts={conflict_files} onChanged={onChanged} />}
       {showsDevices && (
-        <Dialog title={`Computers that sync ${group_id}`} onClose={() => setShowsDevices(false)}>
+        <Dialog title={`Computers that sync ${groupName(group_id)}`} onClose={() => setShowsDevices(false)}>
           <ul class="cards">
             {devices.map(({ user_id, name, online, up_to_date, status: reported, last_seen }, index) => (
               <li key={index}>
                 <Icon name="computer" />
                 <span class="name">
-                  {user_id}
+                  {personName(user_id)}
                   <span class="quiet">
                     {[name, online ? 'online' : `last seen ${formatWhen(last_seen)}`, reported && REASONS[reported]]
                       .filter(Boolean)
@@ -161,7 +126,7 @@ export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps
               </li>
             ))}
           </ul>
-          <p class="quiet">Forget a computer that is gone for good under People.</p>
+          <p class="quiet">If a computer is gone for good, choose “Forget” beside it on the People tab.</p>
         </Dialog>
       )}
     </div>
@@ -180,101 +145,35 @@ export function SyncOffer({
 }) {
   const [isOpen, setIsOpen] = useState(false);
   const { answer: totals } = useAnswer('count_copies', isOpen ? { group_id: groupId } : null, TOTALS_MS);
+  const firstSync = useFirstSync();
+  const name = groupName(groupId);
   const start = async (folder: string) => {
     setIsOpen(false);
-    const plan = await confirmedPlan(groupId, folder);
-    if (plan === null) return;
-    const done = `${shortPath(folder)} is the folder of ${groupId} now.`;
-    await attempt(
-      () => ask('sync', { group_id: groupId, path: folder, selection: plan.selection, paused: null }),
-      done,
-    );
+    await attempt(async () => {
+      if (await firstSync.start(groupId, folder)) tell(`${shortPath(folder)} now syncs with ${name}.`);
+    });
     await refresh();
   };
   return (
     <div class="status-line team-folder summary">
       <Icon name="folder" />
       <span class="name">
-        Have these files in a folder<span class="if-wide"> of yours</span>
+        Keep these files in a folder<span class="if-wide"> on this computer</span>
       </span>
       <button type="button" class="quiet-button" onClick={() => (known ? start(known.path) : setIsOpen(true))}>
         {known ? `Sync ${shortPath(known.path)}` : 'Sync a folder'}
       </button>
       {isOpen && (
-        <Dialog title={`A folder for ${groupId}`} onClose={() => setIsOpen(false)}>
+        <Dialog title={`A folder for ${name}`} onClose={() => setIsOpen(false)}>
           <p>
-            All files of {groupId}
-            {totals && totals.files > 0 && ` (${formatSize(totals.size)})`} come into it. What you put there, edit,
-            rename or delete reaches everybody in {groupId}.
+            The files of {name}
+            {totals && totals.files > 0 && ` (${formatSize(totals.size)})`} are downloaded into this folder. Whatever
+            you add, edit, rename or delete there changes for everybody in the group.
           </p>
-          <Chooser start="" onFile={null}>
-            {({ path: folder, parent, entries }) => (
-              <>
-                {parent !== null && folder !== computer.value?.home && (
-                  <button type="button" class="quiet-button" onClick={() => start(folder)}>
-                    Use this folder
-                  </button>
-                )}
-                {entries.every(({ name }) => name !== groupId) && (
-                  <button type="button" onClick={() => start(within(folder, groupId))}>
-                    New folder “{groupId}” here
-                  </button>
-                )}
-              </>
-            )}
-          </Chooser>
+          <FolderChooser newName={directoryName(name, [])} onChosen={start} />
         </Dialog>
       )}
+      {firstSync.dialog}
     </div>
   );
-}
-
-export interface FirstSyncPlan {
-  /** null if the group fits, and syncing the directory publishes nothing. */
-  readonly warning: string | null;
-  /** The part that fits, which the warning names. */
-  readonly selection: Selection | null;
-}
-
-export async function planFirstSync(group_id: string, path: string): Promise<FirstSyncPlan> {
-  const first = await previewWithOffer(group_id, path);
-  // Trackers of an earlier release have no totals.
-  const fetch = first && (await ask('preview_fetch', { group_id, path, selection: null }).catch(() => null));
-  const fit =
-    fetch?.fits === false
-      ? [
-          firstFetchText(group_id, fetch),
-          ...(fetch.offer ? [offerText(fetch.offer), 'Only that will be synced; Settings has the choice.'] : []),
-        ]
-      : [];
-  const warning = [...fit, ...firstSyncWarnings(group_id, shortPath(path), first, 'page')].join(' ') || null;
-  return { warning, selection: fetch?.offer?.selection ?? null };
-}
-
-/** What the first sync publishes, after the user has decided about the directory's .gitignore. */
-async function previewWithOffer(group_id: string, path: string): Promise<FirstSync | null> {
-  const { first } = await ask('preview_sync', { group_id, path });
-  if (!first?.unused_gitignore?.may_turn_on) return first;
-  const choices = ['Sync them too', 'Leave them out'];
-  if ((await choose('Files that git ignores', gitignoreOffer(group_id, shortPath(path)), choices)) !== choices[1])
-    return first;
-  await ask('use_gitignore', { group_id, on: true });
-  return (await ask('preview_sync', { group_id, path })).first;
-}
-
-/** Asks for confirmation: the existing files are shared too, which cannot be undone. @returns null unless the user is sure. */
-async function confirmedPlan(groupId: string, path: string): Promise<FirstSyncPlan | null> {
-  let confirmed: FirstSyncPlan | null = null;
-  await attempt(async () => {
-    const plan = await planFirstSync(groupId, path);
-    const { warning } = plan;
-    if (warning === null || (await choose(`Sync ${shortPath(path)}?`, warning, ['Go back', 'Sync it'])) === 'Sync it')
-      confirmed = plan;
-  });
-  return confirmed;
-}
-
-function within(folder: string, name: string): string {
-  const separator = folder.includes('\\') ? '\\' : '/';
-  return folder.endsWith(separator) ? folder + name : folder + separator + name;
 }

@@ -7,11 +7,13 @@ import { nameWithId } from '../../../codec/text/display-name.ts';
 import { looseText, whyWaiting } from '../../render/arrivals.ts';
 import { ask } from '../api/server.ts';
 import { useAnswer } from '../state/live.tsx';
+import { personLabel, serverName } from '../state/names.ts';
 import { computer, hrefTo, refreshGroups } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
+import { FolderField, within } from './folder-field.tsx';
 
 const REFRESH_MS = 3_000;
 const STORAGE_KEY = 'mini-torrent postponed groups';
@@ -22,8 +24,7 @@ const DEFAULT_NAME = 'Team folders';
 const postponed = signal<readonly string[] | null>(null);
 
 export function inHome(name: string): string {
-  const home = computer.value?.home ?? '';
-  return `${home}${home.includes('\\') ? '\\' : '/'}${name}`;
+  return within(computer.value?.home ?? '', name);
 }
 
 /** @throws AnswerError; PROTOCOL_VERSION if the server is too old for a top folder. */
@@ -33,12 +34,8 @@ export async function proposeTopFolder(): Promise<string> {
 }
 
 export function TopFolderField({ path, onInput }: { path: string; onInput: (path: string) => void }) {
-  return (
-    <label>
-      Folder for your groups
-      <input required spellcheck={false} value={path} onInput={({ currentTarget }) => onInput(currentTarget.value)} />
-    </label>
-  );
+  const newName = directoryName(serverName.value ?? DEFAULT_NAME, []);
+  return <FolderField label="Folder for your groups" path={path} newName={newName} onChosen={onInput} />;
 }
 
 /** Above every other view. */
@@ -61,18 +58,20 @@ interface WaitingProps {
 
 function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
   if (waiting.length === 0) return null;
-  const accept = (group_id: string) =>
-    attempt(() => ask('accept_group', { group_id }), `${group_id} syncs with this computer now.`)
+  const accept = ({ group_id, display_name }: WaitingGroup) =>
+    attempt(() => ask('accept_group', { group_id }), `${display_name ?? group_id} now syncs with this computer.`)
       .then(onChanged)
       .then(refreshGroups);
   return (
-    <section class="status-line" aria-label="Groups that wait">
+    <section class="status-line" aria-label="Groups that are not on this computer yet">
       {waiting.map((group) => (
         <div key={group.group_id} class="team-folder decision">
           <Icon name="folder" />
           <span class="name">
             <b>{nameWithId(group.group_id, group.display_name)}</b> is not on this computer yet.
-            <span class="quiet">{whyWaiting(group)}.</span>
+            <span class="quiet">
+              {whyWaiting({ ...group, added_by: group.added_by && personLabel(group.added_by) })}.
+            </span>
           </span>
           {onPostpone && (
             <button type="button" class="quiet-button" onClick={() => onPostpone(group.group_id)}>
@@ -81,10 +80,14 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
           )}
           {group.cause === 'room' ? (
             <a class="quiet-button" href={hrefTo('group', group.group_id)}>
-              Sync a part
+              Sync part of it
             </a>
           ) : (
-            <button type="button" aria-label={`Get it: ${group.group_id}`} onClick={() => accept(group.group_id)}>
+            <button
+              type="button"
+              aria-label={`Get it: ${group.display_name ?? group.group_id}`}
+              onClick={() => accept(group)}
+            >
               Get it
             </button>
           )}
@@ -114,8 +117,8 @@ export function TopFolderSettings() {
           <Icon name={state === 'missing' || loose.length + notes.length > 0 ? 'warning' : 'folder'} />
           <span class="name">
             {path === null
-              ? 'They do not appear on this computer by themselves.'
-              : `They appear in ${shortPath(path)}.`}
+              ? 'New groups do not get a folder automatically.'
+              : `New groups appear in ${shortPath(path)}.`}
             {state === 'missing' && (
               <span class="quiet">That folder cannot be found. Connect its disk, or choose its new place.</span>
             )}
@@ -141,7 +144,7 @@ export function TopFolderSettings() {
           onClose={() => setTyped(null)}
         >
           <TopFolderField path={typed} onInput={setTyped} />
-          <p class="quiet">Each of your groups that has no folder on this computer gets one in it.</p>
+          <p class="quiet">If one of your groups has no folder on this computer yet, it gets one here.</p>
         </FormDialog>
       )}
     </>

@@ -3,15 +3,16 @@ import { useState } from 'preact/hooks';
 import type { Waiting } from '../../../codec/control/folder-api.ts';
 import { anchoredRule } from '../../render/ignore-rules.ts';
 import { ask } from '../api/server.ts';
+import { groupName } from '../state/names.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
 const SHOWN_AT_FIRST = 5;
 const CAUSES: Readonly<Record<Waiting['cause'], string>> = {
-  uncovered: 'A .gitignore kept it private, and no longer covers it.',
-  unapplied: 'A .gitignore above it could not be applied, and may be meant to keep it private.',
-  purged: 'It may be a copy of a file that was purged from the group.',
+  uncovered: 'A .gitignore file used to keep it private, but no longer covers it.',
+  unapplied: 'It may be private: a .gitignore file for its folder could not be applied.',
+  purged: 'It may be a copy of a file that was deleted from the group for good.',
 };
 
 interface Props {
@@ -28,7 +29,7 @@ export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
   const keep = ({ path }: Waiting) =>
     attempt(
       () => ask('ignore', { group_id, add: [anchoredRule(path)], remove: [], local: true }),
-      `${path} stays on this computer. Settings lists its rule.`,
+      `${path} stays on this computer. You can change that in Settings.`,
     ).then(onChanged);
   return (
     <>
@@ -42,7 +43,7 @@ export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
           <ConfirmButton
             action="Publish"
             of={one.path}
-            question={`Send ${one.path} to everybody in ${group_id}?`}
+            question={`Send ${one.path} to everybody in ${groupName(group_id)}?`}
             onYes={() => publish(one)}
           />
           <button type="button" aria-label={`Keep private: ${one.path}`} onClick={() => keep(one)}>

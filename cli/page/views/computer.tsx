@@ -10,7 +10,7 @@ import { Computers } from '../people/computers.tsx';
 import { OwnNameButton } from '../people/display-name.tsx';
 import { SecondFactor } from '../people/second-factor.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
-import { personLabel } from '../state/names.ts';
+import { groupName, personLabel } from '../state/names.ts';
 import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { sharePath } from '../transfers/share.tsx';
 import { Chooser } from '../widgets/chooser.tsx';
@@ -29,7 +29,7 @@ const MB = 2 ** 20;
 
 const SHARE_STATES: Record<ShareRow['state'], string> = {
   shared: 'Available to the group',
-  missing: 'The file is not where it was',
+  missing: 'The file was moved or deleted',
   changed: 'The file was changed',
   damaged: 'Damaged, being repaired',
   not_shared: 'Not shared',
@@ -50,7 +50,7 @@ export function ComputerView() {
           {computer.value && <p class="quiet">mini-torrent {computer.value.version}</p>}
           {gatewayUrl && (
             <p class="quiet">
-              On a phone or another browser:{' '}
+              On a phone or another computer:{' '}
               <a class="address" href={gatewayUrl} target="_blank" rel="noreferrer">
                 {gatewayUrl}
               </a>
@@ -67,8 +67,8 @@ export function ComputerView() {
           value={connectionText({ reachable, total: trackers.length })}
           isGood={trackers.length === 0 || reachable > 0}
         />
-        <Fact text="Sent since the start" value={formatSize(status.value?.bytes_uploaded ?? 0)} />
-        <Fact text="Fetched since the start" value={formatSize(status.value?.bytes_downloaded ?? 0)} />
+        <Fact text="Sent since start-up" value={formatSize(status.value?.bytes_uploaded ?? 0)} />
+        <Fact text="Received since start-up" value={formatSize(status.value?.bytes_downloaded ?? 0)} />
         {onlyHere > 0 && <Fact text="Only on this computer" value={plural(onlyHere, 'file')} />}
       </div>
       <AtLoginSwitch />
@@ -89,16 +89,16 @@ export function LogOutHere() {
   return (
     <ConfirmButton
       action="Log out"
-      question="Log out? Your folders and shared files continue when you log in the next time."
+      question="Log out? Syncing and sharing stop until you log in again. Your files stay on this computer."
       onYes={() => attempt(() => ask('logout', {})).then(refreshDaemon)}
     />
   );
 }
 
 function connectionText({ reachable, total }: { reachable: number; total: number }): string {
-  if (total === 0) return 'Asking …';
+  if (total === 0) return 'Checking …';
   if (total === 1) return reachable === 1 ? 'Connected' : 'Cannot be reached';
-  return `${reachable} of ${total} answer`;
+  return `${reachable} of ${total} reachable`;
 }
 
 /** The note of a missing or changed file names commands, for which there are buttons. */
@@ -126,7 +126,7 @@ function Shares() {
             <span class="name">
               {pathOf(file.file_name)}
               <span class="quiet">
-                {file.group_id} · {stateOf(file)}
+                {groupName(file.group_id)} · {stateOf(file)}
               </span>
             </span>
             {file.state === 'missing' && <FindButton file={file} onFound={refresh} />}
@@ -174,7 +174,7 @@ function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<
           <Chooser start="" onFile={({ path }) => relocate(path)}>
             {({ path }) => (
               <button type="button" class="quiet-button" onClick={() => relocate(path)}>
-                It is this folder
+                Use this folder
               </button>
             )}
           </Chooser>
@@ -189,7 +189,7 @@ function Limits() {
   useEffect(() => void ask('limits', { up: null, down: null }).then(setLimits, () => {}), []);
   if (!limits) return null;
   const set = (change: { up: number | null; down: number | null }) =>
-    attempt(async () => setLimits(await ask('limits', change)), 'The limit holds from now on.');
+    attempt(async () => setLimits(await ask('limits', change)), 'Saved the limit.');
   return (
     <form class="limits" onSubmit={(event) => event.preventDefault()}>
       <LimitField text="Upload limit" value={limits.up} onSet={(up) => set({ up, down: null })} />

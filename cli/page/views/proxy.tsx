@@ -32,7 +32,7 @@ export function ProxyDialog({ onClose }: { onClose: () => void }) {
   };
   return (
     <FormDialog title="Proxy settings" action="Save" onSubmit={save} onClose={onClose}>
-      <p>Some office networks reach the internet only through a proxy. Leave the address empty to use none.</p>
+      <p>Some office networks reach the internet only through a proxy. If yours does not, leave the address empty.</p>
       {problem && <p>{problem}.</p>}
       <label>
         Address and port

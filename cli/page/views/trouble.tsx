@@ -19,7 +19,7 @@ export function TroubleBar() {
     // A new installation can still move to another cluster, and has nothing to sync.
     const isLoggedOut = status.value?.user_id === null && status.value.can_move === false;
     const text =
-      'Nothing syncs until you log in, and your files stay. If you did not log out, this computer may have been retired, or your password reset.';
+      'Nothing syncs until you log in. Your files are still here. If you did not log out yourself, somebody may have removed this computer or reset your password.';
     return isLoggedOut ? <Bar title="You are logged out" text={text} /> : null;
   }
   if (isGateway) {
@@ -37,7 +37,10 @@ function ServerDown() {
   // The dialog is beside the banner, so that it is not coloured or announced as a part of it.
   return (
     <>
-      <Bar title={title!} text={`No changes are sent or received. You can keep working: they sync later. ${advice}.`}>
+      <Bar
+        title={title!}
+        text={`No changes are sent or received. You can keep working, and your changes will sync later. ${advice}.`}
+      >
         {!connected && (
           <button type="button" class="quiet-button" onClick={() => setIsSettingProxy(true)}>
             Proxy settings

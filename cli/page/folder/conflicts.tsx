@@ -1,0 +1,84 @@
+// A folder's conflicts. However many there are, they take one line, which opens the list.
+import { useState } from 'preact/hooks';
+import { lastNameOf } from '../../render/paths.ts';
+import { groupName } from '../state/names.ts';
+import { lazy } from '../viewer/lazy.tsx';
+import { Dialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { Some } from '../widgets/some.tsx';
+
+/** It shows files as the viewer does. */
+const ConflictDialog = lazy(async () => (await import('./conflict.tsx')).ConflictDialog);
+
+interface Conflict {
+  readonly path: string;
+  readonly original: string;
+}
+
+interface Props {
+  readonly groupId: string;
+  /** At least one. */
+  readonly conflicts: readonly Conflict[];
+  readonly onChanged: () => Promise<void>;
+}
+
+export function Conflicts({ groupId, conflicts, onChanged }: Props) {
+  const [showsList, setShowsList] = useState(false);
+  const [compared, setCompared] = useState<Conflict | null>(null);
+  const first = conflicts[0]!;
+  const fileCount = new Set(conflicts.map(({ original }) => original)).size;
+  const compareButton = (conflict: Conflict) => (
+    <button
+      type="button"
+      class="quiet-button"
+      aria-label={`Compare ${conflict.path}`}
+      onClick={() => setCompared(conflict)}
+    >
+      Compare
+    </button>
+  );
+  return (
+    <>
+      <div class="team-folder decision">
+        <Icon name="warning" />
+        <span class="name">
+          <b>{fileCount === 1 ? first.original : `${fileCount} files`}</b> {fileCount === 1 ? 'was' : 'were'} changed in
+          two places.
+        </span>
+        {conflicts.length === 1 && !showsList ? (
+          compareButton(first)
+        ) : (
+          <button type="button" class="quiet-button" onClick={() => setShowsList(true)}>
+            Show conflicts
+          </button>
+        )}
+      </div>
+      {showsList && (
+        <Dialog title={`Conflicts in ${groupName(groupId)}`} onClose={() => setShowsList(false)}>
+          <p>Both versions of each file were kept. Compare them, and choose which to keep.</p>
+          <Some rows={conflicts}>
+            {(conflict) => (
+              <li key={conflict.path}>
+                <span class="name">
+                  {conflict.original}
+                  <span class="quiet">{lastNameOf(conflict.path)}</span>
+                </span>
+                {compareButton(conflict)}
+              </li>
+            )}
+          </Some>
+        </Dialog>
+      )}
+      {compared && (
+        <ConflictDialog
+          groupId={groupId}
+          {...compared}
+          onClose={() => {
+            setCompared(null);
+            void onChanged();
+          }}
+        />
+      )}
+    </>
+  );
+}

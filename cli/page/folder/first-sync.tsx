@@ -1,0 +1,157 @@
+// The question before a directory becomes a group's folder: how its files compare with the group's, and who will get them.
+import type { ComponentChildren } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { Selection } from '../../../codec/control/folder-api.ts';
+import type { Comparison, FirstSync } from '../../../codec/control/preview-api.ts';
+import {
+  comparisonNotes,
+  describeFinding,
+  firstFetchText,
+  firstSyncWarnings,
+  gitignoreOffer,
+  offerText,
+} from '../../render/first-sync.ts';
+import { ask } from '../api/server.ts';
+import { groupName } from '../state/names.ts';
+import { shortPath } from '../transfers/fetching.ts';
+import { Dialog } from '../widgets/dialog.tsx';
+import { choose } from '../widgets/question.tsx';
+
+interface Question {
+  readonly groupId: string;
+  readonly path: string;
+  readonly first: FirstSync;
+  readonly title: string;
+  readonly remarks: readonly string[];
+  /** The directory is probably the wrong one, so going back is the main button. */
+  readonly isDoubtful?: boolean;
+}
+
+export interface FirstSyncFlow {
+  /** The caller renders it. */
+  readonly dialog: ComponentChildren;
+  readonly confirm: (question: Question) => Promise<boolean>;
+  /** Asks first if the directory has files, or the group does not fit. @returns false if the user went back. @throws AnswerError */
+  readonly start: (groupId: string, path: string) => Promise<boolean>;
+}
+
+export function useFirstSync(): FirstSyncFlow {
+  const [open, setOpen] = useState<DialogProps | null>(null);
+  const confirm = (question: Question): Promise<boolean> =>
+    new Promise<boolean>((onAnswer) => setOpen({ ...question, onAnswer })).finally(() => setOpen(null));
+  const start = async (groupId: string, path: string): Promise<boolean> => {
+    const first = await previewWithOffer(groupId, path);
+    const { remarks, selection } = first ? await whatFits(groupId, path) : { remarks: [], selection: null };
+    const mustAsk = first !== null && first.files + remarks.length > 0;
+    if (mustAsk && !(await confirm({ groupId, path, first, remarks, title: `Sync ${shortPath(path)}?` }))) return false;
+    await ask('sync', { group_id: groupId, path, selection, paused: null });
+    return true;
+  };
+  return { dialog: open && <FirstSyncDialog key={open.path} {...open} />, confirm, start };
+}
+
+/** The directory's files, after the user has decided about its .gitignore. */
+async function previewWithOffer(group_id: string, path: string): Promise<FirstSync | null> {
+  const { first } = await ask('preview_sync', { group_id, path });
+  if (!first?.unused_gitignore?.may_turn_on) return first;
+  const choices = ['Sync them too', 'Leave them out'];
+  const offer = gitignoreOffer(groupName(group_id), shortPath(path));
+  if ((await choose('Files that git ignores', offer, choices)) !== choices[1]) return first;
+  await ask('use_gitignore', { group_id, on: true });
+  return (await ask('preview_sync', { group_id, path })).first;
+}
+
+async function whatFits(group_id: string, path: string): Promise<{ remarks: string[]; selection: Selection | null }> {
+  // Trackers of an earlier release have no totals.
+  const fetch = await ask('preview_fetch', { group_id, path, selection: null }).catch(() => null);
+  if (fetch?.fits !== false) return { remarks: [], selection: null };
+  const part = fetch.offer
+    ? [offerText(fetch.offer), 'Only that part will sync. You can change this in Settings.']
+    : [];
+  return { remarks: [firstFetchText(groupName(group_id), fetch), ...part], selection: fetch.offer?.selection ?? null };
+}
+
+interface DialogProps extends Question {
+  readonly onAnswer: (isConfirmed: boolean) => void;
+}
+
+function FirstSyncDialog({ groupId, path, first, title, remarks, isDoubtful, onAnswer }: DialogProps) {
+  const [isComparing, setIsComparing] = useState(first.files > 0);
+  const [progress, setProgress] = useState<number | null>(null);
+  const [comparison, setComparison] = useState<Comparison | null>(null);
+  const [problem, setProblem] = useState<string | null>(null);
+  useEffect(() => {
+    if (!isComparing) return;
+    const abort = new AbortController();
+    setProgress(null);
+    setComparison(null);
+    setProblem(null);
+    void ask(
+      'compare_directory',
+      { group_id: groupId, path },
+      { signal: abort.signal, onEvent: ({ files_done, files }) => setProgress(files_done / files) },
+    )
+      .then(setComparison, (error: Error) => setProblem(error.message))
+      .then(() => setIsComparing(false));
+    return () => abort.abort();
+  }, [isComparing]);
+  const name = groupName(groupId);
+  return (
+    <Dialog title={title} onClose={() => onAnswer(false)}>
+      <p role="status">
+        {isComparing
+          ? `Comparing your files with ${name} …`
+          : [...firstSyncWarnings(name, shortPath(path), first, comparison, 'page'), ...remarks].join(' ')}
+      </p>
+      {isComparing && <progress aria-label="Files compared" {...(progress !== null && { value: progress })} />}
+      {problem && <p role="alert">Your files could not be compared with the group’s. {problem}.</p>}
+      {comparison && <Findings comparison={comparison} />}
+      <footer>
+        {first.files > 0 && (
+          <button type="button" class="link" onClick={() => setIsComparing(true)}>
+            Compare again
+          </button>
+        )}
+        <button type="button" class={isDoubtful ? undefined : 'quiet-button'} onClick={() => onAnswer(false)}>
+          Go back
+        </button>
+        <button
+          type="button"
+          class={isDoubtful ? 'quiet-button' : undefined}
+          disabled={isComparing}
+          onClick={() => onAnswer(true)}
+        >
+          {isDoubtful ? 'Sync it anyway' : 'Sync it'}
+        </button>
+      </footer>
+    </Dialog>
+  );
+}
+
+function Findings({ comparison }: { comparison: Comparison }) {
+  return (
+    <>
+      <ul class="findings" aria-label="Your files, compared with the group">
+        {comparison.findings.map((finding) => {
+          const { title, effect, examples } = describeFinding(finding, comparison);
+          return (
+            <li key={`${finding.kind} ${finding.outcome}`}>
+              <b>{title}</b>
+              <div>
+                <p>{effect}</p>
+                {examples.map((example) => (
+                  <p key={example} class="quiet">
+                    {example}
+                  </p>
+                ))}
+              </div>
+            </li>
+          );
+        })}
+      </ul>
+      {comparisonNotes(comparison).map((note) => (
+        <p key={note}>{note}</p>
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,69 @@
+// Choosing a directory of this computer for a group's folder or the top folder.
+import { useId } from 'preact/hooks';
+import { computer } from '../state/store.ts';
+import { Chooser } from '../widgets/chooser.tsx';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
+
+interface ChoiceProps {
+  /** The name that is offered for a new directory. */
+  readonly newName: string;
+  readonly onChosen: (path: string) => void;
+}
+
+/** It offers neither the home directory nor the top of the disk. */
+export function FolderChooser({ newName, onChosen }: ChoiceProps) {
+  return (
+    <Chooser start="" onFile={null}>
+      {({ path, parent, entries }) => (
+        <>
+          {parent !== null && path !== computer.value?.home && (
+            <button type="button" class="quiet-button" onClick={() => onChosen(path)}>
+              Use this folder
+            </button>
+          )}
+          {entries.every(({ name }) => name !== newName) && (
+            <button type="button" onClick={() => onChosen(within(path, newName))}>
+              New folder “{newName}” here
+            </button>
+          )}
+        </>
+      )}
+    </Chooser>
+  );
+}
+
+/** A path that can be typed or chosen. */
+export function FolderField({ label, path, newName, onChosen }: ChoiceProps & { label: string; path: string }) {
+  const id = useId();
+  return (
+    // The chooser has a form of its own, which must not submit the one around this field.
+    <div class="folder-field" onSubmit={(event) => event.stopPropagation()}>
+      <label for={id}>{label}</label>
+      <input
+        id={id}
+        required
+        spellcheck={false}
+        value={path}
+        onInput={({ currentTarget }) => onChosen(currentTarget.value)}
+      />
+      <DialogButton text="Browse">
+        {(close) => (
+          <Dialog title="Choose a folder" onClose={close}>
+            <FolderChooser
+              newName={newName}
+              onChosen={(chosen) => {
+                onChosen(chosen);
+                close();
+              }}
+            />
+          </Dialog>
+        )}
+      </DialogButton>
+    </div>
+  );
+}
+
+export function within(folder: string, name: string): string {
+  const separator = folder.includes('\\') ? '\\' : '/';
+  return folder.endsWith(separator) ? folder + name : folder + separator + name;
+}
