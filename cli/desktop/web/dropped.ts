@@ -152,6 +152,15 @@ export async function addReceived(
   return added;
 }
 
+const replaceSchema = v.strictObject({ ...v.omit(addSchema, ['existing']).entries, expect_sha1: v.string() });
+
+/** Moves the editor's text over a file of the synced folder. @throws MtError VERSION_CONFLICT unless that has the expected bytes. */
+export async function replaceWithReceived(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<void> {
+  const { batch, name, ...params } = v.parse(replaceSchema, request);
+  await daemon.ask('replace_entry', { ...params, source: join(incoming(batch), name) }, { signal });
+  await discard(batch, daemon);
+}
+
 async function place(batch: string, name: string, groupId: string): Promise<string> {
   const path = join(await freeFolder(join(homedir(), HOME_FOLDER, groupId), name), name);
   await rename(join(incoming(batch), name), path);

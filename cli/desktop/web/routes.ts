@@ -19,7 +19,7 @@ import type { LaunchTokens } from '../address/launch-tokens.ts';
 import { findUpdate } from '../update.ts';
 import type { AtLogin } from './answers.ts';
 import { locate, openDocument } from './content.ts';
-import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
+import { addReceived, discard, receivePart, replaceWithReceived, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
 import type { Previews } from './previews.ts';
 
@@ -93,6 +93,10 @@ const ROUTES: Readonly<Record<string, Route>> = {
   },
   'POST /dropped-in-folder': async (request, response, { daemon, signal }) =>
     finish(response, await addReceived(await readJson(request), daemon, signal)),
+  'POST /edited-in-folder': async (request, response, { daemon, signal }) => {
+    await replaceWithReceived(await readJson(request), daemon, signal);
+    finish(response, {});
+  },
   'PUT /dropped': async (request, response, { daemon }) => {
     const query = (name: string) => queryOf(request, name);
     const content = query('kind') === 'directory' ? null : request;

@@ -6,6 +6,7 @@ import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
+import { groupName } from '../state/names.ts';
 import { save } from '../transfers/gateway-transfers.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -61,7 +62,9 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
     forEach(async (path) => {
       const { kept } = await ask('delete_entry', { group_id, path });
       if (kept > 0)
-        tell(`${path} stays on this computer, with ${plural(kept, 'item that does', 'items that do')} not sync.`);
+        tell(
+          `${path} stays on this computer, because it contains ${plural(kept, 'item that does', 'items that do')} not sync.`,
+        );
     }, `Deleted ${what}.`);
   const saveAll = async () => {
     for (const path of paths) if (!(await save(group_id, path))) return;
@@ -91,10 +94,10 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
           action="Delete"
           of={what}
           onYes={remove}
-          question={`Delete ${what} for everybody in ${group_id}? Files that the group has can be restored from Trash.`}
+          question={`Delete ${what} for everybody in ${groupName(group_id)}? You can restore the group’s files from the Trash.`}
         />
       ) : (
-        !isGateway && <span class="quiet">Sync a folder to rename, move or delete folders.</span>
+        !isGateway && <span class="quiet">To rename, move or delete folders, sync this group with your computer.</span>
       )}
       {dialog === 'rename' && (
         <NameDialog

@@ -1,14 +1,11 @@
-// What the viewer shows behind "Details": a file's holders, its hash and its versions.
+// What the viewer shows behind "Details": a file's place, its holders and its hash.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { formatSize, percentOf, plural } from '../../render/numbers.ts';
 import { fileNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask } from '../api/server.ts';
-import { reloadListings } from '../state/listing.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { personLabel, personName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
-import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
 const REFRESH_MS = 5_000;
@@ -16,12 +13,10 @@ const REFRESH_MS = 5_000;
 interface DetailsProps {
   readonly groupId: string;
   readonly entry: EntryRow;
-  readonly mayChange: boolean;
-  readonly onDownload: (version: number) => void;
 }
 type FileRef = { readonly group_id: string; readonly file_name: string };
 
-export function FileDetails({ groupId, entry, mayChange, onDownload }: DetailsProps) {
+export function FileDetails({ groupId, entry }: DetailsProps) {
   const { path, file, local_path, changed_at, editor } = entry;
   const ref = { group_id: groupId, file_name: fileNameOf(path) };
   return (
@@ -35,12 +30,12 @@ export function FileDetails({ groupId, entry, mayChange, onDownload }: DetailsPr
         {changed_at !== null && (
           <>
             <dt>Changed</dt>
-            <dd>{[formatWhen(changed_at), editor].filter(Boolean).join(' by ')}</dd>
+            <dd>{[formatWhen(changed_at), editor && personLabel(editor)].filter(Boolean).join(' by ')}</dd>
           </>
         )}
         {local_path !== null && (
           <>
-            <dt>Here</dt>
+            <dt>Stored at</dt>
             <dd class="hash">{shortPath(local_path)}</dd>
           </>
         )}
@@ -53,15 +48,14 @@ export function FileDetails({ groupId, entry, mayChange, onDownload }: DetailsPr
             <dt>Copies</dt>
             <dd>
               {file.copies === 1
-                ? 'Only one computer has all of it'
-                : `${plural(file.copies, 'computer')} have all of it`}
+                ? 'Only one computer has a complete copy'
+                : `${plural(file.copies, 'computer')} have a complete copy`}
             </dd>
             <dt>SHA-1</dt>
             <dd class="hash">{file.sha1}</dd>
           </>
         )}
       </dl>
-      {file && <Versions file={ref} mayRestore={mayChange} onDownload={onDownload} onRestored={reloadListings} />}
     </>
   );
 }
@@ -69,7 +63,7 @@ export function FileDetails({ groupId, entry, mayChange, onDownload }: DetailsPr
 function Seeders({ file, pieceCount }: { file: FileRef; pieceCount: number }) {
   const { answer, problem } = useAnswer('list_seeders', file, REFRESH_MS);
   if (answer === null) return <Loading problem={problem} />;
-  if (answer.seeders.length === 0) return <>Nobody has it online now.</>;
+  if (answer.seeders.length === 0) return <>No computer that has it is online.</>;
   return (
     <>
       {answer.seeders.map(({ user_id, complete, pieces, store }) => (
@@ -79,59 +73,5 @@ function Seeders({ file, pieceCount }: { file: FileRef; pieceCount: number }) {
         </span>
       ))}
     </>
-  );
-}
-
-interface VersionsProps {
-  readonly file: FileRef;
-  readonly mayRestore: boolean;
-  readonly onDownload: (version: number) => void;
-  readonly onRestored: () => void;
-}
-
-function Versions({ file: ref, mayRestore, onDownload, onRestored }: VersionsProps) {
-  const { answer, refresh } = useAnswer('list_versions', ref, REFRESH_MS);
-  if (answer === null || answer.versions.length < 2) return null;
-  const restore = (version: number) =>
-    attempt(() => ask('restore_file', { ...ref, version }), `Version ${version} is the newest again.`)
-      .then(refresh)
-      .then(onRestored);
-  return (
-    <ul class="versions">
-      {answer.versions.map(({ version, user_id, at, size, copies }, index) => (
-        <li key={version}>
-          <span>
-            Version {version}
-            <span class="quiet">
-              {' '}
-              {personLabel(user_id)}, {formatWhen(at)}, {formatSize(size)}
-              {copies === 0 && '. Nobody has it any more'}
-            </span>
-          </span>
-          {index > 0 && copies > 0 && (
-            <span class="actions">
-              {mayRestore && (
-                <button
-                  type="button"
-                  class="quiet-button"
-                  aria-label={`Restore version ${version}`}
-                  onClick={() => restore(version)}
-                >
-                  Restore
-                </button>
-              )}
-              <button
-                type="button"
-                class="quiet-button"
-                aria-label={`Download version ${version}`}
-                onClick={() => onDownload(version)}
-              >
-                Download
-              </button>
-            </span>
-          )}
-        </li>
-      ))}
-    </ul>
   );
 }

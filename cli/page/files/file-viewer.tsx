@@ -7,6 +7,7 @@ import { isGateway } from '../api/mode.ts';
 import { ask, request } from '../api/server.ts';
 import { childrenOf, reloadListings, useListing } from '../state/listing.ts';
 import { useAnswer } from '../state/live.tsx';
+import { groupName } from '../state/names.ts';
 import { computer, downloads } from '../state/store.ts';
 import { download } from '../transfers/fetching.ts';
 import { save } from '../transfers/gateway-transfers.ts';
@@ -17,11 +18,13 @@ import { Chooser } from '../widgets/chooser.tsx';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
+import { EditButton } from './edit-button.tsx';
 import { useMayChange } from './edits.tsx';
 import { FileDetails } from './file-details.tsx';
 import { LinkButton } from './links.tsx';
 import { LockButton } from './locks.tsx';
 import { SpaceButtons } from './space.tsx';
+import { Versions } from './versions.tsx';
 import { viewedFileOf } from './viewed-file.ts';
 
 const LOCKS_MS = 3_000;
@@ -40,7 +43,9 @@ export function FileViewer({ groupId, path, entries, hasFolder, onLast }: FileVi
   const entry = entries.find((one) => one.path === path) ?? listing?.entries[0];
   const mayChange = useMayChange(groupId)(entry?.file?.publisher);
   const files = entries.flatMap((one) => (one.kind === 'file' ? viewedFileOf(groupId, one) : []));
-  const absence = listing ? noPreview(`${path} is not in ${groupId}. It may have been moved or deleted`) : problem;
+  const absence = listing
+    ? noPreview(`${path} is not in ${groupName(groupId)}. It may have been moved or deleted`)
+    : problem;
   const fetch = (version: number | null, folder?: string) =>
     void (isGateway
       ? save(groupId, path, version)
@@ -52,7 +57,10 @@ export function FileViewer({ groupId, path, entries, hasFolder, onLast }: FileVi
       file={entry ? (entry.kind === 'file' ? viewedFileOf(groupId, entry) : noPreview()) : absence}
       files={files}
       onLast={onLast}
-      details={shared && <FileDetails key={path} {...shared} />}
+      details={entry && <FileDetails key={path} groupId={groupId} entry={entry} />}
+      versions={
+        entry?.file && <Versions key={path} groupId={groupId} path={path} mayRestore={mayChange} onDownload={fetch} />
+      }
     >
       {shared && <Buttons {...shared} hasFolder={hasFolder} />}
     </Viewer>
@@ -71,7 +79,7 @@ interface ButtonsProps {
 function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }: ButtonsProps) {
   const [isPlacing, setIsPlacing] = useState(false);
   const { path, file, local_path, kind, state } = entry;
-  const locks = useAnswer('list_locks', isGateway ? null : { group_id }, LOCKS_MS);
+  const locks = useAnswer('list_locks', { group_id }, LOCKS_MS);
   const isAbsent = local_path === null && !!file && !isGateway;
   const transfer = downloads.value.find(
     (row) => row.group_id === group_id && row.file_name === fileNameOf(path) && row.state !== 'complete',
@@ -99,6 +107,7 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
           Open
         </button>
       )}
+      {file && mayChange && <EditButton groupId={group_id} entry={entry} />}
       {local_path !== null && (
         <button type="button" class="quiet-button" onClick={() => launch('/reveal')}>
           Show in folder
@@ -111,7 +120,7 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
       )}
       {file && <LinkButton groupId={group_id} entry={entry} />}
       {file && hasFolder && <SpaceButtons groupId={group_id} entries={[entry]} onDone={reloadListings} />}
-      {file && mayChange && kind === 'file' && !isGateway && (
+      {file && mayChange && kind === 'file' && (
         <LockButton
           groupId={group_id}
           path={path}
@@ -123,7 +132,7 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
         <ConfirmButton
           action="Remove"
           of={path}
-          question={`Remove ${path} from ${group_id} for everybody?`}
+          question={`Remove ${path} from ${groupName(group_id)} for everybody?`}
           onYes={remove}
         />
       )}

@@ -9,7 +9,7 @@ import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { childrenOf, type Query, useListing } from '../state/listing.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
-import { groupName } from '../state/names.ts';
+import { groupName, personLabel, personName } from '../state/names.ts';
 import { downloads, hrefTo, isInBanner } from '../state/store.ts';
 import { download, update } from '../transfers/fetching.ts';
 import { save } from '../transfers/gateway-transfers.ts';
@@ -360,7 +360,9 @@ function Cells({
         {(hasSize || totals) && formatSize(totals?.size ?? size)}
       </td>
       <td class="by-changed">{changed_at !== null && formatWhen(changed_at)}</td>
-      <td class="by-editor">{editor}</td>
+      <td class="by-editor" title={editor ? personLabel(editor) : undefined}>
+        {editor && personName(editor)}
+      </td>
     </>
   );
 }

@@ -22,9 +22,10 @@ interface LockProps {
 
 export function LockButton({ groupId: group_id, path, lock, onChanged }: LockProps) {
   const take = () =>
-    attempt(() => ask('lock', { group_id, path, life_ms: LIFE_MS }), `Only you can change ${path} for 8 hours.`).then(
-      onChanged,
-    );
+    attempt(
+      () => ask('lock', { group_id, path, life_ms: LIFE_MS }),
+      `For the next 8 hours, only you can change ${path}.`,
+    ).then(onChanged);
   const end = (force: boolean) =>
     attempt(() => ask('unlock', { group_id, path, force }), `Unlocked ${path}.`).then(onChanged);
   if (!lock)
@@ -44,7 +45,7 @@ export function LockButton({ groupId: group_id, path, lock, onChanged }: LockPro
     <ConfirmButton
       action="Unlock"
       of={path}
-      question={`${personName(lock.user_id)} may still be editing ${path}. End the lock?`}
+      question={`${personName(lock.user_id)} may still be editing ${path}. Unlock it anyway?`}
       onYes={() => end(true)}
     />
   );

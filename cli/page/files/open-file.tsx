@@ -1,6 +1,7 @@
 // The viewer above a listing, while the address names a file.
 import { signal } from '@preact/signals';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { isEditing } from '../editor/editing.ts';
 import { viewedPath } from '../viewer/address.ts';
 import { lazy } from '../viewer/lazy.tsx';
 
@@ -23,5 +24,5 @@ interface OpenFileProps {
 }
 
 export function OpenFile(props: OpenFileProps) {
-  return openPath.value === null ? null : <FileViewer {...props} path={openPath.value} />;
+  return openPath.value === null || isEditing.value ? null : <FileViewer {...props} path={openPath.value} />;
 }

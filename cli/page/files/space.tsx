@@ -66,7 +66,7 @@ export function free(group_id: string, paths: string[]): Promise<boolean> {
       kept: result.kept.map((one) => ({ ...one, reason: plainText({ ...one, message: one.reason }) })),
     }).join('\n');
     if (result.kept.length === 0) tell(text);
-    else void choose('Some files stay', text, ['OK']);
+    else void choose('Some files stay on this computer', text, ['OK']);
     reloadListings();
   });
 }
@@ -92,7 +92,7 @@ export function CopyWarning({ groupId, progress }: { groupId: string; progress: 
       <Icon name="warning" />
       <span class="name">
         {warnings.join(' ')}
-        <span class="quiet">To be safe from a broken disk, keep every file on a second computer.</span>
+        <span class="quiet">Keep every file on a second computer, in case a disk fails.</span>
       </span>
     </div>
   );

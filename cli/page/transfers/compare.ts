@@ -5,6 +5,7 @@ import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { AnswerError, ask, STOPPED } from '../api/server.ts';
 import { childrenOf, type Query } from '../state/listing.ts';
+import { personName } from '../state/names.ts';
 import { choose } from '../widgets/question.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { type DroppedItem, isLitter, LITTER, UNREADABLE } from './dropped.ts';
@@ -13,8 +14,8 @@ import type { Persist, Skip, Task } from './queue.ts';
 import { sha1Of } from './sha1.ts';
 
 const NAMED_MAX = 5;
-const EQUAL = { skipped: 'The group has it already.' };
-const EQUAL_OFFLINE = { skipped: 'The group has it already, on computers that are offline.' };
+const EQUAL = { skipped: 'The group already has this file.' };
+const EQUAL_OFFLINE = { skipped: 'The group already has this file, on computers that are offline.' };
 /** In these states, the listed SHA-1 is not known to be that of the file in this computer's folder. */
 const UNSETTLED: readonly EntryRow['state'][] = ['pending', 'problem', 'ignored', 'conflict'];
 
@@ -26,6 +27,16 @@ export interface Destination {
   makeDirectory(path: string): Task;
   /** Called before the question, so that the task can refuse to replace a version that nobody was asked about. */
   replace(entry: EntryRow, content: File): Promise<Task>;
+}
+
+/** One save of the editor. It bypasses the queue, since its user waits for the answer. */
+export interface Save {
+  readonly groupId: string;
+  readonly path: string;
+  readonly content: Blob;
+  /** Of the version that was edited. null: the path must be free. */
+  readonly replacedSha1: string | null;
+  readonly signal: AbortSignal;
 }
 
 interface Taken {
@@ -49,7 +60,7 @@ export async function planDrop(
   const [seen, used] = [new Set<string>(), new Set(paths.map(folded))];
   const addBeside = async (path: string, content: File): Promise<Task> => {
     for (let number = 2; ; number++) {
-      const free = path.replace(/([^/])(\.[^./]+)?$/, `$1 (${number})$2`);
+      const free = numbered(path, number);
       if (used.has(folded(free)) || (await listing.find(free))) continue;
       used.add(folded(free));
       return destination.add(free, content);
@@ -78,10 +89,15 @@ export async function planDrop(
   if (signal.aborted) throw new AnswerError(STOPPED);
   const choice = taken.length > 0 ? await askAbout(taken) : null;
   for (const { at, path, content, replacing } of taken) {
-    if (choice === 'skip') plans[at] = { skipped: 'The group keeps its own.' };
+    if (choice === 'skip') plans[at] = { skipped: 'The group’s version was kept.' };
     else plans[at] = (choice === 'replace' && replacing) || (await addBeside(path, content));
   }
   return plans;
+}
+
+/** `plan (2).txt` */
+export function numbered(path: string, number: number): string {
+  return path.replace(/([^/])(\.[^./]+)?$/, `$1 (${number})$2`);
 }
 
 async function isEqual(file: File, entry: EntryRow, signal: AbortSignal): Promise<boolean> {
@@ -99,7 +115,9 @@ function skipOfEqual({ state, file }: EntryRow): Skip | null {
 async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | 'keep'> {
   const them = taken.length === 1 ? 'it' : 'them';
   const lines = taken.slice(0, NAMED_MAX).map(({ entry: { path, editor, changed_at } }) => {
-    return `${path} exists already${editor && changed_at ? `, from ${editor}, ${formatWhen(changed_at)}` : ''}.`;
+    const change =
+      editor && changed_at ? ` It was last changed by ${personName(editor)}, ${formatWhen(changed_at)}.` : '';
+    return `${path} already exists.${change}`;
   });
   if (taken.length > lines.length) lines.push(`And ${taken.length - lines.length} more.`);
   const fixedCount = taken.filter(({ replacing }) => !replacing).length;

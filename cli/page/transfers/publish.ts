@@ -24,7 +24,7 @@ export async function publish(name: string, send: (options: PublishOptions) => P
   } catch (error) {
     if (!(error instanceof AnswerError) || error.code !== 'VERSION_CONFLICT') throw error;
   }
-  const question = `Somebody published a newer version of ${name} meanwhile. Publish yours all the same?`;
+  const question = `Somebody has published a newer version of ${name}. Publish yours anyway?`;
   if (!(await agrees(name, question))) return false;
   await send({ replace: true, force: true });
   return true;

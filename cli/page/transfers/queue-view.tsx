@@ -77,7 +77,7 @@ export function UploadQueue({ verb, staysOpen = false }: { verb: Verb; staysOpen
           ))}
           {listed.length < rows.length && (
             <li>
-              <Action text={`Show more of ${rows.length}`} onClick={() => setShownCount(shownCount * 2)} />
+              <Action text={`Show more (${rows.length} in all)`} onClick={() => setShownCount(shownCount * 2)} />
             </li>
           )}
         </ul>

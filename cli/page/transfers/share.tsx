@@ -1,11 +1,13 @@
 // Sharing: choose a file or folder on this computer (nothing is copied), or drop it on the page (a browser hides its
 // path, so it is copied).
+
 import { useState } from 'preact/hooks';
 import type { FolderSize } from '../../desktop/web/answers.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
+import { groupName } from '../state/names.ts';
 import { Chooser } from '../widgets/chooser.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -43,11 +45,11 @@ export function ShareDialog({ groupId, onClose }: ShareProps) {
     sendAll({ groupId, directory: null }, items);
   };
   return (
-    <Dialog title={`Share in ${groupId}`} onClose={onClose}>
+    <Dialog title={`Share in ${groupName(groupId)}`} onClose={onClose}>
       <Chooser start="" onFile={({ path }) => share(path)}>
         {({ path }) => (
           <>
-            <PickButton text="From another place" onPicked={shareDropped} />
+            <PickButton text="Choose other files" onPicked={shareDropped} />
             <button type="button" class="quiet-button" onClick={() => shareFolder(path)}>
               Share this folder
             </button>
@@ -61,9 +63,9 @@ export function ShareDialog({ groupId, onClose }: ShareProps) {
 /** Asks for confirmation: a folder may contain more than expected, and sharing cannot be undone. */
 async function askAboutFolder(groupId: string, path: string): Promise<boolean> {
   const { files, bytes, is_all } = await request<FolderSize>('GET', `/size?${new URLSearchParams({ path })}`);
-  const found = `${is_all ? '' : 'More than '}${plural(files, 'file')} (${formatSize(bytes)}) in ${path}`;
-  const text = `${found}, hidden ones too, can then be downloaded by everybody in ${groupId}.`;
-  return (await choose(`Share this folder in ${groupId}?`, text, ['Go back', 'Share it'])) === 'Share it';
+  const found = `${is_all ? '' : 'more than '}${plural(files, 'file')} (${formatSize(bytes)}) in ${path}`;
+  const text = `Everybody in ${groupName(groupId)} will be able to download ${found}. That includes hidden files.`;
+  return (await choose(`Share this folder in ${groupName(groupId)}?`, text, ['Go back', 'Share it'])) === 'Share it';
 }
 
 export function sharePath(groupId: string, path: string, onShared: () => void = reloadListings): void {

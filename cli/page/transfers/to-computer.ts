@@ -2,7 +2,7 @@
 
 import { lastNameOf, parentOf } from '../../render/paths.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
-import { type Destination, planDrop } from './compare.ts';
+import { type Destination, planDrop, type Save } from './compare.ts';
 import { type DroppedItem, randomWord, requireReadable, UNREADABLE } from './dropped.ts';
 import { groupBy } from './group-by.ts';
 import { publish } from './publish.ts';
@@ -10,7 +10,7 @@ import type { Item, Plan, Progress, Skip, Task } from './queue.ts';
 
 /** The bytes per request: small enough to show progress, and to notice a closed tab soon. */
 const STEP_BYTES = 16 * 2 ** 20;
-const DECLINED = { skipped: 'The group keeps its own.' };
+const DECLINED = { skipped: 'The group’s version was kept.' };
 
 /** Without a folder, a directory is shared as one item. */
 export interface Share extends Item {
@@ -47,6 +47,27 @@ export function planInFolder(group_id: string, directory: string): Plan<DroppedI
     };
     return planDrop(destination, items, persist, signal);
   };
+}
+
+export async function saveInFolder({ groupId: group_id, path, content, replacedSha1, signal }: Save): Promise<void> {
+  const name = lastNameOf(path);
+  const part = { path: name, size: content.size, content: new File([content], name) };
+  // The directory may have gone with the edited file.
+  if (replacedSha1 === null) await makeParents(group_id, path);
+  await withCopy([part], { signal, report: () => {} }, async (batch) => {
+    const post = (route: string, terms: object) =>
+      request('POST', route, { body: JSON.stringify({ batch, name, group_id, path, ...terms }), signal });
+    if (replacedSha1 === null) await post('/dropped-in-folder', { existing: 'refuse' });
+    else await post('/edited-in-folder', { expect_sha1: replacedSha1 });
+    return true;
+  });
+}
+
+async function makeParents(groupId: string, path: string): Promise<void> {
+  const parent = parentOf(path);
+  if (parent === '') return;
+  await makeParents(groupId, parent);
+  await makeUnlessThere(groupId, parent);
 }
 
 async function makeUnlessThere(group_id: string, path: string): Promise<void> {

@@ -2,7 +2,7 @@
 import type { UploadCheck } from '../../../codec/control/page-api.ts';
 import { childOf, parentOf } from '../../render/paths.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
-import { type Destination, planDrop } from './compare.ts';
+import { type Destination, planDrop, type Save } from './compare.ts';
 import type { DroppedItem } from './dropped.ts';
 import type { Plan } from './queue.ts';
 import { TusTask } from './tus.ts';
@@ -46,4 +46,15 @@ export function planAtGateway(group_id: string, directory: string): Plan<Dropped
     };
     return await planDrop(destination, items, persist, signal);
   };
+}
+
+/** The gateway compares the SHA-1 with that of the named revision, and the trackers refuse the upload if that revision is no longer the newest. */
+export async function saveAtGateway({ groupId: group_id, path, content, replacedSha1, signal }: Save): Promise<void> {
+  const body = JSON.stringify({ group_id, path, size: content.size });
+  const { existing, as_of } = await request<UploadCheck>('POST', '/upload', { body, signal });
+  const seen: Record<string, string> =
+    replacedSha1 === null ? { expect: '0' } : { expect: `${existing?.revision ?? 0}`, expect_sha1: replacedSha1 };
+  const query = new URLSearchParams({ group_id, path, mtime_ms: `${Date.now()}`, ...seen });
+  if (as_of !== null) query.set('as_of', `${as_of}`);
+  await request('PUT', `/upload?${query}`, { body: content, signal });
 }

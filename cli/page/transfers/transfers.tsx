@@ -3,6 +3,7 @@ import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { formatRate, formatSize, plural } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
 import { ask } from '../api/server.ts';
+import { groupName } from '../state/names.ts';
 import { downloads, refreshDaemon, status } from '../state/store.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -29,7 +30,7 @@ export function TransfersView() {
         <div class="empty">
           <Icon name="transfers" />
           <h2>No downloads</h2>
-          <p class="quiet">Choose a file in one of your groups, and it appears here.</p>
+          <p class="quiet">Files that you download from your groups appear here.</p>
         </div>
       )}
       <div class="transfers">
@@ -55,7 +56,7 @@ function Transfer({ row }: { row: DownloadRow }) {
       <header>
         <h2>{pathOf(row.file_name)}</h2>
         <span class="quiet">
-          {row.group_id} · {formatSize(row.size)}
+          {groupName(row.group_id)} · {formatSize(row.size)}
           {isActive && ` · from ${plural(row.peers, 'member')}`}
         </span>
       </header>
@@ -90,7 +91,7 @@ function Transfer({ row }: { row: DownloadRow }) {
           <ConfirmButton
             action="Cancel"
             of={pathOf(row.file_name)}
-            question={`Cancel the download of ${pathOf(row.file_name)}? The part that was fetched is deleted.`}
+            question={`Cancel the download of ${pathOf(row.file_name)}? The part that has arrived will be deleted.`}
             onYes={() => act('cancel_download')}
           />
         )}

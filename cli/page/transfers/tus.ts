@@ -59,7 +59,7 @@ export class TusTask implements Task {
   }
 
   discard(): string | undefined {
-    if (this.#isAllSent) return 'It may have arrived all the same.';
+    if (this.#isAllSent) return 'It may already have arrived.';
     if (this.#url) fetch(this.#url, { method: 'DELETE', headers: { 'tus-resumable': '1.0.0' } }).catch(() => {});
     this.#url = null;
     return undefined;

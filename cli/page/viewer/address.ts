@@ -8,8 +8,8 @@ export function viewedPath(): string | null {
   return new URLSearchParams(/\?.*/.exec(location.hash)?.[0]).get('view') || null;
 }
 
-/** Whether the address asks for the file's details, as that of `mt desktop show` does. */
-export function wantsDetails(): boolean {
+/** Whether the address asks for the file's versions, as that of `mt desktop show` does. */
+export function wantsVersions(): boolean {
   return location.hash.endsWith('&details');
 }
 

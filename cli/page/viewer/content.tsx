@@ -1,6 +1,7 @@
 // Shows one file by its kind. Its content never becomes markup of the page: SVG is an <img>, HTML is text, and office files get a frame.
+import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { type PreviewKind, previewKindOf } from '../../../codec/http/file-types.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { parseCsv } from './formats/csv.ts';
@@ -24,6 +25,9 @@ import {
 
 /** A table is drawn a part at a time, so it may be longer than a text. */
 const TABLE_BYTES_MAX = 2 * 2 ** 20;
+
+/** The file that was last shown as text, and the encoding that the user chose for it. */
+export const shownText = signal<{ readonly path: string; readonly chosen: string | undefined } | null>(null);
 
 type Props = { readonly file: ViewedFile };
 
@@ -60,6 +64,9 @@ function Text({ file }: Props) {
     const found = await readText(file, bytesMax, signal, chosen);
     return { ...found, view: await viewOf(file, found, kind, label) };
   });
+  useLayoutEffect(() => {
+    if (read !== null) shownText.value = read instanceof Error ? null : { path: file.path, chosen };
+  }, [read]);
   if (read === null || read instanceof Error) return <Sentence problem={read} />;
   const { text, view, isCut, encoding } = read;
   if (text === '') return <Sentence problem={noPreview('This file is empty')} />;
@@ -67,7 +74,7 @@ function Text({ file }: Props) {
     <div class="document">
       {view}
       <p class="remarks quiet">
-        {isCut && <span>This is only the beginning: {formatSize(bytesMax)}.</span>}
+        {isCut && <span>Only the first {formatSize(bytesMax)} are shown.</span>}
         {(chosen || !encoding.startsWith('utf') || text.includes('\ufffd')) && (
           <label>
             {chosen ? 'Encoding' : 'Encoding (guessed)'}
@@ -90,9 +97,9 @@ function Text({ file }: Props) {
   );
 }
 
-async function viewOf(
+export async function viewOf(
   file: ViewedFile,
-  { text, isCut }: ReadText,
+  { text, isCut }: Pick<ReadText, 'text' | 'isCut'>,
   kind: PreviewKind,
   label: string,
 ): Promise<ComponentChildren> {

@@ -1,4 +1,4 @@
-// The viewer's window, for both pages and for links: a file's name, its content, its details, and the steps to its neighbours.
+// The viewer's window, for both pages and for links: a file's name, its content, its versions or details, and the steps to its neighbours.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
@@ -8,7 +8,7 @@ import { lastNameOf } from '../../render/paths.ts';
 import { useModal } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { dialogs, Notices } from '../widgets/notices.tsx';
-import { closeViewer, viewInstead, wantsDetails } from './address.ts';
+import { closeViewer, viewInstead, wantsVersions } from './address.ts';
 import { Content } from './content.tsx';
 import { Scroller } from './formats/scroller.tsx';
 import { Gallery } from './gallery.tsx';
@@ -26,13 +26,15 @@ interface ViewerProps {
   /** Loads more of the listing; null if there is no more. */
   readonly onLast: (() => void) | null;
   readonly details: ComponentChildren;
+  readonly versions?: ComponentChildren;
   /** The buttons. */
   readonly children: ComponentChildren;
 }
 
-export function Viewer({ path, file, files, onLast, details, children }: ViewerProps) {
+export function Viewer({ path, file, files, onLast, details, versions, children }: ViewerProps) {
   const { dialog, id } = useModal();
-  const [hasDetails, setHasDetails] = useState(wantsDetails);
+  const panels: Record<string, ComponentChildren> = { Versions: versions, Details: details };
+  const [panel, setPanel] = useState(wantsVersions() ? 'Versions' : null);
   const name = lastNameOf(path);
   const row = files.filter((other) => isInGallery(other.path) === isInGallery(path));
   const at = row.findIndex((other) => other.path === path);
@@ -84,25 +86,28 @@ export function Viewer({ path, file, files, onLast, details, children }: ViewerP
             {shown && <span>{formatSize(shown.size)}</span>}
           </p>
         </div>
-        {details && (
-          <button
-            type="button"
-            class="quiet-button"
-            aria-expanded={hasDetails}
-            onClick={() => setHasDetails(!hasDetails)}
-          >
-            Details
-          </button>
-        )}
+        {Object.keys(panels)
+          .filter((title) => panels[title])
+          .map((title) => (
+            <button
+              key={title}
+              type="button"
+              class="quiet-button"
+              aria-expanded={panel === title}
+              onClick={() => setPanel(panel === title ? null : title)}
+            >
+              {title}
+            </button>
+          ))}
       </header>
       <div class="stage">
         {shown === null && <Sentence problem={file as Error | null} />}
         {shown && isInGallery(path) && <Gallery files={at < 0 ? [shown] : row} file={shown} />}
         {shown && previewKindOf(path) !== 'image' && <Content key={shown.key} file={shown} />}
       </div>
-      {hasDetails && details && (
-        <Scroller class="details" label="Details">
-          {details}
+      {panel && panels[panel] && (
+        <Scroller class="details" label={panel}>
+          {panels[panel]}
         </Scroller>
       )}
       <div class="buttons">

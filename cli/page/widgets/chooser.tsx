@@ -74,7 +74,7 @@ export function Chooser({ start, onFile, children }: ChooserProps) {
         {entries.length === 0 && <li class="quiet nothing">This folder is empty.</li>}
         {more > 0 && (
           <li class="quiet nothing">
-            {more} more. To find one, type the beginning of its name behind the path, then press Enter.
+            {more} more. To find one, add the first letters of its name to the path, and press Enter.
           </li>
         )}
       </ul>

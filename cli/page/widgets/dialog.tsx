@@ -1,6 +1,6 @@
 // The browser's own dialog: it keeps the focus inside and closes with Escape. Afterwards the focus is where it was.
 import type { ComponentChildren } from 'preact';
-import { useEffect, useId, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from './icons.tsx';
 import { dialogs, forgetErrors, Notices } from './notices.tsx';
 import { useSubmit } from './submit.ts';
@@ -11,10 +11,13 @@ interface DialogProps {
   readonly children: ComponentChildren;
 }
 
+let modalCount = 0;
+
 /** Keeps a `<dialog>` open while its component is mounted. `id` names it for `Notices`. */
 export function useModal() {
   const dialog = useRef<HTMLDialogElement>(null);
-  const id = useId();
+  // `useId` would repeat itself in the editor, which has a tree of its own.
+  const [id] = useState(() => `dialog ${modalCount++}`);
   useEffect(() => {
     const element = dialog.current!;
     const before = document.activeElement as HTMLElement | null;

@@ -19,7 +19,7 @@ export function NameField({ text = 'Name', value, onInput, ...more }: NameProps)
         autocapitalize="none"
         maxLength={64}
         pattern=" *[A-Za-z0-9][A-Za-z0-9._\-]* *"
-        title="Letters, digits, dots, dashes and underscores; a letter or digit first"
+        title="Use letters, digits, dots, dashes and underscores. Begin with a letter or a digit."
         value={value}
         onInput={({ currentTarget }) => onInput(currentTarget.value.trim())}
       />

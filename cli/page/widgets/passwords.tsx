@@ -80,10 +80,11 @@ export function ChangePassword({ userId, around = (work) => work() }: { userId: 
     <DialogButton text="Change password">
       {(close) => (
         <FormDialog title="Change password" action="Change" onSubmit={() => change(close)} onClose={close}>
-          <PasswordField text="Password until now" value={before} onInput={setBefore} />
+          <PasswordField text="Current password" value={before} onInput={setBefore} />
           <PasswordField text="New password" value={after} onInput={setAfter} isNew />
           <p class="quiet">
-            Other browsers are logged out, and your app passwords end. A computer stays logged in until you forget it.
+            Your other browsers will be logged out, and your app passwords will stop working. Your computers stay logged
+            in.
           </p>
         </FormDialog>
       )}

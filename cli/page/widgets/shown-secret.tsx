@@ -11,7 +11,7 @@ export function ShownSecret({ what, label, text }: { what: keyof typeof ROWS; la
   const copy = async () => {
     field.current!.select();
     await navigator.clipboard?.writeText(text);
-    tell(navigator.clipboard ? `The ${what} is copied.` : `The ${what} is marked. Press Ctrl-C to copy it.`);
+    tell(navigator.clipboard ? `The ${what} is copied.` : `The ${what} is selected. Press Ctrl-C to copy it.`);
   };
   return (
     <>
@@ -23,7 +23,7 @@ export function ShownSecret({ what, label, text }: { what: keyof typeof ROWS; la
         value={text}
         onFocus={(e) => e.currentTarget.select()}
       />
-      <QrCode text={text} label={`The ${what}, for a camera`} />
+      <QrCode text={text} label={`QR code of the ${what}`} />
       <footer>
         <button type="button" onClick={copy}>
           Copy

@@ -148,12 +148,12 @@ onPhone('upload, make a directory, rename, delete, Trash, versions and history',
   const before = a.content();
   const pick = (...files: ReturnType<typeof fileOf>[]) => page.locator('input[type=file]').setInputFiles(files);
   await pick(fileOf('plan.txt', 'second plan'));
-  await page.getByText('plan.txt exists already, from ann').waitFor();
+  await page.getByText('plan.txt already exists. It was last changed by ann').waitFor();
   await inspect(page, 'replace');
   await click(page, 'Replace it');
   await a.untilHas('plan.txt', 'second plan');
   await click(page, 'plan.txt');
-  await click(page, 'Details');
+  await click(page, 'Versions');
   safety.is(readFileSync((await saved(page, () => click(page, 'Download version 1'))).path, 'utf8'), 'first plan');
   await page.getByText('Version 2').waitFor();
   await inspect(page, 'versions');
@@ -301,7 +301,7 @@ onPhone('the local page makes a link with a QR code, whose pages are accessible'
     await page.getByLabel('Password (optional)').fill('sesame');
     await click(page, 'Create link');
     url = await page.getByLabel('Address of the link').inputValue();
-    await page.getByRole('img', { name: 'The link, for a camera' }).waitFor();
+    await page.getByRole('img', { name: 'QR code of the link' }).waitFor();
     await inspect(page, 'local-link');
   };
   await visit(world, a.member, make, PHONE);

@@ -449,7 +449,7 @@ onPhone('text, Markdown, CSV and audio are shown, and run nothing', async (page)
   await click(page, 'Show as text');
   await until('its source is shown', async () => (await page.locator('textarea').inputValue()).startsWith('# Plan'));
   await show(page, 'Docs/data.csv');
-  await isShown(page, 'This is only the beginning');
+  await isShown(page, 'Only the first');
   const cells = viewer(page).locator('tr:nth-child(1) > *');
   assert.equal(await cells.allInnerTexts(), ['Name', 'Preis', 'Müller; "Q"', '1,5']);
   await inspect(page, 'csv');

@@ -129,8 +129,9 @@ async function showsVersionsAndLock(url: string): Promise<void> {
   await using browser = await openBrowser(findBrowser()!);
   const page = await (await browser.newContext()).newPage();
   await page.goto(url);
-  await page.getByText(`my docs/${NAME}`, { exact: true }).waitFor();
   await page.getByRole('button', { name: 'Restore version 1' }).waitFor();
+  await page.getByRole('button', { name: 'Details' }).click();
+  await page.getByText(`my docs/${NAME}`, { exact: true }).waitFor();
   await page.getByRole('button', { name: /^Lock/ }).waitFor();
   safety.is(page.url().includes('key='), false);
   if (process.env.SHOTS) await page.screenshot({ path: `${process.env.SHOTS}/show.png` });

@@ -47,7 +47,11 @@ function uniqueLinesOf(lines: readonly string[]): Map<string, number> {
   return new Map([...indexes].filter(([, index]) => index >= 0));
 }
 
-function changedAround(a: readonly string[], b: readonly string[], [atA, atB]: [number, number]): [Set<number>, Set<number>] {
+function changedAround(
+  a: readonly string[],
+  b: readonly string[],
+  [atA, atB]: [number, number],
+): [Set<number>, Set<number>] {
   const changed = changedLines(a.slice(0, atA), b.slice(0, atB));
   const after = changedLines(a.slice(atA), b.slice(atB));
   for (const index of after[0]) changed[0].add(atA + index);

@@ -14,6 +14,7 @@ import { fileError, isErrno } from '../../../system/disk-error.ts';
 import { hasContent, isLitter, isSame, type Row } from '../../core/entries.ts';
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import { DEBOUNCE_MS } from '../base/debounce.ts';
 import type { Parts } from '../round/parts.ts';
 import type { Turns } from '../round/turns.ts';
 import { deleteLitter } from '../scan/litter.ts';
@@ -64,7 +65,7 @@ export class Edits {
    * @throws MtError VERSION_CONFLICT if the disk or the group has another version, LOCKED, FORBIDDEN
    */
   async replace(path: string, source: string, sha1: string): Promise<void> {
-    await this.#edit([path], (parts) => requireVersion(parts, path, sha1));
+    await this.#untilSettled(path);
     await this.#withStaged(path, source, (staged) =>
       this.#edit([path], async (parts) => {
         const { space, preconditions, archive } = parts;
@@ -81,6 +82,15 @@ export class Edits {
         space.relyOn(space.diskPath(path));
       }),
     );
+  }
+
+  /** The archive takes only a hashed file, and the previous save is hashed after its debounce. */
+  async #untilSettled(path: string): Promise<void> {
+    const { clock } = this.#parts.space;
+    const deadlineMs = clock.monotonicMs() + 2 * DEBOUNCE_MS;
+    const isUnsettled = ({ space }: Parts): boolean => space.trees.get(path).local?.kind === 'unsettled';
+    while ((await this.#edit([path], isUnsettled)) && clock.monotonicMs() < deadlineMs)
+      await this.#turns.nextChange(ROUND_MS_MAX);
   }
 
   /** Moves `source` to the folder's disk for `use`, and back if that fails. */
@@ -241,10 +251,10 @@ function requireVersion(parts: Parts, path: string, sha1: string): Row {
   const isBehind = remote !== null && !isSame(remote, base?.remote) && !isSame(remote, local);
   if (!bytes || createHash('sha1').update(bytes).digest('hex') !== sha1 || isBehind)
     throw new MtError('VERSION_CONFLICT', `${path} has changed since it was opened`, 'Open it again.');
-  if (local?.kind !== 'file')
-    throw new MtError('NEEDS_ATTENTION', `Another program is using ${path}`, 'Close it there, and try again.');
   if ((stat.mode & WRITE_BITS) === 0)
     throw new MtError('FORBIDDEN', `${path} is read-only on this computer`, 'Make it writable, and try again.');
+  if (local?.kind !== 'file')
+    throw new MtError('NEEDS_ATTENTION', `A program may still be writing ${path}`, 'Try again in a moment.');
   return row;
 }
 
@@ -303,7 +313,11 @@ function forbidden({ space: { policy } }: Parts, { path, remote }: Row): MtError
   const holder = remote && policy.lockedBy?.(remote);
   if (holder) return new MtError('LOCKED', `${path} is locked by ${holder}`, `Ask ${holder} to unlock it.`);
   if (policy.isReader)
-    return new MtError('FORBIDDEN', 'You are a reader of this group, so you cannot change its files', 'Ask the owner to make you a member.');
+    return new MtError(
+      'FORBIDDEN',
+      'You are a reader of this group, so you cannot change its files',
+      'Ask the owner to make you a member.',
+    );
   return new MtError(
     'FORBIDDEN',
     `You may not change ${path}`,

@@ -1,0 +1,145 @@
+// The text that a user is editing, and the version that it is based on. Nothing here changes the text, so no refusal can lose it.
+import { computed, type Signal, signal } from '@preact/signals';
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { formatSize } from '../../render/numbers.ts';
+import { lastNameOf } from '../../render/paths.ts';
+import { isGateway } from '../api/mode.ts';
+import { AnswerError, ask, STOPPED, UNREACHABLE } from '../api/server.ts';
+import { childrenOf, reloadListings } from '../state/listing.ts';
+import { userId } from '../state/store.ts';
+import { numbered } from '../transfers/compare.ts';
+import { sha1Of } from '../transfers/sha1.ts';
+import { saveInFolder } from '../transfers/to-computer.ts';
+import { saveAtGateway } from '../transfers/to-gateway.ts';
+import { decodeText, ENCODINGS } from '../viewer/formats/text.ts';
+import { readBytes, TEXT_BYTES_MAX, type ViewedFile } from '../viewer/source.tsx';
+import { encodeEdit, parseTextFile, type TextFile, type Unencodable } from './text-file.ts';
+
+/** After a sleep or a change of network, a request may neither go on nor fail. */
+const SAVE_MS_MAX = 60_000;
+const USE_A_PROGRAM = 'Edit it with a program on your computer.';
+
+const send = isGateway ? saveAtGateway : saveInFolder;
+
+export class EncodingError extends AnswerError {
+  readonly place: Unencodable;
+
+  constructor(place: Unencodable, encoding: string) {
+    const { character, lineNumber } = place;
+    const number = character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0');
+    const message = `Line ${lineNumber} has the character “${character}” (U+${number}), which a file in ${ENCODINGS[encoding]} cannot hold`;
+    super({ code: 'ENCODING', message, suggestion: 'Replace it, or save a copy, which will be in UTF-8.' });
+    this.place = place;
+  }
+}
+
+export class Draft {
+  readonly groupId: string;
+  readonly file: ViewedFile;
+  readonly authorId = userId.value;
+  readonly text: Signal<string>;
+  readonly isChanged = computed(() => this.text.value !== this.#savedText.value);
+  readonly #savedText: Signal<string>;
+  #base: TextFile;
+
+  /** @param chosen the encoding that the user chose in the viewer. @throws AnswerError if a save could damage the file. */
+  static async open(groupId: string, file: ViewedFile, chosen: string | undefined): Promise<Draft> {
+    const name = lastNameOf(file.path);
+    const bytes = await readBytes(await file.locate(), TEXT_BYTES_MAX + 1, null);
+    if (bytes.length > TEXT_BYTES_MAX)
+      throw refusal(`${name} is too large to edit here: the limit is ${formatSize(TEXT_BYTES_MAX)}`, USE_A_PROGRAM);
+    const decoded = decodeText(bytes, false, chosen);
+    const base = decoded && parseTextFile(bytes, decoded.encoding);
+    if (!base) throw refusal(`${name} has characters that this editor could damage`, USE_A_PROGRAM);
+    return new Draft(groupId, file, base);
+  }
+
+  constructor(groupId: string, file: ViewedFile, base: TextFile) {
+    this.groupId = groupId;
+    this.file = file;
+    this.#base = base;
+    this.text = signal(base.text);
+    this.#savedText = signal(base.text);
+  }
+
+  get encoding(): string {
+    return this.#base.encoding;
+  }
+
+  /** What is typed meanwhile stays unsaved. @throws AnswerError */
+  async save(): Promise<void> {
+    const text = this.text.value;
+    const name = lastNameOf(this.file.path);
+    const bytes = encodeEdit(this.#base, text);
+    if ('character' in bytes) throw new EncodingError(bytes, this.encoding);
+    if (bytes.length > SMALL_FILE_BYTES_MAX)
+      throw refusal(
+        `This editor saves at most ${formatSize(SMALL_FILE_BYTES_MAX)}`,
+        'Shorten the text, or save it as a copy.',
+      );
+    const next = parseTextFile(bytes, this.encoding);
+    if (!next)
+      throw refusal(`The first characters would change the encoding of ${name}`, 'Begin with another character.');
+    await this.#send(this.file.path, new Blob([bytes]), this.#base).catch(async (error: unknown) => {
+      if (!(error instanceof AnswerError) || error.code !== 'VERSION_CONFLICT') throw error;
+      // An earlier save may have arrived, although its answer did not.
+      if (await this.#isStored(bytes).catch(() => false)) return;
+      throw refusal(
+        `${name} was changed, moved or deleted while you were editing it`,
+        'Save your text as a copy to keep it.',
+      );
+    });
+    this.#base = next;
+    this.#savedText.value = text;
+  }
+
+  /** @returns the path of the new file. @throws AnswerError */
+  async saveCopy(): Promise<string> {
+    const { path } = this.file;
+    const content = this.toBlob();
+    // The rule that keeps a file private may not match the name of its copy.
+    if ((await this.#find(path))?.state === 'ignored')
+      throw refusal(
+        `${lastNameOf(path)} no longer syncs, but a copy would be shared with the group`,
+        'Download your text instead.',
+      );
+    let number = 2;
+    while (await this.#find(numbered(path, number))) number++;
+    await this.#send(numbered(path, number), content, null);
+
+    return numbered(path, number);
+  }
+
+  /** In the file's encoding if that holds the text. Otherwise in UTF-8, with the mark by which older programs recognise that. */
+  toBlob(): Blob {
+    const text = this.text.value;
+    const bytes = encodeEdit(this.#base, text);
+    return new Blob(
+      'character' in bytes ? ['\ufeff', text.replaceAll('\n', this.#base.lines[0]!.end || '\n')] : [bytes],
+    );
+  }
+
+  async #send(path: string, content: Blob, replaced: TextFile | null): Promise<void> {
+    const signal = AbortSignal.timeout(SAVE_MS_MAX);
+    const sha1 = replaced && (await sha1Of(new Blob([replaced.bytes.slice()]), signal));
+    await send({ groupId: this.groupId, path, content, replacedSha1: sha1, signal }).catch((error: unknown) => {
+      throw error instanceof AnswerError && error.code === STOPPED.code ? new AnswerError(UNREACHABLE) : error;
+    });
+    reloadListings();
+  }
+
+  async #isStored(bytes: Uint8Array): Promise<boolean> {
+    const stored = await readBytes(await this.file.locate(), bytes.length + 1, null);
+    return stored.length === bytes.length && stored.every((byte, at) => byte === bytes[at]);
+  }
+
+  async #find(path: string): Promise<EntryRow | undefined> {
+    const query = { ...childrenOf(path), scope: 'entry', after: null } as const;
+    return (await ask('list_entries', { group_id: this.groupId, ...query })).entries[0];
+  }
+}
+
+export function refusal(message: string, suggestion: string): AnswerError {
+  return new AnswerError({ code: 'REFUSED', message, suggestion });
+}

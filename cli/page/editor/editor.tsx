@@ -1,0 +1,185 @@
+// The editor's window: a text field, the viewer's preview of it, and the question before unsaved text is discarded.
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { previewKindOf } from '../../../codec/http/file-types.ts';
+import { asSentence } from '../../../codec/text/sentence.ts';
+import { lastNameOf } from '../../render/paths.ts';
+import { AnswerError, UNREACHABLE } from '../api/server.ts';
+import { viewInstead } from '../viewer/address.ts';
+import { viewOf } from '../viewer/content.tsx';
+import { ENCODINGS } from '../viewer/formats/text.ts';
+import { Sentence, useLoaded } from '../viewer/source.tsx';
+import { Dialog, useModal } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { Notices, tell } from '../widgets/notices.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+import { type Draft, EncodingError } from './draft.ts';
+import { isEditing } from './editing.ts';
+
+/** Safari reads a download's address only after its user has agreed. */
+const DOWNLOAD_MS_MAX = 60_000;
+
+interface EditorProps {
+  readonly draft: Draft;
+  /** null: the user is logged in. */
+  readonly onLogIn: (() => void) | null;
+  readonly onClose: () => void;
+}
+
+export function Editor({ draft, onLogIn, onClose }: EditorProps) {
+  const { dialog, id } = useModal();
+  const field = useRef<HTMLTextAreaElement>(null);
+  const [openedAt] = useState(location.href);
+  const [isPreview, setIsPreview] = useState(false);
+  const [isAsking, setIsAsking] = useState(false);
+  const [wasSaved, setWasSaved] = useState(false);
+  const [problem, setProblem] = useState<string | null>(null);
+  const { path } = draft.file;
+  const name = lastNameOf(path);
+  const isChanged = draft.isChanged.value;
+  const show = (error: unknown): void => {
+    setProblem(sentenceOf(error));
+    field.current?.focus();
+    if (!(error instanceof EncodingError)) return;
+    field.current?.setSelectionRange(error.place.index, error.place.index + error.place.character.length);
+  };
+  const saving = useSubmit(async () => {
+    if (!draft.isChanged.value || onLogIn) return;
+    setProblem(null);
+    await draft.save().then(() => setWasSaved(true), show);
+  });
+  const copying = useSubmit(() =>
+    draft.saveCopy().then((copy) => {
+      onClose();
+      if (location.href === openedAt) viewInstead(copy);
+      tell(`Your text is saved as ${lastNameOf(copy)}.`);
+    }, show),
+  );
+  const leave = (): void => (draft.isChanged.value ? setIsAsking(true) : onClose());
+  useLayoutEffect(() => {
+    isEditing.value = true;
+    field.current!.setSelectionRange(0, 0);
+    return () => {
+      isEditing.value = false;
+    };
+  }, []);
+  useEffect(() => field.current!.focus(), [isPreview]);
+  useLayoutEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      const isCommand = (event.ctrlKey || event.metaKey) && !event.altKey;
+      if (isCommand && event.key.toLowerCase() === 's') void saving.submit(event);
+      if (event.key !== 'Escape' || event.isComposing) return;
+      event.preventDefault();
+      if (isAsking) setIsAsking(false);
+      else leave();
+    };
+    addEventListener('keydown', onKey);
+    addEventListener('hashchange', leave);
+    return () => {
+      removeEventListener('keydown', onKey);
+      removeEventListener('hashchange', leave);
+    };
+  });
+  // Android's Back closes a dialog, and a page cannot always prevent that.
+  const onClosed = ({ target }: Event): void => {
+    if (target !== dialog.current) return;
+    dialog.current!.showModal();
+    leave();
+  };
+  const state = isChanged ? 'Unsaved changes' : wasSaved ? 'Saved' : 'No changes';
+  return (
+    <dialog ref={dialog} class="viewer editor" aria-label={`Edit ${name}`} onClose={onClosed}>
+      <header>
+        <button type="button" class="plain" aria-label="Close the editor" onClick={leave}>
+          <Icon name="close" />
+        </button>
+        <div>
+          <h1 class="name" title={name}>
+            {name}
+          </h1>
+          <p class="quiet" role="status">
+            {saving.isBusy || copying.isBusy ? 'Saving …' : state}
+          </p>
+        </div>
+        {previewKindOf(path) !== 'text' && (
+          <button type="button" class="quiet-button" aria-pressed={isPreview} onClick={() => setIsPreview(!isPreview)}>
+            Preview
+          </button>
+        )}
+        <button type="button" aria-disabled={!isChanged || onLogIn !== null} onClick={saving.submit}>
+          Save
+        </button>
+      </header>
+      {(onLogIn || problem) && (
+        <div class="unsaved" role="alert">
+          <p>{onLogIn ? 'You have been logged out. Log in again to save your text.' : problem}</p>
+          <button type="button" onClick={onLogIn ?? copying.submit}>
+            {onLogIn ? 'Log in again' : 'Save as a copy'}
+          </button>
+          <button type="button" class="quiet-button" onClick={() => download(draft.toBlob(), name)}>
+            Download my text
+          </button>
+        </div>
+      )}
+      <div class="stage">
+        <div class="document">
+          {/* It stays during a preview, with its undo history. Some browsers send text to their makers to check its spelling. */}
+          <textarea
+            ref={field}
+            aria-label={`Your text of ${name}`}
+            hidden={isPreview}
+            readOnly={copying.isBusy}
+            spellcheck={false}
+            autocomplete="off"
+            autocapitalize="off"
+            dir="auto"
+            value={draft.text.value}
+            onInput={({ currentTarget }) => {
+              draft.text.value = currentTarget.value;
+            }}
+          />
+          {isPreview && <Preview draft={draft} />}
+          {!draft.encoding.startsWith('utf') && (
+            <p class="remarks quiet">
+              <span>
+                Encoding: {ENCODINGS[draft.encoding]}. If letters look wrong, close the editor and choose another.
+              </span>
+            </p>
+          )}
+        </div>
+      </div>
+      {isAsking && (
+        <Dialog title="Discard your changes?" onClose={() => setIsAsking(false)}>
+          <p>Your changes to {name} are not saved.</p>
+          <footer>
+            <button type="button" class="quiet-button" autofocus onClick={() => setIsAsking(false)}>
+              Keep editing
+            </button>
+            <button type="button" class="danger-button" onClick={onClose}>
+              Discard
+            </button>
+          </footer>
+        </Dialog>
+      )}
+      <Notices dialog={id} />
+    </dialog>
+  );
+}
+
+function Preview({ draft: { file, text } }: { draft: Draft }) {
+  const shown = useLoaded(text.value, async () => ({
+    view: await viewOf(file, { text: text.value, isCut: false }, previewKindOf(file.path), `Preview of ${file.path}`),
+  }));
+  return shown === null || shown instanceof Error ? <Sentence problem={shown} /> : shown.view;
+}
+
+function sentenceOf(error: unknown): string {
+  if (!(error instanceof AnswerError)) return `Your text is not saved. ${error}`;
+  const isUnknown = [UNREACHABLE.code, 'OUTCOME_UNKNOWN', 'TIMEOUT'].includes(error.code);
+  return `Your text ${isUnknown ? 'may not be' : 'is not'} saved. ${asSentence(error.message)} ${error.advice ?? ''}`;
+}
+
+function download(content: Blob, name: string): void {
+  const href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), DOWNLOAD_MS_MAX);
+}

@@ -1,0 +1,46 @@
+// The life of a draft. It is drawn in a tree of its own, so that it outlasts a change of the address, the loss of its group and the end
+// of the session. It is kept in memory only: a browser's storage would leave a member's text on a shared computer.
+import { render } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { lastNameOf } from '../../render/paths.ts';
+import { userId } from '../state/store.ts';
+import type { Draft } from './draft.ts';
+import { Editor } from './editor.tsx';
+
+export function openEditor(draft: Draft): void {
+  const root = document.createElement('div');
+  document.body.prepend(root);
+  const askFirst = (event: Event): void => {
+    if (draft.isChanged.value) event.preventDefault();
+  };
+  const close = (): void => {
+    removeEventListener('beforeunload', askFirst);
+    render(null, root);
+    root.remove();
+  };
+  addEventListener('beforeunload', askFirst);
+  render(<ForAuthor draft={draft} onClose={close} />, root);
+}
+
+/** Another user who logs in neither sees the text nor saves it. */
+function ForAuthor({ draft, onClose }: { draft: Draft; onClose: () => void }) {
+  const [isLoggingIn, setIsLoggingIn] = useState(false);
+  const user = userId.value;
+  useLayoutEffect(() => {
+    if (user !== null) setIsLoggingIn(user !== draft.authorId);
+    if (user !== draft.authorId && !draft.isChanged.value) queueMicrotask(onClose);
+  }, [user]);
+  if (user !== null && user !== draft.authorId) return null;
+  if (!isLoggingIn)
+    return <Editor draft={draft} onLogIn={user === null ? () => setIsLoggingIn(true) : null} onClose={onClose} />;
+  return (
+    <aside class="unsaved" aria-label="Unsaved text">
+      <p>
+        Log in as {draft.authorId} to save your changes to {lastNameOf(draft.file.path)}.
+      </p>
+      <button type="button" class="quiet-button" onClick={() => setIsLoggingIn(false)}>
+        Show my text
+      </button>
+    </aside>
+  );
+}

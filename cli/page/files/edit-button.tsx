@@ -1,0 +1,54 @@
+// Opens the viewer's text in the editor, or says why a save would fail. The server checks each save again.
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import { lastNameOf } from '../../render/paths.ts';
+import { isGateway } from '../api/mode.ts';
+import { ask } from '../api/server.ts';
+import { Draft, refusal } from '../editor/draft.ts';
+import { isEditing } from '../editor/editing.ts';
+import { openEditor } from '../editor/open-editor.tsx';
+import { groupName, personName } from '../state/names.ts';
+import { userId } from '../state/store.ts';
+import { viewedPath } from '../viewer/address.ts';
+import { shownText } from '../viewer/content.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+import { viewedFileOf } from './viewed-file.ts';
+
+export function EditButton({ groupId, entry }: { groupId: string; entry: EntryRow }) {
+  const file = viewedFileOf(groupId, entry);
+  const shown = shownText.value;
+  const { submit } = useSubmit(() =>
+    attempt(async () => {
+      await requireUnlocked(groupId, entry);
+      if (!isGateway) await requireSynced(groupId, entry);
+      const draft = await Draft.open(groupId, file, shown?.chosen);
+      if (viewedPath() === entry.path && !isEditing.value) openEditor(draft);
+    }),
+  );
+  if (shown?.path !== file.path) return null;
+  return (
+    <button type="button" class="quiet-button" onClick={submit}>
+      Edit
+    </button>
+  );
+}
+
+async function requireUnlocked(group_id: string, { path }: EntryRow): Promise<void> {
+  const lock = (await ask('list_locks', { group_id })).locks.find((one) => one.path === path);
+  if (lock && lock.user_id !== userId.value)
+    throw refusal(`${personName(lock.user_id)} has locked ${lastNameOf(path)}`, 'You can edit it once it is unlocked.');
+}
+
+async function requireSynced(groupId: string, { path, state, local_path }: EntryRow): Promise<void> {
+  const name = lastNameOf(path);
+  const { folders } = await ask('list_folder_roots', {});
+  if (!folders.some(({ group_id, mode }) => group_id === groupId && mode === 'two-way'))
+    throw refusal(`${groupName(groupId)} is not synced with this computer`, 'Sync a folder to edit its files here.');
+  if (state === 'ignored' || state === 'problem')
+    throw refusal(`${name} is not syncing`, 'Edit it with a program on this computer.');
+  if (local_path === null || state === 'here' || state === 'outdated')
+    throw refusal(
+      `${name} is not in your synced folder`,
+      'Choose “Keep on this computer”, and edit it once it has arrived.',
+    );
+}

@@ -1,0 +1,68 @@
+// A file's versions, newest first. An earlier one can be downloaded or restored.
+import { formatSize } from '../../render/numbers.ts';
+import { fileNameOf } from '../../render/paths.ts';
+import { ask } from '../api/server.ts';
+import { reloadListings } from '../state/listing.ts';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { personLabel } from '../state/names.ts';
+import { attempt } from '../widgets/notices.tsx';
+import { formatWhen } from '../widgets/when.ts';
+
+const REFRESH_MS = 5_000;
+
+interface VersionsProps {
+  readonly groupId: string;
+  readonly path: string;
+  readonly mayRestore: boolean;
+  readonly onDownload: (version: number) => void;
+}
+
+export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProps) {
+  const ref = { group_id: groupId, file_name: fileNameOf(path) };
+  const { answer, problem, refresh } = useAnswer('list_versions', ref, REFRESH_MS);
+  if (answer === null) return <Loading problem={problem} />;
+  const restore = (version: number) =>
+    attempt(() => ask('restore_file', { ...ref, version }), `Restored version ${version}.`)
+      .then(refresh)
+      .then(reloadListings);
+  return (
+    <ul class="versions">
+      {answer.versions.map(({ version, user_id, at, size, copies }, index) => (
+        <li key={version}>
+          <span>
+            Version {version}
+            {index === 0 && ' (current)'}
+            <span class="quiet">
+              {' '}
+              {personLabel(user_id)}, {formatWhen(at)}, {formatSize(size)}
+              {copies === 0 && '. No computer has it any more'}
+            </span>
+          </span>
+          {index > 0 && copies > 0 && (
+            <span class="actions">
+              {mayRestore && (
+                <button
+                  type="button"
+                  class="quiet-button"
+                  aria-label={`Restore version ${version}`}
+                  onClick={() => restore(version)}
+                >
+                  Restore
+                </button>
+              )}
+              <button
+                type="button"
+                class="quiet-button"
+                aria-label={`Download version ${version}`}
+                onClick={() => onDownload(version)}
+              >
+                Download
+              </button>
+            </span>
+          )}
+        </li>
+      ))}
+      {answer.versions.length === 1 && <li class="quiet">There are no earlier versions.</li>}
+    </ul>
+  );
+}
