@@ -42,7 +42,7 @@ export async function prepareSocketDirectory(socket: string): Promise<string | n
     }
     throw new MtError(
       'PERMISSION',
-      `Other users of this computer can write to ${directory}, so the socket of the daemon is not safe there`,
+      `Other users of this computer have access to ${directory}, so the socket of the daemon is not safe there`,
       'Choose a private directory with --socket DIR/peerd.sock, or make this one private with chmod 700.',
     );
   } catch (error) {
