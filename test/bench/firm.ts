@@ -236,8 +236,9 @@ async function ours(add: (name: string) => Computer, world: World): Promise<void
     await tab?.goto(url);
     print('the page', browser ? 'is open in a browser' : 'is not open, since no browser is installed');
     await measureEdits(ann.path('Firm'), bob.path('Firm'), processes);
-    await measure('idle, with the page open', processes, () => sleep(Number(flags.idle) * 1_000));
     await measureBesideHandles(ann.path('Firm'), bob.path('Firm'));
+    await done(ann);
+    await measure('idle, with the page open', processes, () => sleep(Number(flags.idle) * 1_000));
     await tab?.close();
     await measureRest(processes, senders);
     printMemory(processes, await bareNodeMiB());
@@ -254,8 +255,13 @@ async function ours(add: (name: string) => Computer, world: World): Promise<void
   print('a backup', `${((performance.now() - beganMs) / 1_000).toFixed(1)} s`);
   await ann.text('daemon', 'stop');
   await ann.text('daemon', 'start');
-  const delayMs = await delayMsOf(ann.path('Firm'), bob.path('Firm'), pathOf(FILES >> 1), contentOf(0, 7));
-  print("an edit just after the daemon's start", `${(delayMs / 1_000).toFixed(1)} s`);
+  // The first edit precedes its directory's watch, so only the scan finds it.
+  const editAfter = async (pauseMs: number, at: number): Promise<void> => {
+    await sleep(pauseMs);
+    const delayMs = await delayMsOf(ann.path('Firm'), bob.path('Firm'), pathOf((FILES >> 1) + at), contentOf(at, 7));
+    print(`an edit ${pauseMs / 1_000} s after the daemon's start`, `${(delayMs / 1_000).toFixed(1)} s`);
+  };
+  await Promise.all([0, BETWEEN_EDITS_MS].map(editAfter));
 }
 
 async function syncthing(world: World): Promise<void> {
