@@ -6,6 +6,7 @@ import { newerData } from '../codec/causes/newer-data.ts';
 import type { TrackerAt } from '../codec/cluster/tracker-channel.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
+import { orNull } from '../codec/or-null.ts';
 import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/service/lifecycle.ts';
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
@@ -84,7 +85,6 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   noteKey(args, log);
   const fatal = exitOnUncaught(log, 'the tracker cannot go on');
   holdYoungGeneration();
-  returnMemoryWhenIdle();
   const { addresses } = info;
   const onRemoved = () => {
     log.warn('this tracker was removed from its cluster: it stops');
@@ -109,6 +109,12 @@ async function runTracker(args: TrackerArguments): Promise<void> {
       reportRegistrationChanges(events);
     },
     onRelayed: relay?.accept,
+  });
+  returnMemoryWhenIdle(() => {
+    // A tracker in standby has none.
+    const state = orNull(() => supervisor.tracker?.engine?.state);
+    state?.directories.clearCache();
+    for (const table of state?.storage.tables ?? []) table.clearCache();
   });
   const monitor = args.metricsPort === null ? null : await monitorTracker(args.metricsPort, supervisor);
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');

@@ -16,6 +16,11 @@ export class RecentRows<Row extends { readonly rowid: number }> {
     this.#newer.set(row.rowid, row);
   }
 
+  clear(): void {
+    this.#newer.clear();
+    this.#older.clear();
+  }
+
   delete(rowid: number): void {
     this.#newer.delete(rowid);
     this.#older.delete(rowid);

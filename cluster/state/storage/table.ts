@@ -156,6 +156,10 @@ export class Table<S extends Schema = Schema> {
     this.#count(receipt, -1);
   }
 
+  clearCache(): void {
+    this.#recent?.clear();
+  }
+
   /** The few rows that an index has named. The caller checks that they have the key. @throws StateDamageError */
   withRowids(rowids: readonly number[]): Stored<S>[] {
     return rowids.map((rowid) => {

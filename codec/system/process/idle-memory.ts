@@ -8,44 +8,76 @@ import { loadLibc } from './libc.ts';
 const CHECK_MS = 10_000;
 /** Of one core. A collection pauses the process for up to a few tenths of a second, which must delay no transfer. */
 const IDLE_SHARE_MAX = 0.02;
-/** Since the last time. Less is not worth the collection, nor reading and compiling again what it drops. */
-const GROWTH_BYTES_MIN = 12 * 2 ** 20;
+/** Since the last time. This much is always worth the collection, and reading and compiling again what it drops. */
+const LARGE_GROWTH_BYTES = 12 * 2 ** 20;
+/** This much is worth it once the process has used WORK_PER_COLLECTION times the last collection's CPU time. */
+const SMALL_GROWTH_BYTES = 2 * 2 ** 20;
+const WORK_PER_COLLECTION = 10;
 
 interface Database {
   readonly open: boolean;
   pragma(text: string): unknown;
 }
 type Collect = (options: { type: 'major'; flavor: 'last-resort' }) => void;
+type DropCaches = () => void;
+
+export interface Usage {
+  /** Since the process started. */
+  readonly cpuMs: number;
+  readonly residentBytes: number;
+}
 
 /** Null in a process that returns no memory, such as a simulator with thousands of databases. */
-let databases: Set<Database> | null = null;
+let databases: Map<Database, DropCaches | undefined> | null = null;
 let collect: Collect | undefined;
 
 /** Call it before any database is opened. */
-export function returnMemoryWhenIdle(): void {
-  databases = new Set();
-  let before = process.cpuUsage();
-  let restingBytes = 0;
-  const check = (): void => {
-    const { user, system } = process.cpuUsage(before);
-    before = process.cpuUsage();
-    if ((user + system) / 1_000 > IDLE_SHARE_MAX * CHECK_MS) return;
-    if ((orNull(process.memoryUsage.rss) ?? 0) < restingBytes + GROWTH_BYTES_MIN) return;
+export function returnMemoryWhenIdle(dropCaches?: DropCaches): void {
+  databases = new Map();
+  const check = idleCheck(readUsage, () => {
+    dropCaches?.();
     returnMemory();
-    restingBytes = orNull(process.memoryUsage.rss) ?? 0;
-  };
+  });
   setInterval(check, CHECK_MS).unref();
 }
 
-/** Its page cache is emptied too. */
-export function shrinkWhenIdle(database: Database): void {
-  for (const other of databases ?? []) if (!other.open) databases!.delete(other);
-  databases?.add(database);
+/** Its page cache is emptied too. @param dropRows forgets the rows that were decoded from it. */
+export function shrinkWhenIdle(database: Database, dropRows?: DropCaches): void {
+  for (const other of databases?.keys() ?? []) if (!other.open) databases!.delete(other);
+  databases?.set(database, dropRows);
+}
+
+/** @returns the periodic check, which calls `release` when that is due. */
+export function idleCheck(read: () => Usage, release: () => void): () => void {
+  let before = read();
+  let restingBytes = 0;
+  let affordableAtCpuMs = 0;
+  return () => {
+    const now = read();
+    const isIdle = now.cpuMs - before.cpuMs <= IDLE_SHARE_MAX * CHECK_MS;
+    before = now;
+    // The system may have dropped pages of the executable, which would hide later growth.
+    restingBytes = Math.min(restingBytes, now.residentBytes);
+    const growthBytesMin = now.cpuMs < affordableAtCpuMs ? LARGE_GROWTH_BYTES : SMALL_GROWTH_BYTES;
+    if (!isIdle || now.residentBytes < restingBytes + growthBytesMin) return;
+    release();
+    before = read();
+    restingBytes = before.residentBytes;
+    affordableAtCpuMs = before.cpuMs + WORK_PER_COLLECTION * (before.cpuMs - now.cpuMs);
+  };
+}
+
+function readUsage(): Usage {
+  const { user, system } = process.cpuUsage();
+  return { cpuMs: (user + system) / 1_000, residentBytes: orNull(process.memoryUsage.rss) ?? 0 };
 }
 
 function returnMemory(): void {
-  // One that is closed, or busy with an iterator, refuses.
-  for (const database of databases!) orNull(() => database.pragma('shrink_memory'));
+  for (const [database, dropRows] of databases!) {
+    dropRows?.();
+    // One that is closed, or busy with an iterator, refuses.
+    orNull(() => database.pragma('shrink_memory'));
+  }
   if (!collect) setFlagsFromString('--expose-gc');
   collect ??= runInNewContext('gc') as Collect;
   collect({ type: 'major', flavor: 'last-resort' });

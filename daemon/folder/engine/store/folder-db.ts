@@ -4,7 +4,6 @@
 import { existsSync } from 'node:fs';
 import Database, { type Statement } from 'better-sqlite3';
 import { FULL_SYNC } from '../../../../codec/system/files/durable.ts';
-import { shrinkWhenIdle } from '../../../../codec/system/process/idle-memory.ts';
 import type { Cursor, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Sqlite } from '../../../store/store.ts';
 import type { Base, Local } from '../../core/entries.ts';
@@ -237,7 +236,6 @@ function openKnown(path: string): Sqlite {
 
 function open(path: string): Sqlite {
   const sql = openKnown(path);
-  shrinkWhenIdle(sql);
   for (const pragma of ['journal_mode = WAL', FULL_SYNC, `cache_size = -${CACHE_KIB}`]) {
     sql.pragma(pragma);
   }

@@ -3,6 +3,7 @@
 import type { Statement } from 'better-sqlite3';
 import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { StatementCache } from '../../../../codec/statement-cache.ts';
+import { shrinkWhenIdle } from '../../../../codec/system/process/idle-memory.ts';
 import { heldBy, withheldBy } from '../../core/copies.ts';
 import {
   emptyRow,
@@ -110,6 +111,9 @@ export class Trees implements TreeView {
     this.#contents = contents;
     this.#writer = new RowWriter(db);
     this.#splits = new SplitMoves(db);
+    shrinkWhenIdle(db.sql, () => {
+      if (!db.sql.inTransaction) for (const cache of [this.#cache, this.#olderCache]) cache.clear();
+    });
   }
 
   /** The paths at which the disk or the group has a new directory, which may have been moved there. The caller deletes those that were not. */
