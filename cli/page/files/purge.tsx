@@ -124,9 +124,9 @@ function amountOf({ files, versions }: Purged): string {
 }
 
 function remainsOf({ kept, bundles, waiting, older, rule, wasStored }: Plan): string[] {
-  const twins = kept.map(({ used_by, current }) => (current ? used_by : `an earlier version of ${used_by}`));
+  const twins = kept.map(({ used_by, current }) => (current ? used_by : `an earlier or deleted version of ${used_by}`));
   const lines = [
-    twins.length > 0 && `The same content under another name: ${someOf(twins)}. Delete that for good too.`,
+    twins.length > 0 && `The same content under another name: ${someOf(twins)}.`,
     bundles.length > 0 && `Earlier versions of ${someOf(bundles)}, which may contain it.`,
     rule !== null && `Copies in members’ folders, because the rule ${rule} ignores them.`,
     waiting.length > 0 && `Copies on these computers, until they sync again: ${computersOf(waiting)}.`,
