@@ -1,5 +1,5 @@
 // Starting a folder in a directory that has files: the comparison, and what the sync then does. With SHOTS=directory it saves what it sees.
-import { existsSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
@@ -184,6 +184,13 @@ runSideBySide('moving in', [
         await press('Keep both');
         await see('3 files were changed in two places');
         assert.is(await page.getByRole('dialog').getByRole('listitem').count(), 3);
+        await page.keyboard.press('Escape');
+
+        await settle(own);
+        renameSync(own.root, `${own.root} before`);
+        own.write({ same: 'same', salaries: 'private' });
+        await press('Download again');
+        await see('publishes 1 file');
       });
     },
   },
