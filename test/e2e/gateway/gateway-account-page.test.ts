@@ -89,12 +89,12 @@ testOrSkip(
     await click('Close');
 
     await click('Change password');
-    await page.getByLabel(/^(Current password|Password until now)/).fill('wrong');
+    await page.getByLabel('Current password').fill('wrong');
     await page.getByLabel('New password').fill('a new password');
     await click('Change');
     await see('The current password is wrong');
     await inspect(page, 'password');
-    await page.getByLabel(/^(Current password|Password until now)/).fill('pw-ann');
+    await page.getByLabel('Current password').fill('pw-ann');
     const held = Promise.withResolvers<Route>();
     await page.route('**/change_password', held.resolve);
     await click('Change');
