@@ -74,8 +74,7 @@ function Page() {
           <img src="/icon.svg" alt="" width="28" height="28" />
           <span>{serverName.value ?? 'mini-torrent'}</span>
         </a>
-        <GroupList />
-        {isGateway && <GetProgram code={null} class="quiet-button get-program" />}
+        <GroupList>{isGateway && <GetProgram code={null} class="quiet-button get-program" />}</GroupList>
       </nav>
       <nav class="bar" aria-label="Views">
         <BarLink to="home" icon="home" text="Home" isHere={view === 'home'} />

@@ -26,7 +26,8 @@ const SEARCH_FROM = 8;
 /** A network may have thousands. */
 const OTHERS_MAX = 100;
 
-export function GroupList() {
+/** `children` stand above the other groups, of which there may be many. */
+export function GroupList({ children }: { children: preact.ComponentChildren }) {
   const [wanted, setWanted] = useState('');
   const all = groups.value;
   if (all === null) return localGroups.value.length > 0 ? <LocalGroups /> : <Loading problem={groupsProblem.value} />;
@@ -75,6 +76,7 @@ export function GroupList() {
       </ul>
       <NewGroup />
       <JoinWithCode />
+      {children}
       {others.length > 0 && <h2>Other groups</h2>}
       <ul>
         {others.slice(0, OTHERS_MAX).map((group) => (

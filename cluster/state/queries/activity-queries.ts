@@ -68,9 +68,12 @@ function recentIn(state: State, group: Group, examinedMax: number): RecentRow[] 
   // Whatever follows the tree's revision, such as a new computer's fetches, has changed no file.
   const reader = new ActivityReader(state, group, { log_index: group.tree!.revision + 1, position: 0 });
   const names = new Set<string>();
+  const entryIds = new Set<number>();
   const rows = new Map<string, RecentRow>();
   const wants = ({ type, file }: HistoryEvent): boolean => FILE_CHANGES.has(type) && !names.has(file);
   for (const change of reader.changes(examinedMax, wants)) {
+    if (change.subject && entryIds.has(change.subject.id)) continue;
+    if (change.subject) entryIds.add(change.subject.id);
     const row = reader.describe(change);
     const path = row.present_path ?? change.path;
     names.add(row.file_name!);

@@ -95,6 +95,8 @@ test('Home has each file once, and an import does not hide another group', () =>
   act('put a 1', 'put a 2', 'mv a b');
   fill(new TestFolder(world.group('h', 'ann'), 'ann', 'h'), 'import', 60);
   assert.equal([recent().length, recent()[0]!.present_path, recent()[10]!.present_path], [11, 'import/59', 'b']);
+  act('rm b');
+  assert.equal([recent().length, recent()[0]!.type], [11, 'removed']);
 });
 
 test('a stranger, an applicant and a former member see nothing', async () => {
