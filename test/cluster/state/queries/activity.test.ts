@@ -123,14 +123,22 @@ test('a computer that was retired from a group sees nothing of it at Home', () =
 });
 
 test('a purged file is shown under none of its names, not even by an open page', async () => {
-  const { world, act, page, recent, feedOf, tryUndo, lines } = setUp();
-  const purge = (path: string) => ok(world.run('ann', 'purge', { ...G, path, from: null }));
+  const { world, ann, act, page, recent, feedOf, tryUndo, lines } = setUp();
+  const purge = (path: string, from: string | null = null): void => {
+    const { reply } = ok(world.run('ann', 'purge', { ...G, path, from }));
+    const { next } = (reply as { result: { next: string | null } }).result;
+    if (next !== null) purge(path, next);
+  };
   assert.is(
     await tryUndo(act('put plain', 'rm plain', 'put p/secret-1', 'mv p/secret-1 p/secret-2', 'rm p/secret-2')),
     'done',
   );
   const removal = act('mv p/secret-2 p/secret-3', 'mv p q', 'rm q/secret-3');
-  act('put d/x', 'mv d secret-4', 'rm secret-4/x', 'rm secret-4');
+  // Only the move of a large directory has events of its own.
+  fill(ann, 'd', 200);
+  act('mv d secret-4');
+  ann.commit(Array.from({ length: 200 }, (_, at) => ann.remove(`secret-4/${at}`)));
+  act('rm secret-4');
   const open = feedOf();
   assert.match(JSON.stringify(await open.refresh()), 'secret');
   purge('q/secret-3');
