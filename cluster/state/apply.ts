@@ -4,6 +4,7 @@
  */
 
 import { MtError } from '../../codec/errors.ts';
+import { FACTOR_SINCE } from '../../codec/tracker/factor-rpc.ts';
 import { requireAccess } from './access/access.ts';
 import { admit, forgetIdleClients, registerClient, remember } from './access/clients.ts';
 import { findSession } from './access/guards.ts';
@@ -109,7 +110,8 @@ function applyCommand(state: State, command: Command): Applied {
   const tx = new Transaction(state, command.actor);
   // Commands of the cluster and its operators need no exactly-once client, and are a part of the groups' past like all others.
   const admission = command.clientId === null ? null : admit(state, command);
-  if (admission?.client === null) return result(tx, admission.reply, admission.repeated);
+  if (admission?.client === null && !isWrongGuess(state, command))
+    return result(tx, admission.reply, admission.repeated);
   const retiredName = nameOfRetired(state, command);
   const reply = run(tx, command);
   if (reply.ok) {
@@ -121,8 +123,13 @@ function applyCommand(state: State, command: Command): Applied {
     enforceHistoryQuotas(state);
   }
   rememberForAudit(tx, command, retiredName);
-  if (admission) remember(state, admission.client, command.seq, reply);
+  if (admission?.client) remember(state, admission.client, command.seq, reply);
   return command.type === 'reports' ? { ...result(tx, reply), byEvent: tx.causes } : result(tx, reply);
+}
+
+/** It counts whatever its request id is: the caller chooses that id, and learns that the password was wrong in any case. */
+function isWrongGuess({ version }: State, { type }: Command): boolean {
+  return version >= FACTOR_SINCE && (type === 'login_failed' || type === 'unlock_failed');
 }
 
 /** Each commit is admitted, checked and answered as if it were an entry of its own. */

@@ -142,13 +142,20 @@ export async function verify(
     invitationId: shown.invitation_id,
     visitor: shown.visitor,
   };
+  const requireNoWait = (): void => {
+    const waitMs = loginWaitMs(state(), attempt, clock.elapsedMs);
+    if (waitMs > 0) throw tooManyAttempts(waitMs);
+  };
   // Refused before any work, and before the log: a flood of guesses must cost us little.
-  const waitMs = loginWaitMs(state(), attempt, clock.elapsedMs);
-  if (waitMs > 0) throw tooManyAttempts(waitMs);
+  requireNoWait();
   const stored = credentials(state(), userId);
   // A known device has its own lane, even if unknown ones share its address.
   const asker = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
-  if (await passwords.verify(password, stored, { asker, subject: userId })) return stored!.version;
+  if (await passwords.verify(password, stored, { asker, subject: userId })) {
+    // Guesses that were sent together have all passed the first check.
+    requireNoWait();
+    return stored!.version;
+  }
   // Logged, so that the count survives a failover; the state machine answers with the right error.
   await proposeAs(engine, speaker, 'login_failed', { user_id: loggedName, remote, ...shown }, { timeoutMs });
   throw new MtError('INTERNAL', 'A failed login was accepted');

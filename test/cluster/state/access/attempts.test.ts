@@ -1,5 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { verify } from '../../../../cluster/node/server/accounts.ts';
 import {
   DEVICES_PER_USER_MAX,
   FAILURE_ENTRIES_MAX,
@@ -52,6 +53,38 @@ test('the first five failures cost nothing, then the wait doubles up to its limi
   }
   assert.equal(waits.slice(0, 4), [1000, 2000, 4000, 8000]);
   assert.is(Math.max(...waits), LOGIN_WAIT_MAX_MS);
+});
+
+test('a wrong password counts although its request id is used or unregistered', () => {
+  const guesses = [
+    ['login_failed', { user_id: 'alice', remote: REMOTE }],
+    ['unlock_failed', { link_id: 'a'.repeat(12), remote: REMOTE, visitor: REMOTE }],
+  ] as const;
+  for (const [type, payload] of guesses) {
+    for (const id of [{}, { clientId: tokenOf('unregistered') }]) {
+      const world = World.ofToday().people('alice');
+      const guess = { ...world.next('guesser', type, payload), ...id };
+      for (let count = 0; count < 40; count++) world.commit(guess);
+      refused(world.commit(guess), 'TOO_MANY_ATTEMPTS');
+    }
+  }
+});
+
+test('the right password gets no verdict if wrong ones were counted while it was hashed', async () => {
+  const world = World.ofToday().people('alice');
+  const hashSlowly = async () => {
+    for (let count = 0; count < 7; count++) fail(world, 'alice');
+    return true;
+  };
+  const context = {
+    engine: { readBarrier: async () => {} },
+    state: () => world.state,
+    passwords: { verify: hashSlowly },
+    clock: { elapsedMs: world.state.elapsed },
+  };
+  const caller = { remote: REMOTE, fingerprint: fingerprintOf('guesser') };
+  const verifying = verify(context as never, caller as never, {} as never, 'alice', 'right', 0);
+  assert.is(await verifying.catch(({ code }) => code), 'TOO_MANY_ATTEMPTS');
 });
 
 test('during a wait neither the right nor a wrong password is tried, and the message says how long', () => {
