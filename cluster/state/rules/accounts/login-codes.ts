@@ -3,6 +3,7 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
+import { requireNotBarred } from '../../access/guards.ts';
 import { isUsable } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -10,10 +11,13 @@ import { LOGIN_CODE_LIFE_MS, LOGIN_CODES_PER_USER_MAX } from '../../base/limits.
 import type { User } from '../../model/records.ts';
 import { LoginCode, type LoginCodeTerms } from '../../model/second-factors.ts';
 import type { State } from '../../model/state.ts';
+import { groupsOf } from '../../queries/departures.ts';
 
 export const loginCodeRules = {
   create_login_code(tx, code) {
     const { id: session, daemon } = tx.session();
+    // A new login lifts a group's bar, so the barred computer must not supply the proof for it.
+    for (const group of groupsOf(daemon.user)) requireNotBarred(group, daemon);
     if (tx.state.factors.code(code.id)) throw new MtError('PROTOCOL', 'This login code id is in use');
     addLoginCode(tx, daemon.user, code, { session, lifeMs: LOGIN_CODE_LIFE_MS.own, isOfKey: false });
     return { expires_at: tx.now + LOGIN_CODE_LIFE_MS.own };

@@ -20,6 +20,7 @@ import type { State } from '../../model/state.ts';
 import { otherManagedGroups } from '../../queries/departures.ts';
 import { removeFolder } from '../../tree/folders.ts';
 import { endSession } from '../accounts/end-session.ts';
+import { withdrawLoginCodes } from '../accounts/login-codes.ts';
 import { endAppPasswordsOf } from '../gateway/app-passwords.ts';
 import { forgetGatewayKey } from '../gateway/gateway-keys.ts';
 import { suspendLinksOf } from '../gateway/links.ts';
@@ -51,6 +52,8 @@ export const computerRules = {
     retire(tx, group, daemon);
     // A new login lifts the bar, so the computer's key must not be the proof for it.
     if (daemon.device !== null && isProtected(tx.state, member)) tx.state.removeDevice(daemon.device);
+    const codes = tx.state.factors.codesOf(member).filter(({ terms }) => terms.session === daemon.session?.id);
+    withdrawLoginCodes(tx.state, codes);
     return {
       ...withdrawGrantsOf(tx, daemon, group),
       ...otherManagedGroups(tx.state, { manager: user, user: member, group }),

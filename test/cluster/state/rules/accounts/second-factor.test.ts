@@ -29,7 +29,10 @@ test('a computer that a group has retired needs a proof for the login that lifts
   const world = World.ofToday().people('ann', 'bob').group('lab', 'ann', 'bob');
   turnOn(world, 'bob');
   ok(world.login('bob'));
+  ok(world.run('bob', 'create_login_code', codeOf('before')));
   ok(world.run('ann', 'retire_computer', { group_id: 'lab', user_id: 'bob', fingerprint: fingerprintOf('bob') }));
+  refused(world.run('bob', 'create_login_code', codeOf('after')), 'FORBIDDEN');
+  refused(logIn(world, 'bob', 'bob', { login_code: codeOf('before') }), 'INVALID_INVITATION');
   safety.is(world.login('bob').reply.ok, false);
 });
 
