@@ -37,7 +37,9 @@ export function RewindDialog({ groupId, to, path = null, by = null, label, onClo
       const done = await ask('rewind', { ...params, until: plan!.undo, dry_run: false });
       const left =
         done.skipped.length > 0 ? ` Skipped ${plural(done.skipped.length, 'file')} that changed again later.` : '';
-      tell(`Restored ${plural(done.restored, 'file')} and removed ${done.removed}.${left}`);
+      const lost =
+        done.unavailable.length > 0 ? ` ${plural(done.unavailable.length, 'file')} could not be restored.` : '';
+      tell(`Restored ${plural(done.restored, 'file')} and removed ${done.removed}.${left}${lost}`);
       onClose();
     }),
   );
