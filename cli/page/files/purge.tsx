@@ -134,7 +134,7 @@ function remainsOf({ kept, bundles, waiting, older, rule, wasStored }: Plan): st
     wasStored && 'The copy from the time when the server stored this group. Ask its operator to delete that.',
     'Copies that people have downloaded or saved elsewhere, and those of former members.',
     'Backups and the server’s off-site copies, until they expire.',
-    'Its name, in History.',
+    'Its name, in the server’s records. Members can still look it up.',
   ];
   return lines.filter((line) => line !== false);
 }

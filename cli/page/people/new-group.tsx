@@ -45,7 +45,8 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
       <DisplayNameField required value={typedName} onInput={setTypedName} placeholder="Human Resources" />
       <NameField text="Id" value={id} onInput={setTypedId} />
       <p class="quiet">
-        The id appears in addresses and commands, and cannot be changed. You decide who joins the group.
+        The id appears in addresses and commands, and cannot be changed. Everybody with an account can see the group’s
+        name, and you decide who joins.
       </p>
     </FormDialog>
   );
