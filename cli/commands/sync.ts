@@ -25,6 +25,7 @@ import {
   firstSyncWarnings,
   gitignoreOffer,
   offerText,
+  purgeWarnings,
 } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { confirmWarnings, guardReport } from '../render/guard.ts';
@@ -219,7 +220,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       // A script that fills an empty group need not wait for a second walk.
       const isAllNew = !mayAsk && request.selection === null && fetch?.files === 0;
       const comparison = isAllNew ? null : await unlessTooOld(this.#compare({ group_id, path }));
-      const details = comparison && mayAsk ? comparisonLines(group_id, comparison) : [];
+      const details = !comparison ? [] : mayAsk ? comparisonLines(group_id, comparison) : purgeWarnings(comparison);
       const warnings = firstSyncWarnings(group_id, path, first, comparison);
       await this.confirm([...details, ...warnings].map(escapeForTerminal), 'Sync it?');
     }

@@ -35,7 +35,10 @@ function publishedText(first: FirstSync, comparison: Comparison | null): string 
   const size = parts.reduce((sum, part) => sum + part.size, 0);
   const amount = `${plural(files, 'file')} (${formatSize(size)})`;
   if (comparison === null) return first.is_complete ? amount : `more than ${amount}`;
-  const bounded = unsure.length > 0 || !comparison.is_exact || comparison.has_synced ? `up to ${amount}` : amount;
+  const bounded =
+    unsure.length > 0 || !comparison.is_exact || comparison.has_purges || comparison.has_synced
+      ? `up to ${amount}`
+      : amount;
   if (!first.is_complete) return `${bounded} of its first ${first.files}, and whatever is new among the rest,`;
   return files === 0 ? null : bounded;
 }
@@ -81,11 +84,13 @@ export interface FindingText {
   readonly examples: readonly string[];
 }
 
+const OLD_COPY_TITLES: Partial<Record<Finding['kind'], string>> = { new: 'outdated', different: 'older' };
+
 export function describeFinding(finding: Finding, { has_synced }: Comparison): FindingText {
   const { kind, outcome, files, paths } = finding;
   const rest = files - paths.reduce((sum, example) => sum + example.files, 0);
   return {
-    title: `${files} ${kind === 'new' && outcome === 'follow' ? 'outdated' : kind}`,
+    title: `${files} ${(outcome === 'follow' && OLD_COPY_TITLES[kind]) || kind}`,
     effect: effectOf(finding, has_synced),
     examples: kind === 'equal' ? [] : [...paths.map(describeExample), ...(rest > 0 ? [`and ${rest} more`] : [])],
   };
@@ -125,13 +130,23 @@ function describeExample({ path, group_path, files }: Example): string {
 }
 
 /** What limits the comparison. */
-export function comparisonNotes({ is_exact, has_synced }: Comparison): string[] {
-  if (has_synced) return ['This folder has synced before, so your edits since then become new versions.'];
-  return is_exact
-    ? []
-    : [
-        'Some new or different files could not be checked fully. They may be copies of files that the group has or once had.',
-      ];
+export function comparisonNotes(comparison: Comparison): string[] {
+  const { is_exact, has_synced } = comparison;
+  const notes: string[] = [];
+  if (has_synced) notes.push('This folder has synced before, so your edits since then become new versions.');
+  else if (!is_exact) {
+    notes.push(
+      'Some new or different files could not be checked fully. They may be copies of files that the group has or once had.',
+    );
+  }
+  return [...notes, ...purgeWarnings(comparison)];
+}
+
+export function purgeWarnings({ findings, has_purges }: Comparison): string[] {
+  if (!has_purges || findings.every(({ kind }) => kind === 'equal')) return [];
+  return [
+    'The group’s owner has deleted some files for good. Syncing also deletes your copies of those for good, even if they are listed as new. To keep one, move it out of this folder first.',
+  ];
 }
 
 /** For a terminal; not escaped. */

@@ -38,6 +38,8 @@ const comparisonSchema = v.strictObject({
   findings: v.array(findingSchema),
   /** False: a new or different file was not hashed, or the trackers do not list the past. So fewer files may be published. */
   is_exact: v.boolean(),
+  /** The sync deletes copies of purged files, which the comparison cannot recognise. */
+  has_purges: v.boolean(),
   /** The directory is or was a folder of the group, so its bases decide the outcomes instead. */
   has_synced: v.boolean(),
 });

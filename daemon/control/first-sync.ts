@@ -82,7 +82,7 @@ export function firstSyncHandlers({
         if (isMtError(error) && error.code === 'PATH_NOT_FOUND') return null;
         throw error;
       });
-      if (directory === null) return { findings: [], is_exact: true, has_synced: false };
+      if (directory === null) return { findings: [], is_exact: true, has_purges: false, has_synced: false };
       modes.requireUsable(directory.path);
       const has_synced = foldersOf(groupId, group).some(({ record }) =>
         record.mode === 'send' ? record.path === directory.path : hasMarker(directory.path, record),

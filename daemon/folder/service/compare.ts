@@ -35,9 +35,9 @@ export interface CompareRequest {
 export async function compareFiles(
   request: CompareRequest,
   startDeadline = (): AbortSignal => AbortSignal.timeout(HASHING_MS_MAX),
-): Promise<Pick<Comparison, 'findings' | 'is_exact'>> {
+): Promise<Pick<Comparison, 'findings' | 'is_exact' | 'has_purges'>> {
   const { files, disk, group, wait, onProgress } = request;
-  const entries = await readEntries(request);
+  const { entries, hasPurges } = await readEntries(request);
   const past = await readPast(request);
   const comparer = new Comparer(entries, past ?? new GroupPast(), group.reader === true);
   const deadline = startDeadline();
@@ -63,7 +63,7 @@ export async function compareFiles(
     reportedAtMs = yieldedAtMs;
     onProgress(verdicts.length);
   }
-  return { findings: findingsOf(verdicts), is_exact: isExact };
+  return { findings: findingsOf(verdicts), is_exact: isExact, has_purges: hasPurges };
 }
 
 /** @returns null if the file cannot be read, or the time is up. */
@@ -89,12 +89,14 @@ async function readEntries({
   group,
   userId,
   files,
-}: CompareRequest): Promise<Map<string, GroupEntry>> {
+}: CompareRequest): Promise<{ entries: Map<string, GroupEntry>; hasPurges: boolean }> {
   const paths = new Set(files.map(({ path }) => path));
   const sizes = new Set(files.map(({ size }) => size));
   const editsAll = group.everyone_edits || group.owner === userId || group.admin === true;
   const entries = new Map<string, GroupEntry>();
+  let hasPurges = false;
   for await (const page of pagesOf((after) => client.read('changes', { group_id: groupId, since: 0, after }, wait))) {
+    hasPurges ||= page.purged !== undefined;
     for (const { path, kind, size, hash, publisher, locked_by = userId } of page.changes) {
       // A path that changes between two pages comes again.
       entries.delete(path);
@@ -109,7 +111,7 @@ async function readEntries({
       });
     }
   }
-  return entries;
+  return { entries, hasPurges };
 }
 
 /** @returns null if the trackers are too old to list it. */

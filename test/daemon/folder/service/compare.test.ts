@@ -1,7 +1,7 @@
 // The comparison of a directory with a group, against the real tracker state.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { firstSyncWarnings } from '../../../../cli/render/first-sync.ts';
+import { comparisonNotes, firstSyncWarnings } from '../../../../cli/render/first-sync.ts';
 import { listPast } from '../../../../cluster/state/queries/past-listing.ts';
 import { changes, checkPast } from '../../../../cluster/state/queries/tree-queries.ts';
 import type { CommitStep } from '../../../../codec/tracker/tree-rpc.ts';
@@ -112,6 +112,15 @@ test('the past is for members, and has nothing of a purged content', async () =>
   safety.throws(() => listPast(world.state, world.actor('eve'), { ...G, after: null }), /member/);
   ok(world.run('ann', 'purge', { ...G, path: 'code', from: null }));
   safety.is(await isListed(), false);
+});
+
+test('after a purge, it warns that the sync destroys old copies', async () => {
+  const { world, ann, compare } = groupWith({ pin: '1234' });
+  const notes = async () => comparisonNotes({ ...(await compare({ pin: '1234' })), has_synced: false }).join();
+  ann.commit([ann.remove('pin')]);
+  assert.is(await notes(), '');
+  ok(world.run('ann', 'purge', { ...G, path: 'pin', from: null }));
+  safety.match(await notes(), 'deletes your copies of those for good');
 });
 
 test('a renamed or moved directory is one example, and a single copy is not', async () => {
