@@ -54,6 +54,8 @@ class Tab {
   /** Fills the fields with these labels, and presses Enter in the last. */
   async submit(fields: Record<string, string>): Promise<void> {
     for (const [label, text] of Object.entries(fields)) await this.page.getByLabel(label, { exact: true }).fill(text);
+    // A form ignores Enter until its last request has ended, which may be after it shows the error.
+    await this.page.locator('form:focus-within [type=submit]:disabled').waitFor({ state: 'detached' });
     await this.page.keyboard.press('Enter');
   }
 
