@@ -1,5 +1,5 @@
 // Apart from the editor's code, which is fetched only with the viewer.
 import { signal } from '@preact/signals';
 
-/** Whether the editor's window is open. The viewer gives way to it. */
+/** Whether the editor's window is open. The viewer is hidden meanwhile. */
 export const isEditing = signal(false);
