@@ -26,7 +26,7 @@ type Row = readonly [what: string, limit: string, note: string];
 
 const count = (value: number): string => value.toLocaleString('en-US');
 const rate = ({ burst, perSecond }: { burst: number; perSecond: number }): string =>
-  `${count(burst)} at once, then ${perSecond} a second`;
+  `${count(burst)} at once, then ${perSecond < 1 ? `one every ${1 / perSecond} s` : `${perSecond} a second`}`;
 
 /** In the largest unit that divides it. */
 function inUnits(value: number, units: Readonly<Record<string, number>>): string {
@@ -57,30 +57,33 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
   Quotas: [
     ['groups that one user owns', count(state.GROUPS_PER_USER_DEFAULT), '`--groups-per-user`'],
     [
-      'files that one user shares, counted once for each computer that has them',
+      "shared files on one user's computers; a file on two of them counts twice",
       count(state.FILES_PER_USER_NEW),
-      `\`--files-per-user\`; ${count(state.FILES_PER_USER_DEFAULT)} in an upgraded cluster`,
+      `\`--files-per-user\`; ${count(state.FILES_PER_USER_DEFAULT)} in a cluster from before 0.3.0`,
     ],
     [
-      'files of a user who syncs or keeps a group, counted in the same way',
+      'the same, for a user who syncs or keeps a group',
       count(state.KEPT_FACTOR * state.FILES_PER_USER_NEW),
-      `${state.KEPT_FACTOR} times \`--files-per-user\`. Beyond it, files still arrive, but the trackers do not record those copies. The store has no limit`,
+      `${state.KEPT_FACTOR} times \`--files-per-user\`. Further files still arrive, but do not count as copies. The store has no limit`,
     ],
     [
       'metadata of one user',
       size(state.METADATA_PER_USER_NEW),
-      `\`--metadata-per-user\`; ${size(state.METADATA_PER_USER_DEFAULT)} in an upgraded cluster. An entry counts ${bytes(state.FILE_METADATA_BYTES)}, and each piece ${state.PIECE_METADATA_BYTES} more`,
+      `\`--metadata-per-user\`; ${size(state.METADATA_PER_USER_DEFAULT)} in a cluster from before 0.3.0. A file counts ${bytes(state.FILE_METADATA_BYTES)}, and each of its [pieces](formats.md#manifest) ${state.PIECE_METADATA_BYTES} more`,
     ],
     [
-      'files, directories and links of all users',
+      'files, directories and symlinks of all users',
       count(state.ENTRIES_TOTAL_NEW),
-      '`--entries-total`; no limit in an upgraded cluster',
+      '`--entries-total`; no limit in a cluster from before 0.3.0',
     ],
   ],
   'Links and the gateway': [
     ['life of a link', time(codec.LINK_LIFE_MS_MAX), `${codec.LINK_DAYS_DEFAULT} days by default`],
-    ['copies for one plain link', size(codec.LINK_KEPT_BYTES_MAX), '`mt link` names the files that it did not copy'],
-    ['login codes of one user', count(state.LOGIN_CODES_PER_USER_MAX), 'a new one ends the oldest'],
+    [
+      'files that a folder [preserves for a plain link](links.md#a-plain-link-keeps-its-content)',
+      size(codec.LINK_KEPT_BYTES_MAX),
+      '`mt link` names the rest',
+    ],
     ['app passwords of one user', count(codec.APP_PASSWORDS_PER_USER_MAX), ''],
     ['links of one user', count(codec.LINKS_PER_USER_MAX), `${count(codec.LINKS_PER_GROUP_MAX)} in one group`],
     [
@@ -154,14 +157,9 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ['all ignore rules of a group', `${count(state.IGNORE_RULES_LENGTH_MAX)} characters`, ''],
     ['paths in `--only`, and in `--skip`', count(SELECTED_PATHS_MAX), ''],
     [
-      'files that the trackers check one by one when a directory is renamed',
-      count(state.MOVED_SINGLY_MAX),
-      'only single shares and files near the limits of a path count. With more, the rename is published in parts',
-    ],
-    [
       'earlier versions of a file that a [safe first sync](folder-rules.md#missing-disks-backups-and-clones) recognises',
       count(state.PAST_CONTENTS_MAX),
-      'a local file that is older still becomes a conflict copy',
+      'an even older local file becomes a conflict copy',
     ],
     [
       'deletions and overwrites at which the guard asks',
@@ -192,17 +190,18 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     [
       "the size of a group's history",
       size(state.HISTORY_PER_GROUP_DEFAULT),
-      `\`--history-per-group\`. Beyond it, the trackers forget the oldest versions, deleted files and events, except what a snapshot contains. A version counts as much as in the metadata quota. A change or an event counts ${state.HISTORY_ROW_BYTES} bytes`,
+      `\`mt trackerd limits --history-per-group\`. Beyond it, the trackers forget the oldest versions, deleted files and events, except what a snapshot contains. A version counts as much as in the metadata quota. A change or an event counts ${state.HISTORY_ROW_BYTES} bytes`,
     ],
   ],
   Accounts: [
     ['accounts', count(state.USERS_MAX), ''],
     ['new accounts from one address', rate(tracker.ACCOUNTS_PER_ADDRESS), ''],
     [
-      'daemons of one user',
+      'logged-in computers of one user',
       count(state.SESSIONS_PER_USER_MAX),
       'a new one logs out the one that has been offline longest',
     ],
+    ['login codes of one user', count(state.LOGIN_CODES_PER_USER_MAX), 'a new one ends the oldest'],
     ['open invitations of one user', count(state.INVITATIONS_PER_USER_MAX), ''],
     [
       'one invitation',
