@@ -1,4 +1,5 @@
-// npm run pictures:page: the pages of real programs in a real browser, for README.md. They are drawn in the system's sans-serif font.
+// npm run pictures:page: the pages of real programs in a real browser, for README.md and docs/page.md. They are drawn
+// in the system's sans-serif font. The committed ones use Inter, which FONTCONFIG_FILE can select.
 //
 //   npm run pictures:page                into docs/pictures/
 //   npm run pictures:page -- /some/dir   elsewhere
@@ -12,7 +13,7 @@ import { startVips } from '../harness/pictures.ts';
 import { PROJECT } from '../harness/program.ts';
 import { until } from '../harness/until.ts';
 import { World } from '../harness/world.ts';
-import { makeTeam, PHOTOS, REPORT } from './team.ts';
+import { makeTeam, PHOTOS, REPORT, workInThreeGroups } from './team.ts';
 
 const HEIGHT = 800;
 const SCREEN = { deviceScaleFactor: 1.5, locale: 'en-GB', timezoneId: zoneAtHour(14), ignoreHTTPSErrors: true };
@@ -29,6 +30,7 @@ function zoneAtHour(hour: number): string {
 /** A thin frame sets the picture off from a page of the same colour. */
 async function save(page: Page, name: string): Promise<void> {
   await page.mouse.move(0, 0);
+  await page.evaluate('document.activeElement.blur()');
   using shot = vips.Image.newFromBuffer(await page.screenshot({ animations: 'disabled' }));
   using framed = shot.embed(2, 2, shot.width + 4, shot.height + 4, { background: [160] });
   const bytes = name.endsWith('.png')
@@ -39,12 +41,19 @@ async function save(page: Page, name: string): Promise<void> {
 }
 
 async function drawFolder(page: Page): Promise<void> {
-  await page.getByText('4 of 4 computers current').waitFor();
+  await page.getByText(/(\d) of \1 computers current/).waitFor();
   await page.getByText(REPORT).waitFor();
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme });
     await save(page, `page-${colorScheme}.png`);
   }
+}
+
+async function drawHome(page: Page): Promise<void> {
+  await page.getByRole('list', { name: 'Recent changes' }).waitFor();
+  // It ends between two rows.
+  await page.setViewportSize({ width: 1280, height: 716 });
+  await save(page, 'home.png');
 }
 
 async function drawPhone(page: Page): Promise<void> {
@@ -69,11 +78,10 @@ const world = new World({ trackerCount: 1 });
 const [vips, browser] = await Promise.all([startVips(), openBrowser(findBrowser()!)]);
 try {
   await world.startTrackers();
-  const [ann, gateway] = await Promise.all([makeTeam(world, browser, vips), Gateway.of(world)]);
-  await visit(world, ann.member, ({ page }) => drawFolder(page), {
-    ...SCREEN,
-    viewport: { width: 1280, height: HEIGHT },
-  });
+  const [team, gateway] = await Promise.all([makeTeam(world, browser, vips), Gateway.of(world)]);
+  const { ann } = team;
+  const desktop = { ...SCREEN, viewport: { width: 1280, height: HEIGHT } };
+  await visit(world, ann.member, ({ page }) => drawFolder(page), desktop);
   const open = (width: number, isMobile: boolean) =>
     browser.newPage({
       ...SCREEN,
@@ -84,6 +92,8 @@ try {
     });
   await drawPhone(await open(390, true));
   await drawLink(await open(860, false), (await linkTo(ann, REPORT)).page);
+  await workInThreeGroups(world, team);
+  await visit(world, ann.member, ({ page }) => drawHome(page), desktop);
 } finally {
   await browser.close();
   await world.close();

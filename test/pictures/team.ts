@@ -2,9 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
-import { Folder, Scene, settle } from '../harness/folders.ts';
+import { Folder, settle } from '../harness/folders.ts';
 import type { Vips } from '../harness/pictures.ts';
-import type { World } from '../harness/world.ts';
+import { createStoredGroup, startStore } from '../harness/store.ts';
+import type { Daemon, World } from '../harness/world.ts';
 import { landscapeJpeg } from './landscape.ts';
 
 const [KB, MB] = [2 ** 10, 2 ** 20];
@@ -35,14 +36,18 @@ async function reportPdf(browser: Browser, photo: Uint8Array): Promise<Buffer> {
   return page.pdf({ format: 'A4', printBackground: true }).finally(() => page.close());
 }
 
-/** @returns Ann's folder, which leaves the video out. */
-export async function makeTeam(world: World, browser: Browser, vips: typeof Vips): Promise<Folder> {
+/** Each person's folder of the group lab. Ann's and Dana's leave the video out. */
+type Team = Readonly<Record<keyof typeof OTHER_FILES, Folder>>;
+
+export async function makeTeam(world: World, browser: Browser, vips: typeof Vips): Promise<Team> {
   const people = await world.people('ann', 'bob', 'chen', 'dana');
-  const scene = new Scene(world, 'lab', people);
-  const [, bob] = await scene.join();
-  for (const member of [people.chen, people.dana]) await scene.admit(people.ann, member);
+  const store = await startStore(world, 'store');
+  await store.ok('top_folder', store.path('groups'));
+  await createGroup(world, 'lab', people.ann, [people.bob, people.chen, people.dana]);
   const ann = new Folder(people.ann, 'lab', join(world.env.HOME!, 'Team'));
-  const [chen, dana] = [new Folder(people.chen, 'lab'), new Folder(people.dana, 'lab')];
+  const bob = new Folder(people.bob, 'lab');
+  const chen = new Folder(people.chen, 'lab');
+  const dana = new Folder(people.dana, 'lab');
   for (const [name, folder] of Object.entries({ ann, bob, chen, dana }))
     for (const [path, size] of Object.entries(OTHER_FILES[name as keyof typeof people]))
       folder.file(path, Math.round(size));
@@ -51,5 +56,39 @@ export async function makeTeam(world: World, browser: Browser, vips: typeof Vips
   writeFileSync(ann.path(REPORT), await reportPdf(browser, photos[4]!));
   for (const folder of [ann, dana]) await folder.sync('--skip', 'Drone video');
   await settle(await bob.sync(), await chen.sync(), dana, ann);
-  return ann;
+  return { ann, bob, chen, dana };
+}
+
+/** Gives Ann two more groups, and makes changes of several kinds in all three, one after another. */
+export async function workInThreeGroups(world: World, { ann, bob, chen, dana }: Team): Promise<void> {
+  await createGroup(world, 'grants', chen.member, [ann.member]);
+  await createGroup(world, 'teaching', bob.member, [ann.member, dana.member]);
+  const grants = new Folder(chen.member, 'grants');
+  const teaching = new Folder(bob.member, 'teaching');
+  grants.file('2027/Proposal.docx', KB);
+  teaching.file('Timetable draft.xlsx', KB);
+  teaching.file('Old reading list.pdf', 2 * KB);
+  await settle(await grants.sync());
+  await settle(await teaching.sync());
+  const changes: [Folder, (folder: Folder) => unknown][] = [
+    [teaching, (folder) => folder.file('Lectures/Lake ecology.pptx', KB)],
+    [ann, (folder) => folder.file('Budget 2027.xlsx', 50 * KB)],
+    [teaching, (folder) => folder.remove('Old reading list.pdf')],
+    [grants, (folder) => folder.file('2027/Letter of support.pdf', KB)],
+    [teaching, (folder) => folder.rename('Timetable draft.xlsx', 'Timetable.xlsx')],
+    [dana, (folder) => folder.file('Measurements/Oxygen.csv', KB)],
+    [grants, (folder) => folder.file('2027/Proposal.docx', 2 * KB)],
+  ];
+  for (const [folder, change] of changes) {
+    change(folder);
+    await settle(folder);
+  }
+}
+
+async function createGroup(world: World, group: string, owner: Daemon, members: readonly Daemon[]): Promise<void> {
+  await createStoredGroup(world, owner, group);
+  for (const member of members) {
+    await member.ok('join_group', group);
+    await owner.ok('accept_request', group, member.name);
+  }
 }

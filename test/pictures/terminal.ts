@@ -3,7 +3,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../harness/until.ts';
 
-export const COLUMNS = 104;
+export const COLUMNS = 106;
 const SHOWN_MS_MAX = 35_000;
 const KEY_MS = 120;
 
