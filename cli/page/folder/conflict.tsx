@@ -23,10 +23,11 @@ interface ConflictProps {
   readonly groupId: string;
   readonly path: string;
   readonly original: string;
+  readonly onResolved: () => void;
   readonly onClose: () => void;
 }
 
-export function ConflictDialog({ groupId, path, original, onClose }: ConflictProps) {
+export function ConflictDialog({ groupId, path, original, onResolved, onClose }: ConflictProps) {
   const [isBusy, setIsBusy] = useState(false);
   const entries = [useEntry(groupId, original), useEntry(groupId, path)];
   const files = entries.map((entry) => entry && viewedFileOf(groupId, entry));
@@ -46,6 +47,7 @@ export function ConflictDialog({ groupId, path, original, onClose }: ConflictPro
       const kept = await ask('resolve_conflict', { group_id: groupId, path, keep });
       tell(keep === 'both' ? `Kept both. The copy is now ${kept.path}.` : `Resolved the conflict in ${original}.`);
       reloadListings();
+      onResolved();
       onClose();
     });
     setIsBusy(false);

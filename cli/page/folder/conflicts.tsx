@@ -1,5 +1,5 @@
 // A folder's conflicts. However many there are, they take one line, which opens the list.
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { lastNameOf } from '../../render/paths.ts';
 import { groupName } from '../state/names.ts';
 import { lazy } from '../viewer/lazy.tsx';
@@ -9,6 +9,9 @@ import { Some } from '../widgets/some.tsx';
 
 /** It shows files as the viewer does. */
 const ConflictDialog = lazy(async () => (await import('./conflict.tsx')).ConflictDialog);
+
+/** The daemon lists a resolved conflict until its scanner is sure that the copy is gone. A new one may get the same name. */
+const RESOLVED_HIDDEN_MS = 10_000;
 
 interface Conflict {
   readonly path: string;
@@ -22,10 +25,18 @@ interface Props {
   readonly onChanged: () => Promise<void>;
 }
 
-export function Conflicts({ groupId, conflicts, onChanged }: Props) {
+export function Conflicts({ groupId, conflicts: listed, onChanged }: Props) {
   const [showsList, setShowsList] = useState(false);
   const [compared, setCompared] = useState<Conflict | null>(null);
-  const first = conflicts[0]!;
+  const [resolved, setResolved] = useState<readonly string[]>([]);
+  useEffect(() => {
+    if (resolved.length === 0) return;
+    const timer = setTimeout(() => setResolved([]), RESOLVED_HIDDEN_MS);
+    return () => clearTimeout(timer);
+  }, [resolved]);
+  const conflicts = listed.filter(({ path }) => !resolved.includes(path));
+  const [first] = conflicts;
+  if (first === undefined) return null;
   const fileCount = new Set(conflicts.map(({ original }) => original)).size;
   const compareButton = (conflict: Conflict) => (
     <button
@@ -73,6 +84,7 @@ export function Conflicts({ groupId, conflicts, onChanged }: Props) {
         <ConflictDialog
           groupId={groupId}
           {...compared}
+          onResolved={() => setResolved((paths) => [...paths, compared.path])}
           onClose={() => {
             setCompared(null);
             void onChanged();
