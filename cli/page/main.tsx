@@ -174,7 +174,7 @@ function Arrival() {
       <Icon name="folder" />
       <h1>Welcome, {personName(userId.value ?? '')}</h1>
       <p class="quiet">
-        You are in no group yet.{' '}
+        You are not in any group yet.{' '}
         {isGateway ? 'Create one, or ask for an invitation.' : 'Create one, or ask to join one.'}
       </p>
     </section>

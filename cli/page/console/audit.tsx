@@ -136,8 +136,8 @@ function ExportDialog({ filter, onClose }: { filter: Filter; onClose: () => void
       {made !== null && made !== 'failed' && (
         <>
           <p>
-            The file has {plural(count, 'row')}, with user names and IP addresses. Keep it as you would keep personnel
-            records.
+            The file has {plural(count, 'row')}, with user names and IP addresses. Protect it as you would protect
+            personnel records.
           </p>
           <p class="quiet">
             Its last line lets you check that a later backup has the same history: <span class="hash">{made.head}</span>

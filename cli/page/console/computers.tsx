@@ -84,15 +84,21 @@ function ForgetDialog({ computer }: { computer: ComputerRow }) {
             lines={[
               !app_password &&
                 counted(plan.ended_app_passwords, 'app password', [
-                  stolen ? 'ends' : 'that was made on it ends',
-                  stolen ? 'end' : 'that were made on it end',
+                  stolen ? 'stops working' : 'made on it stops working',
+                  stolen ? 'stop working' : 'made on it stop working',
                 ]),
               counted(plan.suspended_links, 'link', [
-                `is off until ${name} resumes it`,
-                `are off until ${name} resumes them`,
+                `is suspended until ${name} resumes it`,
+                `are suspended until ${name} resumes them`,
               ]),
-              counted(plan.ended_browsers, 'browser', [`of ${name} is logged out`, `of ${name} are logged out`]),
-              counted(plan.ended_invitations, 'invitation', [`by ${name} ends`, `by ${name} end`]),
+              counted(plan.ended_browsers, 'browser', [
+                `that ${name} uses is logged out`,
+                `that ${name} uses are logged out`,
+              ]),
+              counted(plan.ended_invitations, 'invitation', [
+                `from ${name} stops working`,
+                `from ${name} stop working`,
+              ]),
               stolen && `${name}’s password still works. If the thief may know it, reset it too.`,
             ]}
           />

@@ -114,14 +114,14 @@ function gapsOf({ version, offsite, last_backup_at }: Server): (readonly [title:
   if (offsite.state === 'off')
     gaps.push([
       'There is no off-site copy',
-      'If the server is lost, so are earlier versions and the files that only it has. To set one up, run on the server: mt offsite start',
+      'If the server is lost, you lose the files and earlier versions that only it has. To set up a copy, run this on the server: mt offsite start',
     ]);
   else if (offsite.state === 'running' && offsite.last_complete_at === null)
     gaps.push(['The first off-site copy is not complete yet', 'Check again later.']);
   if (last_backup_at === null && offsite.state === 'off')
     gaps.push([
       'There is no backup of accounts and groups',
-      'To make one now, run on the server: mt server backup FILE',
+      'To make one now, run this on the server: mt server backup FILE',
     ]);
   return gaps;
 }

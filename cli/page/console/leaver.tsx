@@ -66,8 +66,8 @@ export function ResumeDialog({ id }: { id: string }) {
     <ActionDialog title={`Resume ${personLabel(id)}`} action="Resume" run={run}>
       {() => (
         <p>
-          {name} can log in again with their current password, and open the same groups. Their links stay off until they
-          resume each one.
+          {name} can log in again with their current password, and open the same groups. Their links stay suspended
+          until they resume each one.
         </p>
       )}
     </ActionDialog>
@@ -149,5 +149,5 @@ function describeLeaving({ group_id, new_owner, links }: RemovalPlan['groups'][n
     new_owner === null
       ? `They leave the group ${group}.`
       : `${personLabel(new_owner)} becomes the owner of ${group}, and can open its files.`;
-  return `${fate} ${counted(links, 'link', ['stays off until the owner resumes it', 'stay off until the owner resumes them']) || ''}`;
+  return `${fate} ${counted(links, 'link', ['stays suspended until the owner resumes it', 'stay suspended until the owner resumes them']) || ''}`;
 }

@@ -56,7 +56,7 @@ export function TakeOutDialog({ groupId, id }: Membership) {
           <p>{name} will lose access to this group. Files that are already on their computers stay there.</p>
           <Effects
             lines={[
-              counted(plan.ended_links, 'link', ['that they made ends', 'that they made end']),
+              counted(plan.ended_links, 'link', ['that they made stops working', 'that they made stop working']),
               plan.still_in.length > 0
                 ? `They stay a member of ${listOfNames(plan.still_in.map(groupName))}.`
                 : 'They keep their account, but are no longer in any group.',

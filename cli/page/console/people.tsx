@@ -82,7 +82,7 @@ function InviteDialog() {
     <ActionDialog title="Invite somebody new" action="Make invitation" fields={ticks} run={run}>
       {() => (
         <p>
-          One person can create an account with it,{' '}
+          One person can create an account with this invitation,{' '}
           {chosen.length === 0
             ? 'but will not be in any group yet.'
             : `and can then open and change all files of ${listOfNames(chosen.map(groupLabel))}.`}

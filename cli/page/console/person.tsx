@@ -36,7 +36,7 @@ export function PersonView({ id }: { id: string }) {
     };
   }, [changeCount.value]);
   if (person === undefined || problem !== null) return <Loading problem={problem} />;
-  if (person === null) return <p class="quiet none">There is no account {id}.</p>;
+  if (person === null) return <p class="quiet none">There is no account named {id}.</p>;
   const toggle = (groupId: string) => {
     const isOwner = groups.value?.some(({ group_id, owner }) => group_id === groupId && owner === id);
     if (isOwner) openAction(<OwnerDialog groupId={groupId} owner={id} isLeaving />);

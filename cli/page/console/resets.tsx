@@ -37,8 +37,8 @@ export function ResetPasswordDialog({ id }: { id: string }) {
             <Effects
               lines={[
                 counted(made.suspended_links ?? 0, 'link', [
-                  'is off until they resume it',
-                  'are off until they resume them',
+                  'is suspended until they resume it',
+                  'are suspended until they resume them',
                 ]),
               ]}
             />
@@ -84,8 +84,8 @@ export function ResetAppDialog({ id }: { id: string }) {
       {(plan) => (
         <>
           <p>
-            The authenticator app and the recovery codes of {personName(id)} stop working. You get a login code for
-            them. First make sure that the request really comes from them.
+            {personName(id)}’s authenticator app and recovery codes stop working. You get a login code for them. First
+            make sure that the request really comes from them.
           </p>
           <Effects lines={[logoutLine(plan.computers), 'Their password does not change.']} />
           <ServerLogout plan={plan} />

@@ -69,7 +69,7 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
                 type="button"
                 class="link rewind"
                 aria-label={`Rewind to here: before ${label}`}
-                onClick={() => actions.rewind(rewindTo, `before ${label}`)}
+                onClick={() => actions.rewind(rewindTo, label)}
               >
                 Rewind to here
               </button>

@@ -143,7 +143,7 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
   if (answer === null) return <Loading problem={problem} />;
   const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
   const revoke = (link_id: string) =>
-    attempt(() => ask('revoke_link', { group_id, link_id }), 'The link has ended.').then(refresh);
+    attempt(() => ask('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
   const allow = (makers: LinkMakers) =>
     attempt(() => ask('allow_links', { group_id, allow: makers }), `${MAKERS[makers]} may make links now.`).then(
       refresh,
@@ -184,7 +184,7 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
               <ConfirmButton
                 action="Revoke"
                 of={`the link to ${link.path || 'all files'}`}
-                question="The link stops working for good, and its running downloads end."
+                question="The link stops working for good, and downloads in progress are cancelled."
                 onYes={() => revoke(link.link_id)}
               />
             )}
@@ -279,7 +279,7 @@ function ResumeButton({ groupId, link, onResumed }: { groupId: string; link: Lin
       {found && (
         <Dialog title={`Resume the link to ${what}`} onClose={() => setFound(null)}>
           {found.entry === null ? (
-            <p>Nothing is at {what} now. Restore it from the Trash first.</p>
+            <p>{what} is no longer there. Restore it from the Trash first.</p>
           ) : (
             <form onSubmit={submit}>
               <p>

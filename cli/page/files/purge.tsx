@@ -103,7 +103,7 @@ function Refusal({ path, problem }: { path: string; problem: AnswerError | null 
   if (problem?.code !== 'SNAPSHOT_EXISTS') return <Loading problem={problem} />;
   return (
     <p class="problem" role="alert">
-      {problem.message}. Remove each such snapshot under History first.
+      {problem.message}. First remove every snapshot that contains it, under History.
     </p>
   );
 }
@@ -131,7 +131,7 @@ function remainsOf({ kept, bundles, waiting, older, rule, wasStored }: Plan): st
     rule !== null && `Copies in members’ folders, because the rule ${rule} ignores them.`,
     waiting.length > 0 && `Copies on these computers, until they sync again: ${computersOf(waiting)}.`,
     older.length > 0 && `Copies on these computers, until their program is updated: ${computersOf(older)}.`,
-    wasStored && 'The copy from the time when the server stored this group. Ask its operator to delete that.',
+    wasStored && 'The copy that the server made while it stored this group. Ask whoever runs the server to delete it.',
     'Copies that people have downloaded or saved elsewhere, and those of former members.',
     'Backups and the server’s off-site copies, until they expire.',
     'Its name, in the server’s records. Members can still look it up.',

@@ -8,9 +8,10 @@ import { Loading } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, tell, tellFailed } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { formatWhen } from '../widgets/when.ts';
+import { warnOfSuspendedLinks } from './suspended-links.ts';
 
 interface RewindProps {
   readonly groupId: string;
@@ -18,7 +19,7 @@ interface RewindProps {
   /** Only this directory, and only this user's changes. */
   readonly path?: string | null;
   readonly by?: string | null;
-  /** Completes "Rewind to …". */
+  /** The sentence of the first change that is undone, or the snapshot's name. */
   readonly label: string;
   readonly onClose: () => void;
 }
@@ -34,58 +35,43 @@ export function RewindDialog({ groupId, to, path = null, by = null, label, onClo
   }, []);
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
-      const done = await ask('rewind', { ...params, until: plan!.undo, dry_run: false });
-      const left =
-        done.skipped.length > 0 ? ` Skipped ${plural(done.skipped.length, 'file')} that changed again later.` : '';
-      const lost =
-        done.unavailable.length > 0 ? ` ${plural(done.unavailable.length, 'file')} could not be restored.` : '';
-      tell(`Restored ${plural(done.restored, 'file')} and removed ${done.removed}.${left}${lost}`);
+      tellOutcome(await ask('rewind', { ...params, until: plan!.undo, dry_run: false }));
+      void warnOfSuspendedLinks(groupId, path ?? '');
       onClose();
     }),
   );
-  const isEmpty = plan !== null && plan.restored + plan.removed + plan.directories === 0;
+  const effect = plan && effectOf(plan, ['restores', 'removes', 'changes']);
+  const isSnapshot = 'snapshot' in to;
   return (
-    <Dialog title={`Rewind to ${label}`} onClose={onClose}>
+    <Dialog title={isSnapshot ? 'Rewind to this snapshot' : 'Undo this and later changes'} onClose={onClose}>
+      <p class="quiet wraps">{label}</p>
       {plan === null ? (
         <Loading problem={problem} />
       ) : (
         <>
           <p class="wraps">
-            A rewind undoes every change{by !== null && ` by ${personLabel(by)}`} since then, in{' '}
-            {path === null ? 'the whole group' : `the folder ${path}`}.
+            A rewind undoes {isSnapshot ? 'every later change' : 'this change and every later one'}
+            {by !== null && ` by ${personLabel(by)}`}, in {path === null ? 'the whole group' : `the folder ${path}`}.
           </p>
           <p>
-            {isEmpty
-              ? 'There is nothing to change.'
-              : `This restores ${plural(plan.restored, 'file')} and removes ${plan.removed}, for everybody. It erases no history.`}
+            {effect === null ? 'There is nothing to change.' : `This ${effect} for everybody. The history is kept.`}
           </p>
           <ul>
             {plan.examples.map(({ action, path }) => (
               <li key={path} class="quiet wraps">
-                {action} {path}
+                {action === 'restore' ? 'Restores' : 'Removes'} {path}
               </li>
             ))}
           </ul>
-          {plan.unavailable.length > 0 && (
-            <p>
-              No computer has the earlier content of {plural(plan.unavailable.length, 'file')}, such as{' '}
-              {plan.unavailable[0]}.
-            </p>
-          )}
+          {plan.unavailable.length > 0 && <p>No computer has the earlier content of {nameFiles(plan.unavailable)}.</p>}
           {plan.skipped.length > 0 && (
-            <p>
-              It skips {plural(plan.skipped.length, 'file')} that somebody else changed later, such as {plan.skipped[0]}
-              .
-            </p>
+            <p>The rewind skips {nameFiles(plan.skipped)}, which somebody else changed later.</p>
           )}
           {plan.thinned.length > 0 && (
-            <p>
-              {plural(plan.thinned.length, 'file')}, such as {plan.thinned[0]}, will get an older version, because the
-              version of that moment was not kept.
-            </p>
+            <p>You get an older version of {nameFiles(plan.thinned)}, because the one from that moment was not kept.</p>
           )}
           <footer>
-            <button type="button" disabled={isBusy || isEmpty} onClick={submit}>
+            <button type="button" disabled={isBusy || effect === null} onClick={submit}>
               Rewind
             </button>
           </footer>
@@ -93,6 +79,32 @@ export function RewindDialog({ groupId, to, path = null, by = null, label, onClo
       )}
     </Dialog>
   );
+}
+
+/** "restores 2 files and removes 1 file", or null for no effect. Folders are counted only if no file changes. */
+function effectOf(
+  { restored, removed, directories }: Rewound,
+  [restore, remove, change]: readonly [string, string, string],
+): string | null {
+  const parts = [
+    restored > 0 && `${restore} ${plural(restored, 'file')}`,
+    removed > 0 && `${remove} ${plural(removed, 'file')}`,
+  ].filter(Boolean);
+  if (parts.length > 0) return parts.join(' and ');
+  return directories > 0 ? `${change} ${plural(directories, 'folder')}` : null;
+}
+
+function tellOutcome(done: Rewound): void {
+  const { skipped, unavailable } = done;
+  tell(`The rewind ${effectOf(done, ['restored', 'removed', 'changed']) ?? 'changed nothing'}.`);
+  if (skipped.length > 0) tellFailed(`The rewind skipped ${nameFiles(skipped)}, which changed again later.`);
+  if (unavailable.length > 0)
+    tellFailed(`${nameFiles(unavailable)} could not be restored, because no computer has the earlier content.`);
+}
+
+/** "a.txt", or "a.txt and 2 other files". */
+function nameFiles(paths: readonly string[]): string {
+  return paths.length === 1 ? paths[0]! : `${paths[0]} and ${plural(paths.length - 1, 'other file')}`;
 }
 
 export function Snapshots({ groupId: group_id, canEdit }: { groupId: string; canEdit: boolean }) {
@@ -112,7 +124,7 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: string; can
       <div class="head">
         <div>
           <h2>Snapshots</h2>
-          <p class="quiet">A snapshot names the files as they are now, so that you can return to them later.</p>
+          <p class="quiet">A snapshot records the files as they are now, so that you can return to them later.</p>
         </div>
         {canEdit && (
           <button type="button" class="quiet-button" onClick={() => setName('')}>
@@ -133,12 +145,7 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: string; can
               <>
                 <DialogButton text="Rewind" label={`Rewind: the snapshot ${row.name}`}>
                   {(close) => (
-                    <RewindDialog
-                      groupId={group_id}
-                      to={{ snapshot: row.name }}
-                      label={`the snapshot ${row.name}`}
-                      onClose={close}
-                    />
+                    <RewindDialog groupId={group_id} to={{ snapshot: row.name }} label={row.name} onClose={close} />
                   )}
                 </DialogButton>
                 <ConfirmButton

@@ -10,6 +10,7 @@ import { FileIcon } from '../widgets/file-icon.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { PurgeDialog } from './purge.tsx';
+import { warnOfSuspendedLinks } from './suspended-links.ts';
 
 const REFRESH_MS = 3_000;
 const ROWS_PER_STEP = 100;
@@ -23,7 +24,8 @@ export function TrashView({ groupId }: { groupId: string }) {
   const { answer, problem, refresh } = useAnswer('list_trash', { group_id: groupId, limit }, REFRESH_MS);
   const restore = async ({ path, since, at }: TrashRow) => {
     setIsBusy(true);
-    await attempt(() => ask('restore_deleted', { group_id: groupId, path, since, at }), `Restored ${path}.`);
+    if (await attempt(() => ask('restore_deleted', { group_id: groupId, path, since, at }), `Restored ${path}.`))
+      void warnOfSuspendedLinks(groupId, path);
     await refresh();
     setIsBusy(false);
   };

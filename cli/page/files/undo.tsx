@@ -7,6 +7,7 @@ import { Loading } from '../state/live.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt, tell } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import { warnOfSuspendedLinks } from './suspended-links.ts';
 
 const WORDS: Readonly<Record<UndoPlan['effect'], (path: string) => { preview: string; done: string }>> = {
   delete: (path) => ({ preview: `This deletes ${path} for everybody.`, done: `Deleted ${path}.` }),
@@ -38,6 +39,7 @@ export function UndoDialog({ groupId, row, label, onClose }: UndoProps): JSX.Ele
   const [problem, setProblem] = useState<AnswerError | null>(null);
   const undo = async (dry_run: boolean): Promise<string> => {
     const { effect, path } = await ask('undo_change', { group_id: groupId, key: row.key, at: row.at, dry_run });
+    if (!dry_run) void warnOfSuspendedLinks(groupId, path);
     return WORDS[effect](path)[dry_run ? 'preview' : 'done'];
   };
   useEffect(() => void undo(true).then(setPreview, setProblem), []);

@@ -33,7 +33,10 @@ export function FolderSettings({ groupId, folder, isManager, onChanged }: Settin
     await onChanged();
   };
   const stop = () =>
-    attempt(() => ask('unsync', { group_id: groupId }), 'Its files stay on this computer.').then(onChanged);
+    attempt(
+      () => ask('unsync', { group_id: groupId }),
+      'The folder no longer syncs. Its files stay on this computer.',
+    ).then(onChanged);
   return (
     <div class="settings">
       {folder && (
@@ -190,7 +193,7 @@ export function IgnoreRules({
       const count = found ? found.waiting.length + found.more : 0;
       if (count > 0)
         setOutcome(
-          `Removed ${rule}. ${plural(count, 'file waits', 'files wait')} for your decision at the top of this page.`,
+          `Removed ${rule}. ${plural(count, 'file is waiting', 'files are waiting')} for your decision at the top of this page.`,
         );
     });
   };

@@ -63,7 +63,13 @@ function RemedyButton({ trouble: { remedy, files }, folder, onChanged }: FolderP
   const reveal = () =>
     attempt(() => request('POST', '/reveal', { body: JSON.stringify({ group_id, path: files[0] }) }));
   const stop = async () => {
-    if (!(await attempt(() => ask('unsync', { group_id }), 'Its files stay on this computer.'))) return;
+    if (
+      !(await attempt(
+        () => ask('unsync', { group_id }),
+        'The folder no longer syncs. Its files stay on this computer.',
+      ))
+    )
+      return;
     await refreshGroups();
     go();
   };

@@ -18,7 +18,7 @@ import { maskBidiInViews } from '../widgets/mask-bidi.ts';
 
 const NO_DIRECTORY = {
   code: 'INVALID_NAME',
-  message: 'This link takes no folders',
+  message: 'This link does not accept folders',
   suggestion: 'Send the folder’s files, or a ZIP archive of it.',
 };
 

@@ -42,7 +42,7 @@ export function AppPasswords({ groupId, rows, mayRevoke, onChanged }: AppPasswor
   const mayMake = groupId === null && (isGateway || !!address) && groupIds.length > 0;
   if (rows.length === 0 && !mayMake) return null;
   const revoke = ({ computer_id }: ComputerRow) =>
-    attempt(() => ask('forget_computer', { group_id: groupId, computer_id }), 'The app password has ended.').then(
+    attempt(() => ask('forget_computer', { group_id: groupId, computer_id }), 'The app password no longer works.').then(
       onChanged,
     );
   return (

@@ -98,8 +98,8 @@ function RecoveryCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: 
   return (
     <>
       <p>
-        The app is on. If you lose your phone, each of these codes logs you in once. Keep them away from that phone, and
-        out of shared folders. They are not shown again.
+        The app is set up. If you lose your phone, each of these codes logs you in once. Keep them away from that phone,
+        and out of shared folders. They are not shown again.
       </p>
       <ul ref={list} class="recovery-codes" aria-label="Recovery codes">
         {codes.map((code) => (

@@ -129,8 +129,8 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
       </p>
       {!isOwn && (
         <p>
-          <b>It keeps its other groups, and their app passwords.</b> If it was stolen, {personName(computer.user_id)} or
-          an operator must forget it everywhere. Operators do that under Server.
+          <b>It keeps access to its other groups, and their app passwords still work.</b> If it was stolen,{' '}
+          {personName(computer.user_id)} or an operator must forget it everywhere. Operators do that under Server.
         </p>
       )}
       {answer === null && <Loading problem={problem} />}

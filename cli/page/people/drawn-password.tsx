@@ -29,7 +29,7 @@ export function DrawnPasswordView({ given, around = (work) => work(), children }
     await around(() => ask('change_password', { old_password: before, new_password: after }));
     setDrawnPassword(null);
   };
-  const { isBusy, submit } = useSubmit(() => attempt(change, 'Your password is changed.'));
+  const { isBusy, submit } = useSubmit(() => attempt(change, 'Your password has been changed.'));
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />

@@ -173,7 +173,7 @@ function describeInvitation(
       .filter((id) => id !== groupId)
       .map(groupLabel),
   );
-  if (groupId === null) return others === '' ? 'For an account' : `Into ${others}`;
+  if (groupId === null) return others === '' ? 'To create an account' : `To join ${others}`;
   return `By ${personLabel(invitation.user_id)}${others && `, also into ${others}`}`;
 }
 

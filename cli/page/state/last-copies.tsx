@@ -11,7 +11,7 @@ export function LastCopies({ groupId, userId }: { groupId: string; userId: strin
   const { answer, problem } = useAnswer('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
   if (answer === null) return <Loading problem={problem} />;
   const copies = answer.only_copies;
-  if (!copies) return <p>The server cannot tell which files no other computer has.</p>;
+  if (!copies) return <p>The server cannot tell whether every file has another copy.</p>;
   const sentence = (count: number) => lastCopiesSentence(count, userId !== null);
   return <CopyList copies={copies} unnamed={answer.unnamed} sentence={sentence} />;
 }

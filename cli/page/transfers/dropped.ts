@@ -13,7 +13,7 @@ export const UNREADABLE = {
   suggestion: 'Choose it again.',
 };
 
-export const LITTER: Skip = { skipped: 'A file manager made it for its own use.' };
+export const LITTER: Skip = { skipped: 'This is a file manager’s system file.' };
 const LITTER_NAME = /(^|\/)(\.DS_Store|Icon\r|(eht|T)humbs\.db|[dD]esktop\.ini)$/;
 /** RFC 1740, appendix B. A user may call a file `._notes.txt` too, and must then be told that it was not sent. */
 const APPLE_DOUBLE = { name: /(^|\/)\._[^/]*$/, magic: '0,5,22,7' };

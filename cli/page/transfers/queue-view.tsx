@@ -61,7 +61,7 @@ export function UploadQueue({ verb, staysOpen = false }: { verb: Verb; staysOpen
       {isBusy && <progress value={done} max={all} aria-label="All uploads" />}
       {paused.length > 0 && (
         <p class="queue-paused" role="status">
-          {paused[0]!.note}. The uploads go on by themselves while this page is open.
+          {paused[0]!.note}. The uploads resume automatically while this page is open.
         </p>
       )}
       {!isBusy && failed.length > 0 && (

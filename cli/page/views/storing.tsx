@@ -9,10 +9,10 @@ import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
 const MEANING: Readonly<Record<Stored, string>> = {
-  on: 'The server keeps a copy of the files and their earlier versions, as far as its disk has room. Those are available while all other computers are off, and go into its off-site copy, if it has one.',
-  off: 'The owner has turned storing off. A file is available only while a member’s computer that has it is on, and is lost with the last such computer.',
+  on: 'The server keeps a copy of the files and their earlier versions, as long as its disk has room. They are available even when all other computers are off. If the server has an off-site copy, it includes them.',
+  off: 'The owner has turned storing off. A file is available only while a member’s computer that has it is on, and it is gone if all of those computers are lost.',
   waiting:
-    'Whoever runs the server can change that. Until then, a file is available only while a member’s computer that has it is on, and is lost with the last such computer.',
+    'Whoever runs the server can change that. Until then, a file is available only while a member’s computer that has it is on, and it is gone if all of those computers are lost.',
 };
 
 export function StoringLine({ group, onClick }: { group: Group; onClick: () => void }) {
@@ -59,9 +59,7 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
         <p class="quiet">Only the owner, {personName(group.owner)}, can turn storing on or off.</p>
       ) : (
         <>
-          {stored === 'on' && (
-            <p>If you turn it off, the copy that the server has stays there until its operator deletes it.</p>
-          )}
+          {stored === 'on' && <p>If you turn it off, the server keeps its copy until an operator deletes it.</p>}
           {onlyCopies !== null && (
             <p class="problem" role="alert">
               {onlyCopies}. If you turn storing off now, members cannot get these files. Sync the group to a computer

@@ -65,7 +65,7 @@ export function ChangePassword({ userId, around = (work) => work() }: { userId: 
   const [before, setBefore] = useState('');
   const [after, setAfter] = useState('');
   const change = async (close: () => void) => {
-    const done = 'Your password is changed. Your computers stay logged in.';
+    const done = 'Your password has been changed. Your computers stay logged in.';
     const send = () => ask('change_password', { old_password: before, new_password: after });
     const checkAndSend = async () => {
       await requireNewPassword(after, userId);

@@ -242,6 +242,54 @@ const DOWNLOAD: Result<ControlApi, 'show_downloads'>['downloads'][number] = {
   },
 };
 
+const SNAPSHOT = {
+  name: 'friday',
+  sha256: 'a',
+  revision: 1,
+  files: 3,
+  size: 3,
+  user_id: 'ann',
+  at: 1,
+  copies: 0,
+  unavailable: 1,
+};
+
+testOrSkip(
+  test,
+  'History says that the trackers are too old, and a rewind to a snapshot says what it could not restore',
+  reason,
+  inLab(
+    [],
+    {
+      list_activity: refuses('PROTOCOL_VERSION'),
+      list_snapshots: () => ({ snapshots: [SNAPSHOT] }),
+      rewind: ({ dry_run }) => ({
+        revision: 1,
+        undo: 2,
+        history_since: null,
+        restored: dry_run ? 2 : 0,
+        removed: 12,
+        directories: 0,
+        examples: [],
+        unavailable: dry_run ? ['a.txt'] : ['a.txt', 'b.txt', 'c.txt'],
+        skipped: [],
+        thinned: [],
+      }),
+    },
+    async ({ tab }) => {
+      await tab.getByRole('link', { name: 'History' }).click();
+      await tab.getByText('The server is too old to list changes').waitFor();
+      await tab.getByRole('button', { name: 'Snapshots' }).click();
+      await tab.getByRole('button', { name: 'Rewind: the snapshot friday' }).click();
+      await tab.getByText('This restores 2 files and removes 12 files').waitFor();
+      await tab.getByText('No computer has the earlier content of a.txt.').waitFor();
+      await tab.getByRole('button', { name: 'Rewind', exact: true }).click();
+      await tab.getByText('The rewind removed 12 files.').waitFor();
+      await tab.getByText('a.txt and 2 other files could not be restored').waitFor();
+    },
+  ),
+);
+
 let answerSlow = () => {};
 testOrSkip(
   test,

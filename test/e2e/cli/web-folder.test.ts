@@ -220,6 +220,7 @@ atPage(
       if (name === 'a') await inspect(page, 'conflict');
       await click(page, `Keep ${choice}`);
       await page.getByRole('dialog', { name: 'Two versions' }).waitFor({ state: 'detached' });
+      assert.is(await page.getByRole('button', { name: `Compare ${name} (ann` }).count(), 0);
     }
     await settle(a, b);
     safety.equal(b.content(), {
@@ -262,7 +263,7 @@ atPage('rewind from the history and to a snapshot', { 'a.txt': 'one' }, async ({
   await page.getByRole('dialog').getByLabel('Name').fill('second');
   await page.keyboard.press('Enter');
   await click(page, 'Rewind to here: before bob replaced a.txt (version 2)');
-  await page.getByText('This restores 1 file and removes 0').waitFor();
+  await page.getByText('This restores 1 file for everybody').waitFor();
   await isAccessible(page);
   await click(page, 'Rewind');
   await b.untilHas('a.txt', 'one');
@@ -429,7 +430,7 @@ atPage('waiting files are published or kept private one by one', { '.gitignore':
   safety.is((await a.ok('ignore', '--why', 'run.log')).ignored, true);
   await click(page, 'Remove the rule *.log');
   await click(page, 'Share them');
-  await page.getByText('Removed *.log. 1 file waits for your decision').waitFor();
+  await page.getByText('Removed *.log. 1 file is waiting for your decision').waitFor();
   await b.untilHas('run.log', 'log');
   await click(page, 'Keep private: site/[live].env');
   await page.getByText(': up to date').waitFor();

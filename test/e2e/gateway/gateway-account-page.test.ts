@@ -76,7 +76,7 @@ testOrSkip(
     await inspect(page, 'view');
     await click('Revoke Camera roll');
     await click('Revoke');
-    await see('The app password has ended');
+    await see('The app password no longer works');
     safety.not.match(JSON.stringify(await laptop.ok('computers')), 'Camera roll');
 
     await click(/^Forget /);
@@ -105,7 +105,7 @@ testOrSkip(
     for (let n = 0; n < 2; n++) await page.waitForRequest('**/session');
     assert.is(await page.getByLabel('User name').count(), 0);
     await route.fulfill({ body: reply.body, headers: { 'set-cookie': reply.headers['set-cookie']![0]! } });
-    await see('Your password is changed');
+    await see('Your password has been changed');
     await see('Logged in as ann');
     await laptop.fails('BAD_CREDENTIALS', 'login', 'ann', 'pw-ann');
 

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { findBrowser } from '../../cli/page/browser.ts';
 import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { type Folder, Scene, settle } from '../../harness/folders.ts';
-import { Gateway } from '../../harness/gateway.ts';
+import { Gateway, linkTo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { inWorld } from '../../harness/world.ts';
@@ -68,6 +68,7 @@ async function undoFromRows(page: Page, a: Folder): Promise<void> {
   await press(page, 'Undo');
   await a.untilHas('plan.txt', 'second draft');
   await see(page, 'ann restored plan.txt');
+  assert.is(await page.getByText('is suspended').count(), 0, 'the link to another file is not mentioned');
 }
 
 async function rewindFiltered(page: Page, a: Folder, b: Folder): Promise<void> {
@@ -82,10 +83,11 @@ async function rewindFiltered(page: Page, a: Folder, b: Folder): Promise<void> {
   await button(page, 'Show this folder').click();
   await button(page, 'Changes in: offers').waitFor();
   await press(page, /^Rewind to here: before bob replaced offers/);
-  await see(page, 'This restores 1 file and removes 0');
+  await see(page, 'This restores 1 file for everybody');
   assert.is(await page.locator('.change').count(), 1);
   await inspect(page, 'rewind');
   await press(page, 'Rewind');
+  await see(page, 'The link to offers/5 & #.txt is suspended');
   await b.untilHas('offers/1 & #.txt', 'offer 1');
   safety.equal([b.read('outside.txt'), b.read('offers/hers.txt')], ['stays', 'stays']);
   await button(page, 'Snapshots').click();
@@ -144,8 +146,10 @@ testOrSkip(
       local.context().setDefaultTimeout(60_000);
       await useHome(local, 'local');
       await press(local, /^ann published \d files/);
+      await linkTo(a, 'offers/5 & #.txt', '--live');
       await press(local, 'Undo: ann published offers/5 & #.txt');
       await press(local, 'Undo');
+      await see(local, 'The link to offers/5 & #.txt is suspended');
       await b.untilHas('offers/5 & #.txt', null);
       const page = await local.context().newPage();
       await local.close();

@@ -168,7 +168,7 @@ onPhone('a gap in the network pauses the batch, and a refused name does not end 
   await page.context().setOffline(true);
   const photos = Object.fromEntries([1, 2, 3, 4, 5, 6].map((number) => [`photo ${number}.txt`, `photo ${number}`]));
   await pick(page, { '._notes.txt': 'ignored', ...photos });
-  await page.getByText('The uploads go on by themselves').waitFor();
+  await page.getByText('The uploads resume automatically').waitFor();
   await summary(page, '0 of 7 sent');
   assert.is(await asksBeforeClosing(page), true);
   await inspect(page, 'gap');
@@ -193,7 +193,7 @@ onPhone('after kill -9 of the gateway, sent files are there, and a partial one r
   await summary(page, '1 of 3 sent');
   await gateway.program.kill();
   await route.continue();
-  await page.getByText('The uploads go on by themselves').waitFor();
+  await page.getByText('The uploads resume automatically').waitFor();
   if (process.env.SHOTS) await inspect(page, 'paused');
   await gateway.start();
   await summary(page, '3 of 3 sent');

@@ -263,8 +263,8 @@ async function stolenLaptop({ ann, cat }: Firm): Promise<void> {
     .getByRole('button')
     .click();
   await ann.field(/^It was stolen/).check();
-  await ann.see('1 link is off until');
-  await ann.see('1 app password ends.');
+  await ann.see('1 link is suspended until');
+  await ann.see('1 app password stops working.');
   await ann.inspect('12-stolen');
   await ann.click('Forget');
   await ann.see('can no longer open any group');

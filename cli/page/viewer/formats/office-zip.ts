@@ -12,7 +12,7 @@ export interface OfficeFile {
 export const REFUSALS = {
   damaged: 'This file is damaged, so it has no preview',
   locked: 'This file has a password or is in an older format, so it has no preview',
-  misnamed: 'This file is not in the format that its name says, so it has no preview',
+  misnamed: 'This file’s format does not match its name, so it has no preview',
   compression: 'This file is compressed in a way that the viewer cannot read',
   browser: 'This browser is too old to show office files. Update it, or download the file',
   bytes: 'This file is too large to show once it is unpacked',

@@ -188,7 +188,7 @@ test('a workbook is read whatever its prefixes, part names and encoding, but not
 test('a cut or encrypted office file is named as such', async () => {
   for (const length of [1, 30, 200]) assert.match(await refusalOf(docxOf('').subarray(0, length), 'docx'), 'damaged');
   assert.match(await refusalOf(Buffer.from('d0cf11e0a1b11ae1', 'hex'), 'xlsx'), 'has a password');
-  assert.match(await refusalOf(Buffer.from('<table></table>'), 'xlsx'), 'not in the format');
+  assert.match(await refusalOf(Buffer.from('<table></table>'), 'xlsx'), 'does not match its name');
 });
 
 test('a JPEG is whole only with its own end marker', () => {

@@ -1,0 +1,25 @@
+// A live link is suspended when its entry is deleted or replaced, and a restore does not resume it.
+import { ask } from '../api/server.ts';
+import { tellFailed } from '../widgets/notices.tsx';
+
+/**
+ * After an undo, a restore or a rewind: warns of such links at, below or above a path ('' for the whole group). That
+ * change stands, so a failure here is no error.
+ */
+export async function warnOfSuspendedLinks(groupId: string, around: string): Promise<void> {
+  const listed = await ask('list_links', { group_id: groupId }).catch(() => null);
+  const paths = (listed?.links ?? [])
+    .filter(({ suspension }) => suspension === 'deleted' || suspension === 'replaced')
+    .map(({ path }) => path)
+    .filter((path) => isWithin(path, around) || isWithin(around, path));
+  if (paths.length === 0) return;
+  tellFailed(
+    paths.length === 1
+      ? `The link to ${paths[0]} is suspended. It does not work until it is resumed under Links.`
+      : `${paths.length} links are suspended, such as the one to ${paths[0]}. They do not work until they are resumed under Links.`,
+  );
+}
+
+function isWithin(path: string, directory: string): boolean {
+  return directory === '' || `${path}/`.startsWith(`${directory}/`);
+}
