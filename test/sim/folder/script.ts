@@ -68,17 +68,18 @@ export interface Script {
   daysPass(days: number): Promise<void>;
 }
 
-/** Ann and Bob have this content in sync when `body` starts. The third computer stays off. */
+/** Ann and Bob have this content in sync when `body` starts. The third computer stays off, unless it is the server's store. */
 export function scripted(
   content: Record<string, string>,
   body: (script: Script) => Promise<void>,
   guardWeight = 1,
+  hasStore = false,
 ): () => Promise<void> {
   return async () => {
     const disks = Array(3).fill({ ignoresCase: false, hasHardLinks: true });
     const sim = new Sim({
       isAlone: false,
-      third: 'two-way',
+      ...(hasStore ? { third: 'receive', hasStore } : { third: 'two-way' }),
       hasRules: false,
       theme: '',
       guardWeight,
@@ -92,7 +93,7 @@ export function scripted(
     };
     for (const computer of sim.computers) sim.onUserChange(computer);
     try {
-      for (const { computer } of [ann, bob]) computer.start();
+      for (const computer of sim.computers.slice(0, hasStore ? 3 : 2)) computer.start();
       await sim.rest();
       ann.write(content);
       await sim.rest();
@@ -104,4 +105,12 @@ export function scripted(
       for (const computer of sim.computers) computer.close();
     }
   };
+}
+
+/** As `scripted`, with the server's store running. */
+export function scriptedWithStore(
+  content: Record<string, string>,
+  body: (script: Script, store: Desk) => Promise<void>,
+) {
+  return scripted(content, (script) => body(script, new Desk(script.sim, script.sim.computers[2]!)), 1, true);
 }

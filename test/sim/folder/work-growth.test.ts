@@ -1,7 +1,8 @@
 // Work is proportional to change: an everyday step or a page's question reads as much in a large, old folder as in a small, new one.
+import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Desk, type Script, scripted } from './script.ts';
+import { type Desk, type Script, scriptedWithStore } from './script.ts';
 import { sh } from './shell.ts';
 import { countReads, type Reads } from './work-counts.ts';
 
@@ -70,7 +71,7 @@ async function readsIn(directoryCount: number, isOld: boolean): Promise<Map<stri
   );
   const versionsOf = (text: string) => Object.fromEntries(paths.map((path) => [path, `${text} ${path}`]));
   const reads = new Map<string, Reads>();
-  await scripted({ 'tree/readme': 'text', ...versionsOf('first') }, async (script) => {
+  await scriptedWithStore({ 'tree/readme': 'text', ...versionsOf('first') }, async (script) => {
     const { sim, ann, bob } = script;
     for (const [path, text] of isOld ? Object.entries(versionsOf('second')) : []) {
       ann.write({ [path]: text });
@@ -101,5 +102,40 @@ test('no count grows with the size, the history or the ignored files of a folder
   );
   assert.equal(grown, []);
 });
+
+/** The store is offline while a version comes and goes, so only a plan finds that version in Bob's archive. */
+function withMissedVersion(body: (script: Script, store: Desk) => Promise<void>) {
+  const files = Object.fromEntries(Array.from({ length: 500 }, (_, index) => [`file-${index}`, `text ${index}`]));
+  return scriptedWithStore(files, async (script, store) => {
+    const { sim, ann } = script;
+    await script.daysPass(1);
+    store.computer.isOnline = false;
+    for (const text of ['missed', 'latest']) await step(() => ann.write({ 'file-0': text }))(script);
+    sim.reconnect();
+    await sim.rest();
+    assert.is(store.content()['file-0'], 'latest');
+    assert.equal(store.archived(), ['text 0']);
+    await body(script, store);
+  });
+}
+
+test(
+  'the store of a large group fetches a version that it has missed, although no other change follows',
+  withMissedVersion(async ({ sim }, store) => {
+    await sim.pass(10 * 60_000);
+    assert.equal(store.archived(), ['missed', 'text 0']);
+  }),
+);
+
+test(
+  "once the store's disk is below its reserve, a change is followed by a plan without that pause",
+  withMissedVersion(async (script, { computer }) => {
+    const listings = mock.method(computer.running!.trackers, 'listVersions');
+    computer.fs.capacity = 1_000;
+    await step((desk) => sh(desk, 'mv file-1 renamed'))(script);
+    await script.sim.pass(31_000);
+    assert.ok(listings.mock.callCount() > 0);
+  }),
+);
 
 test.run();

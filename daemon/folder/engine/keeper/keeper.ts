@@ -29,13 +29,15 @@ import type { Shortfall } from './report.ts';
 import { Schedule } from './schedule.ts';
 import { deficitOf, freeBytesOf, readStaging, usageOf } from './usage.ts';
 
-/** Without a limit, a change is followed by a plan within this time. */
+/** Without a limit, a change is followed by a plan within this time, or after ROUTINE_PAUSE. */
 const AFTER_CHANGE_MS = 30_000;
 /** After a failure, and while space is short: nothing reports that some was freed. */
 const RETRY_MS = 10_000;
 const PAUSE_MS_MIN = 200;
 /** Versions expire without any event. */
 const IDLE_MS = 10 * 60_000;
+/** A plan reads the whole group. One that nothing waits for follows the last one no sooner than this. */
+const ROUTINE_PAUSE = { msPerVersion: 500, maxMs: 60 * 60_000 };
 /** A listing of a large group is repeated for a retry only after this many pauses. */
 const RETRY_PAUSES = 10;
 /** How long a measurement of the free disk space is used for one revision. */
@@ -68,6 +70,8 @@ export class Keeper {
   #followUpCount = 0;
   /** What the keeper took of a full disk when it planned the downloads that are not finished yet; otherwise 0. */
   #bytesWhenFull = 0;
+  /** The end of ROUTINE_PAUSE. */
+  #routineAtMs = 0;
   #disk = { revision: -1, untilMs: 0, isShort: false };
 
   constructor(parts: Parts, turns: Turns, isMoving: () => boolean) {
@@ -199,6 +203,16 @@ export class Keeper {
     return isKeeper(record) && isReady && !record.isPaused && !this.#isMoving() && trackers.epoch() !== null;
   }
 
+  /** Whether a plan would only look after retired versions, on a disk with room. */
+  #isRoutine(): boolean {
+    const isAwaited = this.#planned !== this.#requested || this.#isWaiting();
+    return !isAwaited && !this.#isLimited() && deficitOf(this.#space.disk) === 0;
+  }
+
+  #isWaiting(): boolean {
+    return this.shortfall.short + this.shortfall.sourceless + this.#failures.size > 0;
+  }
+
   async #run(): Promise<void> {
     const { record, signal } = this.#space;
     const listing: Listed[] = [];
@@ -216,7 +230,9 @@ export class Keeper {
 
   /** @param listing is filled. @returns the time until the next plan. */
   async #plan(listing: Listed[]): Promise<number> {
-    const { record, trackers } = this.#space;
+    const { record, trackers, clock } = this.#space;
+    const pauseMs = this.#routineAtMs - clock.monotonicMs();
+    if (pauseMs > 0 && this.#isRoutine()) return Math.min(pauseMs, IDLE_MS);
     const requested = this.#requested;
     const { revision } = this.#space.db.progress;
     for await (const page of trackers.listVersions()) listing.push(...page);
@@ -227,8 +243,9 @@ export class Keeper {
     this.#planned = requested;
     this.#space.wake();
     this.#followUpCount = 0;
-    const isWaiting = this.shortfall.short + this.shortfall.sourceless + this.#failures.size > 0;
-    return isWaiting ? Math.max(RETRY_MS, listing.length * PAUSE_MS_PER_VERSION * RETRY_PAUSES) : IDLE_MS;
+    this.#routineAtMs =
+      clock.monotonicMs() + Math.min(ROUTINE_PAUSE.maxMs, listing.length * ROUTINE_PAUSE.msPerVersion);
+    return this.#isWaiting() ? Math.max(RETRY_MS, listing.length * PAUSE_MS_PER_VERSION * RETRY_PAUSES) : IDLE_MS;
   }
 
   /** @returns the time until the plan that has to follow. */
