@@ -1,5 +1,5 @@
 // Words about accounts, for the commands and the page. It is pure.
 
 export function lastGroupSentence(userId: string): string {
-  return `That was the last group of ${userId}, who still has an account, and can make groups and invite people. To remove the account and end its invitations, run on the server: mt trackerd users remove ${userId}`;
+  return `That was the last group of ${userId}, who still has an account, and can make groups and invite people. An operator can remove the account and its invitations on the page, under Server, or on the server itself: mt trackerd users remove ${userId}`;
 }
