@@ -7,6 +7,7 @@ import { contentGone, type FileNode, type TreeNode, versionTagOf } from '../../c
 import type { ThumbnailAnswer } from '../../codec/control/read-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { mayHaveThumbnail } from '../../codec/http/pictures.ts';
+import { upTo } from '../../codec/maps.ts';
 import { FairTurns } from './fair-turns.ts';
 import { findHeicDecoder } from './heic.ts';
 import type { ContentRef, ReadAccess, Wait } from './ports.ts';
@@ -32,7 +33,7 @@ export class Thumbnails {
   readonly #decoder: Decoder;
   readonly #turns = new FairTurns(TURNS);
   /** By `tagOf`, as is `#making`. */
-  readonly #failed = new LRUCache<string, true>({ max: FAILURES_MAX, ttl: FAILURE_MS });
+  readonly #failed = new LRUCache<string, true>({ ...upTo(FAILURES_MAX), ttl: FAILURE_MS });
   readonly #making = new Map<string, Promise<unknown>>();
 
   constructor(reader: Reader, log: Logger) {

@@ -14,6 +14,14 @@ const BURST_EVENTS = 8_000;
 /** @param isDeep everything below the path may have changed too. */
 export type OnEvent = (path: string, isDeep: boolean) => void;
 
+/** Stored on each FSWatcher, so that all of them share two listeners. Closures would take 2.6 MiB for 10,000 directories. */
+interface Place {
+  readonly folder: Watcher;
+  readonly path: string;
+  /** What an event about the directory itself carries. */
+  readonly ownName: string;
+}
+
 const allWatchers = new Set<Watcher>();
 let eventsInTurn = 0;
 
@@ -37,16 +45,9 @@ export class Watcher {
     const target = at();
     const before = this.#watchers.get(path);
     try {
-      const watcher = watch(target, { persistent: false, recursive: HAS_RECURSIVE_WATCH }, (type, name) => {
-        Watcher.#count();
-        if (type === 'rename' && name && this.#created.delete(join(path, name))) return;
-        // An event about the directory itself carries the last name of `target`.
-        if (name === null || (!HAS_RECURSIVE_WATCH && name === basename(target))) this.#onEvent(path, true);
-        const isPrivate = path === '' && name?.startsWith(`${PRIVATE_DIRECTORY}${sep}`);
-        if (name && !isPrivate) this.#onEvent(join(path, name.replaceAll(sep, '/')), false);
-      });
-      watcher.on('error', () => this.#onEvent(path, true));
-      this.#watchers.set(path, watcher);
+      const watcher = watch(target, { persistent: false, recursive: HAS_RECURSIVE_WATCH }, Watcher.#onChange);
+      const place: Place = { folder: this, path, ownName: basename(target) };
+      this.#watchers.set(path, Object.assign(watcher.on('error', Watcher.#onError), place));
     } catch (error) {
       this.#watchers.delete(path);
       if (errnoOf(error) === 'ENOSPC' || errnoOf(error) === 'EMFILE') this.isAtLimit = true;
@@ -81,6 +82,19 @@ export class Watcher {
     this.remove('', true);
     allWatchers.delete(this);
   }
+
+  static readonly #onChange = function (this: Place, type: string, name: string | null): void {
+    const { folder, path, ownName } = this;
+    Watcher.#count();
+    if (type === 'rename' && name && folder.#created.delete(join(path, name))) return;
+    if (name === null || (!HAS_RECURSIVE_WATCH && name === ownName)) folder.#onEvent(path, true);
+    const isPrivate = path === '' && name?.startsWith(`${PRIVATE_DIRECTORY}${sep}`);
+    if (name && !isPrivate) folder.#onEvent(join(path, name.replaceAll(sep, '/')), false);
+  };
+
+  static readonly #onError = function (this: Place): void {
+    this.folder.#onEvent(this.path, true);
+  };
 
   static #count(): void {
     if (eventsInTurn++ > 0) return;

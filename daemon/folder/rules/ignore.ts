@@ -53,7 +53,7 @@ const VOLUMES = [
   ...['$RECYCLE.BIN', '$Recycle.Bin', 'System Volume Information', 'lost+found', '.Trash-*', '.fuse_hidden*', '.nfs0*'],
 ];
 const JUNK = [...SIDECARS, ...UNFINISHED, ...EDITORS, ...LITTER, ...VOLUMES];
-const CACHED_DIRECTORIES_MAX = 10_000;
+const CACHED_DIRECTORIES_MAX = 1_000;
 
 export interface RuleSources {
   readonly mode: Mode;

@@ -4,7 +4,7 @@ import ignore, { type Ignore } from 'ignore';
 import { getOrInsert } from '../../../codec/maps.ts';
 
 /** The library caches every path that it has seen. */
-const CACHED_PATHS_MAX = 10_000;
+const CACHED_PATHS_MAX = 1_000;
 
 /** The pattern that ignores the path. false: a `!` pattern includes it. null: no pattern matches. */
 export type Verdict = string | false | null;

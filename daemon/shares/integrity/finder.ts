@@ -10,6 +10,7 @@ import { closing } from '../../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { toMtError } from '../../../codec/errors.ts';
 import { userFileKey } from '../../../codec/ids.ts';
+import { upTo } from '../../../codec/maps.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { likelyTree, piecesOf } from '../../disk/tree/same-tree.ts';
 import { compareShare, findChangedFile, readTreeIndex } from '../../disk/tree/tree-index.ts';
@@ -26,7 +27,7 @@ import { type Candidate, isSearchDue, likeliest, type SearchState } from './sear
 /** The most candidate directories with matching names and sizes. Even two are rare. */
 const TREES_MAX = 4;
 /** The size of the cache of candidates that did not match. */
-const OTHERS = { maxSize: 10_000, sizeCalculation: () => 1 }; // `max` would allocate all slots at every start
+const OTHERS = upTo(10_000);
 
 export interface FinderParts {
   readonly shares: Shares;

@@ -112,7 +112,7 @@ export class Trees implements TreeView {
     this.#writer = new RowWriter(db);
     this.#splits = new SplitMoves(db);
     shrinkWhenIdle(db.sql, () => {
-      if (!db.sql.inTransaction) for (const cache of [this.#cache, this.#olderCache]) cache.clear();
+      if (!db.sql.inTransaction) this.#forgetCache();
     });
   }
 
