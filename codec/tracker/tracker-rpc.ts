@@ -119,6 +119,8 @@ export const invitationRowSchema = v.strictObject({
   ...ofGroups,
   /** Its author. */
   user_id: idSchema,
+  /** Protocol 8: whoever joins with it becomes a reader. */
+  reader: v.optional(v.boolean()),
   uses_left: countSchema,
   expires_at: countSchema,
 });

@@ -143,7 +143,7 @@ export function Invitations({ groupId }: { groupId: string | null }) {
           <li key={invitation_id}>
             <Icon name="people" />
             <span class="name">
-              {plural(uses_left, 'person', 'people')} can use it
+              {plural(uses_left, 'person', 'people')} can use it{invitation.reader && ' to join as a reader'}
               <span class="quiet">
                 {describeInvitation(invitation, groupId)}, until {formatWhen(expires_at)}
               </span>

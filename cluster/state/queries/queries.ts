@@ -164,6 +164,7 @@ export function listInvitations(
       invitation_id: invitation.id,
       ...groupFieldsOf(invitation),
       user_id: invitation.maker.id,
+      ...(invitation.isForReader && { reader: true }),
       uses_left: invitation.usesLeft,
       expires_at: Math.min(invitation.expiresAt || Infinity, state.now + (invitation.endsAt - state.elapsed)),
     })),

@@ -97,6 +97,8 @@ test('an earlier code admits neither a removed nor a demoted member, also after 
     refused(accept(world, 'cat', OLD), 'INVALID_INVITATION');
     refused(world.join('cat', 'another computer', OLD, 's'), 'INVALID_INVITATION');
     invite(world, 'ann', NEW, { reader: true });
+    const forReaders = invitationsFor(world, 'ann').invitations.map(({ reader }) => reader);
+    assert.equal(forReaders, [undefined, true]);
     ok(accept(world, 'cat', NEW));
     ok(world.run('cat', 'leave_group', G));
     refused(accept(world, 'cat', OLD), 'INVALID_INVITATION');
