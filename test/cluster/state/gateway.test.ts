@@ -465,6 +465,12 @@ test("a spool has none of its user's rights, and gives a content up only on proo
   assert.equal(evict([0]), { ok: true, result: { kept: [] } });
   ok(world.run('gateway', 'end_spool', { user_id: 'bob' }));
   assert.is(world.state.gateway.spoolsOf(HOLDER.fingerprint).length, 1);
+  const logouts = world.state.audit.beyond([-1, 0, 0], false, 500).filter(({ type }) => type === 'session_ended');
+  assert.equal(
+    logouts.map(({ actor }) => actor),
+    ['bob'],
+    "the audit trail has bob's logout, and not the spool's end",
+  );
   ok(world.runCluster('remove_user', { user_id: 'cat' }));
   world.finishJobs();
   assert.equal(

@@ -137,6 +137,8 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
     if (!names || (event.type === 'session_ended' && event.reason === 'renewed')) continue;
     const about = event as { user_id?: string; maker?: string; group_id?: string | null; file_name?: string };
     const actor = causes.get(event) ?? by;
+    // A spool ends with this reason too, but only an account itself can log out.
+    if (event.type === 'session_ended' && event.reason === 'logout' && actor !== event.user_id) continue;
     const isOfKey = command.actor.fingerprint === null && command.type !== 'expire' && command.type !== 'upgrade';
     writer.add({
       type: event.type,
