@@ -14,11 +14,17 @@ const CLOSE_MS_MAX = 1_000;
 /** Beyond this many, downloads are counted without their paths. Beyond twice as many, those of further credentials are lost. */
 const PENDING_MAX = 8_192;
 const REPORT_CHARACTERS_MAX = 16 * 1024;
+/** A viewer reads a file's start several times: to probe it, to show it, and to check it for damage. */
+const VIEW_MS = 60_000;
+/** Beyond this many, the oldest view is forgotten, and may count again. */
+const VIEWS_MAX = 1_024;
 
 export class DownloadReports {
   readonly #client: Pick<TrackerClient, 'command'>;
   readonly #log: Logger;
   readonly #pending = new Map<string, ReportedDownload>();
+  /** When each view was counted, oldest first. */
+  readonly #viewedAtMs = new Map<string, number>();
   readonly #ticker: Ticker;
   #sending: Promise<void> | null = null;
   #loggedCode: string | null = null;
@@ -38,6 +44,18 @@ export class DownloadReports {
     const known = this.#pending.get(keyOf(kept));
     if (known) known.count = Math.min(known.count + kept.count, REPORTED_COUNT_MAX);
     else if (this.#pending.size < 2 * PENDING_MAX) this.#pending.set(keyOf(kept), { ...kept });
+  }
+
+  /** Every read of a preview is reported, but those of one view count once. */
+  addPreview(download: ReportedDownload, nowMs = performance.now()): void {
+    for (const [key, atMs] of this.#viewedAtMs) {
+      if (nowMs - atMs < VIEW_MS && this.#viewedAtMs.size < VIEWS_MAX) break;
+      this.#viewedAtMs.delete(key);
+    }
+    const key = JSON.stringify([download.credential, download.group_id, download.path, download.address]);
+    const count = this.#viewedAtMs.has(key) ? 0 : download.count;
+    if (count > 0) this.#viewedAtMs.set(key, nowMs);
+    this.add({ ...download, count });
   }
 
   async close(): Promise<void> {

@@ -48,9 +48,9 @@ export interface Download {
 
 /** Where a tree's paths begin. */
 export type Place = Pick<TreeChoice, 'groupId' | 'root'>;
-type Reported = Pick<Download, 'by' | 'node'> & { readonly from: Place };
+type Reported = Pick<Download, 'by' | 'node'> & { readonly from: Place; readonly isPreview?: boolean };
 
-export function memberOf({ userId, client }: Browser): Audited {
+export function memberOf({ userId, client }: Browser): Audited & Downloader<'member'> {
   const credential = { kind: 'browser', user_id: userId, fingerprint: client.identity.fingerprint } as const;
   return { kind: 'member', id: userId, credential };
 }
@@ -133,8 +133,18 @@ export class Downloads {
   sendPreview(exchange: Exchange, by: Audited, from: TreeChoice, node: FileNode, name = node.path): Promise<void> {
     return this.inSlot(exchange, by, async () => {
       describe(exchange, mediaTypeOf(name), 'inline');
-      await this.#sendFile(exchange, this.#reported(exchange, { by, from, node }, servableOf(this.treeOf(from), node)));
+      const file = servableOf(this.treeOf(from), node);
+      await this.#sendFile(exchange, this.#reported(exchange, { by, from, node, isPreview: true }, file));
     });
+  }
+
+  /** Adds a read to the audit trail. @param first the position of its first byte. */
+  report({ visitor }: Exchange, { by, from, node, isPreview }: Reported, first = 0): void {
+    const path = [from.root, node.path].filter(Boolean).join('/');
+    const count = first === 0 ? 1 : 0;
+    const download = { credential: by.credential, group_id: from.groupId, path, address: visitor, count };
+    if (isPreview) this.#reports.addPreview(download);
+    else this.#reports.add(download);
   }
 
   /** The reader checks the right to each file. Between files, and for the central directory, nothing would. */
@@ -179,14 +189,10 @@ export class Downloads {
   }
 
   /** Reports a download with its first bytes. Any range counts, since the rest of a file tells as much as its start. */
-  #reporting({ visitor }: Exchange, { by, from, node }: Reported, first: number, sink: ByteSink): ByteSink {
+  #reporting(exchange: Exchange, what: Reported, first: number, sink: ByteSink): ByteSink {
     let isReported = false;
     return (bytes) => {
-      if (!isReported) {
-        const path = [from.root, node.path].filter(Boolean).join('/');
-        const count = first === 0 ? 1 : 0;
-        this.#reports.add({ credential: by.credential, group_id: from.groupId, path, address: visitor, count });
-      }
+      if (!isReported) this.report(exchange, what, first);
       isReported = true;
       return sink(bytes);
     };

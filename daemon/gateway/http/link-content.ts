@@ -60,8 +60,7 @@ export async function serveContent(context: RouteContext, visit: Visit, access: 
     if (version.word !== versionWordOf(node)) throw versionReplaced();
     if (queryOf(exchange).has('thumbnail')) return await thumbnails.send(exchange, download);
     // In a link to one file, that file's path is empty, and would not say that it is a picture.
-    if (queryOf(exchange).has('large'))
-      return await thumbnails.sendLarge(exchange, { ...download, node: { ...node, path: name } });
+    if (queryOf(exchange).has('large')) return await thumbnails.sendLarge(exchange, download, name);
     if (queryOf(exchange).has('preview')) return await downloads.sendPreview(exchange, by, from, node, name);
     return await downloads.send(exchange, download);
   }

@@ -7,7 +7,7 @@ import { THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import { sendBody } from '../../../codec/http/send-file.ts';
 import { type Thumbnails, thumbnailAnswerOf } from '../../reader/thumbnails.ts';
 import type { Browser } from '../access/browser.ts';
-import type { Downloader, Downloads, TreeChoice } from './downloads.ts';
+import { type Audited, type Downloader, type Downloads, memberOf, type TreeChoice } from './downloads.ts';
 import { type Exchange, readJson } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 
@@ -25,17 +25,18 @@ export class ThumbnailRoutes {
   }
 
   /** As a daemon answers `read_thumbnail`. */
-  async answer(exchange: Exchange, { access, userId }: Browser): Promise<ThumbnailAnswer> {
+  async answer(exchange: Exchange, browser: Browser): Promise<ThumbnailAnswer> {
     const { group_id, path, large = false } = await readJson(exchange, readApi.read_thumbnail.params);
-    const from = { access, groupId: group_id, revision: null };
+    const from = { access: browser.access, groupId: group_id, revision: null };
     const node = await this.#downloads.treeOf(from).find(path, exchange.signal);
-    const thumbnail = await this.#make(exchange, { by: { kind: 'member', id: userId }, from, node }, large);
+    const wanted = { by: memberOf(browser), from, node };
+    const thumbnail = await (large ? this.#makeLarge(exchange, wanted) : this.#make(exchange, wanted, false));
     return thumbnailAnswerOf(thumbnail, large);
   }
 
   /** The same answer, for the viewer on a link's page. */
-  async sendLarge(exchange: Exchange, wanted: Wanted): Promise<void> {
-    const image = await this.#make(exchange, wanted, true);
+  async sendLarge(exchange: Exchange, wanted: Wanted, name: string): Promise<void> {
+    const image = await this.#makeLarge(exchange, wanted, name);
     // A slow reader keeps the answer in memory, so it counts as a download.
     await this.#downloads.inSlot(exchange, wanted.by, async () => {
       sendBody(exchange.response, 200, 'application/json', JSON.stringify(thumbnailAnswerOf(image, true)));
@@ -50,6 +51,13 @@ export class ThumbnailRoutes {
     exchange.response.writeHead(200, headers).end(body);
   }
 
+  /** A large copy shows the content, so it is in the audit trail. @param name decides the type. */
+  async #makeLarge(exchange: Exchange, wanted: Wanted, name = wanted.node.path): Promise<Buffer | null> {
+    const image = await this.#make(exchange, { ...wanted, node: { ...wanted.node, path: name } }, true);
+    if (image) this.#downloads.report(exchange, { ...wanted, isPreview: true });
+    return image;
+  }
+
   #make(
     { signal }: Exchange,
     { by, from: { access, groupId }, node }: Wanted,
@@ -61,7 +69,7 @@ export class ThumbnailRoutes {
 }
 
 interface Wanted {
-  readonly by: Downloader<'link' | 'member'>;
+  readonly by: Audited & Downloader<'link' | 'member'>;
   readonly from: TreeChoice;
   readonly node: TreeNode;
 }

@@ -557,6 +557,21 @@ onPhone('a link has the same viewer, and its address leads through the password'
   await fits(page, '3.svg');
 });
 
+onPhone('one view counts as one download, and so does a converted copy', async (page) => {
+  const viewed = await linkTo(a, 'Camera/whole.jpg');
+  await page.goto(viewed.page);
+  await picture(page, 'whole.jpg').waitFor();
+  const converted = await linkTo(a, 'Scans/pages.tif');
+  const html = await (await page.request.get(converted.page)).text();
+  assert.is(await gateway.visitor().status(`${/href="(\/f\/[^"]+)"/.exec(html)![1]}?large`), 200);
+  const countOf = async (wanted: string) => {
+    const { links } = await a.ok<{ links: { path: string; downloads: number }[] }>('link');
+    return links.find(({ path }) => path === wanted)!.downloads;
+  };
+  await until('the later one is reported', async () => (await countOf('Scans/pages.tif')) === 1, { everyMs: 200 });
+  assert.is(await countOf('Camera/whole.jpg'), 1);
+});
+
 onPhone(
   'without scripts, a link downloads',
   async (page) => {

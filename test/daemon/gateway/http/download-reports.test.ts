@@ -24,4 +24,22 @@ test('they are merged, outlast an outage, and have no path that the trackers wou
   );
 });
 
+test('the reads of one view count once, and each is reported', async () => {
+  const counts: number[] = [];
+  const command = async (_method: string, { downloads }: { downloads: ReportedDownload[] }) =>
+    counts.push(downloads[0]!.count);
+  const reports = new DownloadReports({ command } as never, pino({ enabled: false }));
+  const credential = { kind: 'link', link_id: '0123456789ab' } as const;
+  const read = (atMs: number, more: Partial<ReportedDownload> = {}) => {
+    reports.addPreview({ credential, group_id: 'lab', path: 'a', address: '::1', count: 1, ...more }, atMs);
+    return reports.close();
+  };
+  await read(0);
+  await read(5_000);
+  await read(5_000, { address: '::2' });
+  await read(5_000, { path: 'b' });
+  await read(60_000);
+  assert.equal(counts, [1, 0, 1, 1, 1]);
+});
+
 test.run();
