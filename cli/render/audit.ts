@@ -1,6 +1,7 @@
 // The audit trail as sentences and as CSV, for `mt operator audit` and the pages.
 import type { AuditEvent } from '../../codec/control/audit-api.ts';
 import { plural } from './numbers.ts';
+import { listOfNames } from './people.ts';
 
 interface Parts {
   readonly user: string;
@@ -72,7 +73,7 @@ const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
   storing_changed: ({ group, detail }) => `set the server's copy of ${group} to "${detail.stored}"`,
   store_code_made: () => 'made a login code for the store',
   invitation_made: ({ group, detail }) =>
-    `made an invitation${detail.group_ids || group ? ` to ${detail.group_ids ?? group}` : ''}`,
+    `made an invitation${detail.group_ids || group ? ` to ${listOfNames(String(detail.group_ids ?? group).split(' '))}` : ''}`,
   invitation_ended: ({ user, isOwn }) => (isOwn ? 'ended one of their invitations' : `ended an invitation of ${user}`),
   link_made: ({ path, detail }) => `${detail.resumed ? 'resumed' : 'made'} the link ${detail.link_id} to ${path}`,
   link_extended: ({ path, detail }) => `extended the link ${detail.link_id} to ${path}${until(detail)}`,

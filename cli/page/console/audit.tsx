@@ -1,14 +1,17 @@
 // The audit trail, newest first, and its export. A row's sentence has ids only: a name may have changed since.
 import { useEffect, useId, useState } from 'preact/hooks';
 import type { AuditEvent } from '../../../codec/control/audit-api.ts';
+import { nameWithId } from '../../../codec/text/display-name.ts';
 import { AUDIT_CSV_HEADER, auditCsvEnd, auditCsvLines, describeAudit } from '../../render/audit.ts';
 import { plural } from '../../render/numbers.ts';
+import { listOfNames } from '../../render/people.ts';
 import { ask } from '../api/server.ts';
-import { accounts, displayNameOfPerson, groupLabel, personLabel } from '../state/names.ts';
+import { accounts, displayNameOfPerson } from '../state/names.ts';
 import { groups } from '../state/store.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { Details, PagedList } from './pages.tsx';
+import { idsMeantBy } from './typed-id.ts';
 
 const DAY_MS = 86_400_000;
 const PERIODS = { 7: 'The last 7 days', 31: 'The last 31 days', 366: 'The last year' };
@@ -20,8 +23,21 @@ interface Filter {
   readonly group_id: string | null;
 }
 
+/** What the text of a field selects. */
+interface Choice {
+  readonly id: string | null;
+  /** Why it selects nothing. */
+  readonly problem?: string;
+}
+
 export function AuditTab() {
-  const [filter, setFilter] = useState<Filter>({ since: null, user_id: null, group_id: null });
+  const [since, setSince] = useState<number | null>(null);
+  const [user, setUser] = useState<Choice>({ id: null });
+  const [group, setGroup] = useState<Choice>({ id: null });
+  const filter: Filter = { since, user_id: user.id, group_id: group.id };
+  const problem = user.problem ?? group.problem;
+  const groupNames = new Map(groups.value?.map(({ group_id, display_name }) => [group_id, display_name ?? null]));
+  const setDays = (days: string) => setSince(days === '' ? null : Date.now() - Number(days) * DAY_MS);
   const load = async (after: string | null) => {
     const { events, next } = await ask('operator_audit', { ...filter, after, newest_first: true });
     return { rows: events.map((event, at) => ({ event, key: `${after} ${at}` })), next };
@@ -29,61 +45,53 @@ export function AuditTab() {
   return (
     <>
       <div class="filters">
-        <Filters filter={filter} onChange={setFilter} />
-        <DialogButton text="Export CSV">{(close) => <ExportDialog filter={filter} onClose={close} />}</DialogButton>
+        <IdFilter text="User name" kind="account" known={accounts.value} onChange={setUser} />
+        <IdFilter text="Group" kind="group" known={groupNames} onChange={setGroup} />
+        <label>
+          Period
+          <select onChange={({ currentTarget }) => setDays(currentTarget.value)}>
+            <option value="">All</option>
+            {Object.entries(PERIODS).map(([days, text]) => (
+              <option key={days} value={days}>
+                {text}
+              </option>
+            ))}
+          </select>
+        </label>
+        {!problem && (
+          <DialogButton text="Export CSV">{(close) => <ExportDialog filter={filter} onClose={close} />}</DialogButton>
+        )}
       </div>
-      <PagedList query={JSON.stringify(filter)} load={load} empty="No events match these filters.">
-        {({ event, key }) => <AuditRow key={key} event={event} />}
-      </PagedList>
-    </>
-  );
-}
-
-/** The account and the group are typed, since those that were removed are in the trail too. */
-function Filters({ filter, onChange }: { filter: Filter; onChange: (filter: Filter) => void }) {
-  const since = (days: string) => (days === '' ? null : Date.now() - Number(days) * DAY_MS);
-  const groupIds = (groups.value ?? []).map(({ group_id }) => group_id);
-  return (
-    <>
-      <IdFilter
-        text="User name"
-        known={[...accounts.value.keys()]}
-        labelOf={personLabel}
-        onChange={(user_id) => onChange({ ...filter, user_id })}
-      />
-      <IdFilter
-        text="Group’s id"
-        known={groupIds}
-        labelOf={groupLabel}
-        onChange={(group_id) => onChange({ ...filter, group_id })}
-      />
-      <label>
-        Period
-        <select onChange={({ currentTarget }) => onChange({ ...filter, since: since(currentTarget.value) })}>
-          <option value="">All</option>
-          {Object.entries(PERIODS).map(([days, text]) => (
-            <option key={days} value={days}>
-              {text}
-            </option>
-          ))}
-        </select>
-      </label>
+      {problem ? (
+        <p class="quiet none">{problem}</p>
+      ) : (
+        <PagedList query={JSON.stringify(filter)} load={load} empty="No events match these filters.">
+          {({ event, key }) => <AuditRow key={key} event={event} />}
+        </PagedList>
+      )}
     </>
   );
 }
 
 interface IdFilterProps {
   readonly text: string;
-  readonly known: readonly string[];
-  readonly labelOf: (id: string) => string;
-  readonly onChange: (id: string | null) => void;
+  readonly kind: 'account' | 'group';
+  /** The display name of each id. */
+  readonly known: ReadonlyMap<string, string | null>;
+  readonly onChange: (choice: Choice) => void;
 }
 
-function IdFilter({ text, known, labelOf, onChange }: IdFilterProps) {
+/** The account and the group are typed, since those that were removed are in the trail too. */
+function IdFilter({ text, kind, known, onChange }: IdFilterProps) {
   const list = useId();
-  // What cannot be an id would be refused as a malformed request.
-  const take = ({ value }: HTMLInputElement) =>
-    onChange(value.replace(/[^\w.-]/g, '').replace(/^[^A-Za-z0-9]+/, '') || null);
+  const [typed, setTyped] = useState('');
+  useEffect(() => {
+    let isCurrent = true;
+    void choiceOf(typed, kind, known).then((choice) => isCurrent && onChange(choice));
+    return () => {
+      isCurrent = false;
+    };
+  }, [typed, known.size]);
   return (
     <label>
       {text}
@@ -92,15 +100,33 @@ function IdFilter({ text, known, labelOf, onChange }: IdFilterProps) {
         maxLength={64}
         placeholder="All"
         autocapitalize="none"
-        onInput={({ currentTarget }) => take(currentTarget)}
+        onInput={({ currentTarget }) => setTyped(currentTarget.value.trim())}
       />
       <datalist id={list}>
-        {known.map((id) => (
-          <option key={id} value={id} label={labelOf(id)} />
+        {[...known].map(([id, name]) => (
+          <option key={id} value={id} label={nameWithId(id, name)} />
         ))}
       </datalist>
     </label>
   );
+}
+
+async function choiceOf(typed: string, kind: IdFilterProps['kind'], known: IdFilterProps['known']): Promise<Choice> {
+  if (typed === '') return { id: null };
+  const ids = await idsMeantBy(typed, known, (id) => isInTrail(kind, id));
+  if (ids.length === 1) return { id: ids[0]! };
+  const problem =
+    ids.length === 0
+      ? `No ${kind} is called “${typed}”. For a removed ${kind}, type its id exactly.`
+      : `Several ${kind}s are called “${typed}”: ${listOfNames(ids)}. Type one of these.`;
+  return { id: null, problem };
+}
+
+/** True also if the request fails, so that the list asks again and shows the error. */
+async function isInTrail(kind: IdFilterProps['kind'], id: string): Promise<boolean> {
+  const filter = { since: null, user_id: kind === 'account' ? id : null, group_id: kind === 'group' ? id : null };
+  const page = await ask('operator_audit', { ...filter, after: null }).catch(() => null);
+  return page === null || page.events.length > 0;
 }
 
 function AuditRow({ event }: { event: AuditEvent }) {

@@ -110,7 +110,7 @@ export function RemoveDialog({ id }: { id: string }) {
             {name}’s account will be deleted for good.{' '}
             {plan.groups.some(({ ends }) => !ends) && 'In the groups that remain, their files pass to the owner.'}
           </p>
-          <Effects lines={plan.groups.map((group) => !group.ends && describeLeaving(group))} />
+          <Effects lines={plan.groups.map((group) => !group.ends && describeLeaving(name, group))} />
           {plan.groups
             .filter(({ ends }) => ends)
             .map(({ group_id, links }) => (
@@ -143,11 +143,11 @@ export function RemoveDialog({ id }: { id: string }) {
   );
 }
 
-function describeLeaving({ group_id, new_owner, links }: RemovalPlan['groups'][number]): string {
+function describeLeaving(name: string, { group_id, new_owner, links }: RemovalPlan['groups'][number]): string {
   const group = groupLabel(group_id);
   const fate =
     new_owner === null
-      ? `They leave the group ${group}.`
+      ? `${name} leaves the group ${group}.`
       : `${personLabel(new_owner)} becomes the owner of ${group}, and can open its files.`;
   return `${fate} ${counted(links, 'link', ['stays suspended until the owner resumes it', 'stay suspended until the owner resumes them']) || ''}`;
 }

@@ -8,7 +8,7 @@ import { go, groups, isOutside, refreshGroups, userId } from '../state/store.ts'
 import { Dialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
-import { ForgottenPassword, PasswordField } from '../widgets/passwords.tsx';
+import { ForgottenPassword, hintAtCapitals, PasswordField } from '../widgets/passwords.tsx';
 import { type Proof, useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { canRunProgram, GetProgram } from './get-program.tsx';
@@ -41,7 +41,8 @@ export function Login() {
       otp,
       ...(shown !== null && { code: shown, is_typed: true }),
     });
-    await request('POST', '/login', { body });
+    const login = request('POST', '/login', { body });
+    await (shown === null ? login.catch(hintAtCapitals) : login);
     // The login code has taken the invitation's place. The login stands, even if the invitation then fails.
     if (loginCode && isJoining) await attempt(() => ask('join', { code, user: null }));
   };
@@ -87,7 +88,7 @@ export function Login() {
         )}
         {programCode !== null && <h2>Or use the files in this browser</h2>}
         {isJoining && <p>Choose a name and a password. If you already have an account, enter its name and password.</p>}
-        <NameField text="User name" autocomplete="username" value={name} onInput={setName} />
+        <NameField text="User name" autocomplete="username" value={name} onInput={setName} isNew={isJoining} />
         <PasswordField text="Password" value={password} onInput={setPassword} isNew={isJoining} />
         {field}
         <button type="submit" disabled={isBusy}>

@@ -9,7 +9,7 @@ import { logInAndSetUp } from '../folder/first-run.tsx';
 import { go, refreshDaemon, refreshGroups, userId } from '../state/store.ts';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
-import { PasswordField, weaknessOf } from '../widgets/passwords.tsx';
+import { hintAtCapitals, PasswordField, weaknessOf } from '../widgets/passwords.tsx';
 import { type Proof, useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
@@ -110,7 +110,7 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
               and password.
             </p>
           )}
-          <UserFields {...{ name, setName, password, setPassword }} />
+          <UserFields {...{ name, setName, password, setPassword }} isNameNew={!host.is_login_code} />
           {field}
         </>
       )}
@@ -129,7 +129,7 @@ export function logInHere(
 ): Promise<void> {
   return logInAndSetUp(user, async () => {
     const shown = loginCode ?? code;
-    if (shown === null) return ask('login', { ...user, otp }).then(() => null);
+    if (shown === null) return ask('login', { ...user, otp }).then(() => null, hintAtCapitals);
     let { group_id } = await ask('join', { code: shown, user: { ...user, otp } });
     // The login code has taken the invitation's place. The login stands, even if the invitation then fails.
     if (loginCode && code !== null) await attempt(async () => ({ group_id } = await ask('join', { code, user: null })));
@@ -143,12 +143,20 @@ interface UserFieldsProps {
   readonly password: string;
   readonly setPassword: (password: string) => void;
   readonly isNew?: boolean;
+  readonly isNameNew?: boolean;
 }
 
-export function UserFields({ name, setName, password, setPassword, isNew = false }: UserFieldsProps) {
+export function UserFields({
+  name,
+  setName,
+  password,
+  setPassword,
+  isNew = false,
+  isNameNew = isNew,
+}: UserFieldsProps) {
   return (
     <>
-      <NameField autocomplete="username" value={name} onInput={setName} />
+      <NameField autocomplete="username" value={name} onInput={setName} isNew={isNameNew} />
       <PasswordField text="Password" value={password} onInput={setPassword} isNew={isNew} />
     </>
   );

@@ -1,4 +1,8 @@
 // A field for the name of a user or a group.
+import { useId } from 'preact/hooks';
+
+const RULE =
+  'Use letters (a–z, A–Z), digits, dots, dashes and underscores, without spaces. Begin with a letter or a digit.';
 
 interface NameProps {
   readonly text?: string;
@@ -6,23 +10,34 @@ interface NameProps {
   readonly onInput: (name: string) => void;
   readonly autocomplete?: 'username';
   readonly autofocus?: boolean;
+  /** The name is being chosen, so its rule is shown. */
+  readonly isNew?: boolean;
 }
 
 /** The browser validates the name. It is trimmed, since phones append a space to a completed word. */
-export function NameField({ text = 'Name', value, onInput, ...more }: NameProps) {
+export function NameField({ text = 'Name', value, onInput, isNew = false, ...more }: NameProps) {
+  const rule = useId();
   return (
-    <label>
-      {text}
-      <input
-        {...more}
-        required
-        autocapitalize="none"
-        maxLength={64}
-        pattern=" *[A-Za-z0-9][A-Za-z0-9._\-]* *"
-        title="Use letters, digits, dots, dashes and underscores. Begin with a letter or a digit."
-        value={value}
-        onInput={({ currentTarget }) => onInput(currentTarget.value.trim())}
-      />
-    </label>
+    <>
+      <label>
+        {text}
+        <input
+          {...more}
+          required
+          autocapitalize="none"
+          maxLength={64}
+          pattern=" *[A-Za-z0-9][A-Za-z0-9._\-]* *"
+          title={RULE}
+          aria-describedby={isNew ? rule : undefined}
+          value={value}
+          onInput={({ currentTarget }) => onInput(currentTarget.value.trim())}
+        />
+      </label>
+      {isNew && (
+        <p id={rule} class="quiet">
+          {RULE}
+        </p>
+      )}
+    </>
   );
 }

@@ -24,6 +24,7 @@ export function PasswordField({ text, value, onInput, isNew = false }: PasswordP
           required
           maxLength={1024}
           {...type}
+          autocapitalize="none"
           autocomplete={isNew ? 'new-password' : 'current-password'}
           value={value}
           onInput={({ currentTarget }) => onInput(currentTarget.value)}
@@ -51,6 +52,13 @@ export async function weaknessOf(password: string, userId: string | null): Promi
 export async function requireNewPassword(password: string, userId: string | null): Promise<void> {
   const weakness = await weaknessOf(password, userId);
   if (weakness) throw weakness;
+}
+
+/** For a failed login with a name and a password. @throws the error, with a hint if one of them was wrong. */
+export function hintAtCapitals(error: unknown): never {
+  if (!(error instanceof AnswerError) || error.code !== 'BAD_CREDENTIALS') throw error;
+  const suggestion = 'Capital letters count in both the user name and the password.';
+  throw new AnswerError({ code: error.code, message: error.message, suggestion });
 }
 
 /** Below a login form. Nothing sends e-mail, so only a person can help. */

@@ -534,7 +534,7 @@ testOrSkip(test, 'an operator accepts only a loss that the preview has named', r
       const remove = tab.getByRole('dialog').getByRole('button', { name: 'Remove' });
       safety.ok(await remove.isDisabled());
       previewed.resolve();
-      await tab.getByText('They leave the group club.').waitFor();
+      await tab.getByText('bob leaves the group club.').waitFor();
       isAlone = true;
       await remove.click();
       await tab.getByText('club is deleted, with its files.').waitFor();
@@ -544,6 +544,37 @@ testOrSkip(test, 'an operator accepts only a loss that the preview has named', r
     },
   )();
 });
+
+testOrSkip(
+  test,
+  "the audit trail's filters take names, also of a group that the operator is not in",
+  reason,
+  inLab(
+    [],
+    {
+      operator_role: () => ({ operator: true, app: true }),
+      operator_people: () => ({ people: [], next: null }),
+      list_groups: () => ({
+        groups: [
+          { group_id: 'lab', owner: 'ann', members: 1, standing: 'owner' },
+          { group_id: 'hr', display_name: 'Human Resources', owner: 'bob', members: 1, standing: 'none' },
+        ],
+      }),
+      operator_audit: ({ user_id, group_id }) => {
+        const event = { index: 1, at: 0, by: 'bob', computer: null, address: null, user_id, group_id, detail: {} };
+        return { events: group_id === 'hr' ? [{ ...event, type: 'group_created' }] : [], next: null, head: '' };
+      },
+    },
+    async ({ tab }) => {
+      await tab.getByRole('link', { name: 'Server' }).click();
+      await tab.getByRole('link', { name: 'Audit' }).click();
+      await tab.getByRole('combobox', { name: 'Group' }).fill('human resources');
+      await tab.getByText('bob created the group hr').waitFor();
+      await tab.getByRole('combobox', { name: 'User name' }).fill('nobody');
+      await tab.getByText('No account is called “nobody”.').waitFor();
+    },
+  ),
+);
 
 testOrSkip(
   test,

@@ -32,4 +32,9 @@ test('a sentence says who acted, also without an account or a path', () => {
   ]);
 });
 
+test("an invitation's groups are a list", () => {
+  const made = event({ type: 'invitation_made', detail: { group_ids: 'sales buro-co lab' } });
+  assert.is(describeAudit(made), 'ann made an invitation to sales, buro-co and lab');
+});
+
 test.run();

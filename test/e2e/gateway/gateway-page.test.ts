@@ -104,8 +104,12 @@ async function saved(page: Page, act: () => Promise<unknown>): Promise<{ name: s
 
 onPhone('log in, browse, search, preview, download, log out', async (page) => {
   await page.goto('/');
+  await page.getByRole('button', { name: 'I have an invitation or login code' }).click();
+  await page.getByText('without spaces').waitFor();
+  await page.getByRole('button', { name: 'I have an account' }).click();
+  assert.is(await page.getByLabel('User name').getAttribute('autocapitalize'), 'none');
   await logIn(page, 'bob', 'wrong');
-  await page.getByText(/password is wrong/i).waitFor();
+  await page.getByText(/password is wrong\. Capital letters count/).waitFor();
   await inspect(page, 'login');
   await logIn(page, 'bob');
   await row(page, ODD).waitFor();
