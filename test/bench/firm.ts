@@ -78,13 +78,14 @@ function writtenMiB(pid: number): number {
   return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]) / MIB;
 }
 
-/** What the open TCP connections of these processes have sent, with headers. */
-function sentBytes(pids: readonly number[]): number {
+/** What the open TCP connections of these processes have sent or received, with headers. */
+function trafficBytes(pids: readonly number[], direction: 'sent' | 'received'): number {
+  const segments = direction === 'sent' ? 'segs_out' : 'segs_in';
   const sockets = execFileSync('ss', ['-tinpHO'], { encoding: 'utf8' }).split('\n');
   const field = (line: string, name: string) => Number(new RegExp(`\\b${name}:(\\d+)`).exec(line)?.[1] ?? 0);
   return sockets
     .filter((line) => pids.some((pid) => line.includes(`pid=${pid},`)))
-    .reduce((sum, line) => sum + field(line, 'bytes_sent') + HEADER_BYTES * field(line, 'segs_out'), 0);
+    .reduce((sum, line) => sum + field(line, `bytes_${direction}`) + HEADER_BYTES * field(line, segments), 0);
 }
 
 async function measure(what: string, processes: Processes, work: () => Promise<unknown>): Promise<void> {
@@ -164,10 +165,19 @@ async function measureQuestions(what: string, laptop: Computer): Promise<void> {
 /** @param senders the processes whose traffic counts. */
 async function measureRest(processes: Processes, senders: readonly number[]): Promise<void> {
   await sleep(Number(flags.settle) * 1_000);
-  const before = sentBytes(senders);
+  const ofLaptop = (name: string): number =>
+    trafficBytes([processes.get(name)!], 'sent') + trafficBytes([processes.get(name)!], 'received');
+  const count = (): [string, number][] => [
+    ["all programs, the server's loopback included", trafficBytes(senders, 'sent')],
+    ['ann, in both directions', ofLaptop('ann')],
+    ['bob, in both directions', ofLaptop('bob')],
+  ];
+  const before = count();
   await measure('idle', processes, () => sleep(Number(flags.idle) * 1_000));
-  const bytesPerSecond = (sentBytes(senders) - before) / Number(flags.idle);
-  print('idle traffic of all three', `${((bytesPerSecond * DAY_SECONDS) / MIB).toFixed(1)} MiB a day`);
+  for (const [at, [name, bytes]] of count().entries()) {
+    const bytesPerSecond = (bytes - before[at]![1]) / Number(flags.idle);
+    print(`idle traffic: ${name}`, `${((bytesPerSecond * DAY_SECONDS) / MIB).toFixed(1)} MiB a day`);
+  }
 }
 
 /** A process's own memory is anonymous. The rest is mostly its executable, of which a computer has one copy for all such processes. */

@@ -86,7 +86,9 @@ class Run {
     const program = this.#name === 'today' ? PROGRAM : unpackRelease(this.#name, cluster.dir).trackerd;
     for (const tracker of cluster.trackers) tracker.program = program;
     await cluster.start();
-    await until('the rules are in force', () => cluster.trackers.some(({ stderr }) => /"version":([3-9]|\d\d)/.test(stderr)));
+    await until('the rules are in force', () =>
+      cluster.trackers.some(({ stderr }) => /"version":([3-9]|\d\d)/.test(stderr)),
+    );
     const most = String(10 * this.#files);
     await this.#admin('limits', '--files-per-user', most, '--entries-total', most, '--metadata-per-user', '64G');
     this.#leader = cluster.tracker(await cluster.leader());
