@@ -114,7 +114,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
       return open(0);
     });
     if (flags.always) keep(socket, { port: page.port, key, withDaemon: kept?.withDaemon ?? false });
-    if (flags.always) (await import('../../codec/system/process/idle-memory.ts')).returnMemoryWhenIdle();
+    if (flags.always) (await import('../desktop/memory.ts')).keepProcessSmall();
     if (flags.always) monitor = new (await import('../desktop/monitor.ts')).Monitor({ daemon, page, onQuit: onClose });
     const close = async (): Promise<void> => {
       await Promise.all([monitor?.close(), page.close()]);

@@ -3,7 +3,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { orNull } from '../../or-null.ts';
-import { loadLibc } from './libc.ts';
+import { limitFreeHeap, trimHeap } from './malloc.ts';
 
 const CHECK_MS = 10_000;
 /** Of one core. A collection pauses the process for up to a few tenths of a second, which must delay no transfer. */
@@ -34,6 +34,7 @@ let collect: Collect | undefined;
 /** Call it before any database is opened. */
 export function returnMemoryWhenIdle(dropCaches?: DropCaches): void {
   databases = new Map();
+  limitFreeHeap();
   const check = idleCheck(readUsage, () => {
     dropCaches?.();
     returnMemory();
@@ -81,6 +82,5 @@ function returnMemory(): void {
   if (!collect) setFlagsFromString('--expose-gc');
   collect ??= runInNewContext('gc') as Collect;
   collect({ type: 'major', flavor: 'last-resort' });
-  // Only glibc has it.
-  orNull(() => loadLibc()?.func('malloc_trim', 'int', ['long'])(0));
+  trimHeap();
 }
