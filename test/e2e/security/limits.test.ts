@@ -151,6 +151,9 @@ test(
       entries_total: 5_000_000,
       history_per_group: 2 ** 32,
       registration: 'open',
+      second_factor: 'optional',
+      audit_days: 400,
+      without_app: ['alice', 'bob'],
     };
     // The first leader has just begun with the rules of this release.
     await until('they are set', async () => (await limits()).groups_per_user === first.groups_per_user);

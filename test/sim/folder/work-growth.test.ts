@@ -132,7 +132,7 @@ test(
   withMissedVersion(async (script, { computer }) => {
     const listings = mock.method(computer.running!.trackers, 'listVersions');
     computer.fs.capacity = 1_000;
-    await step((desk) => sh(desk, 'mv file-1 renamed'))(script);
+    await step((desk) => sh(desk, 'rm file-1'))(script);
     await script.sim.pass(31_000);
     assert.ok(listings.mock.callCount() > 0);
   }),
