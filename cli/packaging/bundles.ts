@@ -4,7 +4,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
-import { readOwnFiles } from '../../codec/system/base/own-files.ts';
+import { ownFileReaders } from '../../codec/system/base/own-files.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const DAEMONS = {
@@ -72,7 +72,9 @@ export async function bundlePrograms(): Promise<Map<string, Buffer>> {
     ([name, text]) => [`${name}.cjs`, wrapped.includes(name) ? asFunction(text) : text] as const,
   );
   const files = Object.entries(FILES).map(([name, path]) => [name, readFileSync(join(ROOT, path))] as const);
-  const page = [...readOwnFiles('web/', join(ROOT, 'dist/web'))].map(([name, body]) => [`web/${name}`, body] as const);
+  const page = [...ownFileReaders('web/', join(ROOT, 'dist/web'))].map(
+    ([name, read]) => [`web/${name}`, read()] as const,
+  );
   return new Map([...all, ...files, ...page]);
 }
 

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { gzipSync } from 'node:zlib';
 import { MtError } from '../errors.ts';
+import { orNull } from '../or-null.ts';
 
 const TYPES: Readonly<Record<string, string>> = {
   html: 'text/html; charset=utf-8',
@@ -13,10 +14,14 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 /** The name of a file in this directory changes with its content (esbuild.config.ts), so browsers may keep it. */
 const ASSETS = 'assets/';
+/** pdf.js is most of the page's bytes, so it is read at its first use. Its directory names its version, so an upgrade cannot mix two. */
+const READ_LATER = `${ASSETS}pdfjs-`;
 
 export interface PageFile {
   readonly headers: Readonly<Record<string, string>>;
-  readonly body: Buffer;
+  readonly read: () => Buffer;
+  /** null until it is read. */
+  body: Buffer | null;
   /** Made at the first request that accepts it. */
   gzipped?: Buffer;
 }
@@ -40,17 +45,23 @@ export function pageHeaders({ hasForms }: { hasForms: boolean }): Record<string,
  * @param built what the build made, by its path below dist/web/.
  * @throws MtError INTERNAL if the page is missing.
  */
-export function loadPage(built: ReadonlyMap<string, Buffer>): Map<string, PageFile> {
+export function loadPage(built: ReadonlyMap<string, () => Buffer>): Map<string, PageFile> {
   if (!built.has('index.html')) throw new MtError('INTERNAL', 'The page was not built', 'Run: npm run build');
-  return new Map(
-    [...built].map(([name, body]) => [
-      name === 'index.html' ? '/' : `/${name}`,
-      { headers: headersOf(name, body), body },
-    ]),
-  );
+  return new Map([...built].map(([name, read]) => [name === 'index.html' ? '/' : `/${name}`, pageFileOf(name, read)]));
+}
+
+function pageFileOf(name: string, read: () => Buffer): PageFile {
+  const body = name.startsWith(READ_LATER) ? null : read();
+  return { headers: headersOf(name, body), read, body };
 }
 
 export function sendPageFile(request: IncomingMessage, response: ServerResponse, file: PageFile): void {
+  file.body ??= orNull(file.read);
+  // An upgrade has removed it.
+  if (file.body === null) {
+    response.writeHead(404).end();
+    return;
+  }
   const isGzip = /\bgzip\b(?!;\s*q=0(\.0*)?\s*(,|$))/.test(request.headers['accept-encoding'] ?? '');
   if (isGzip) {
     file.gzipped ??= gzipSync(file.body);
@@ -60,7 +71,7 @@ export function sendPageFile(request: IncomingMessage, response: ServerResponse,
   response.writeHead(200, { ...file.headers, vary: 'accept-encoding', 'content-length': body.length }).end(body);
 }
 
-function headersOf(name: string, body: Buffer): Record<string, string> {
+function headersOf(name: string, body: Buffer | null): Record<string, string> {
   const policy = ownPolicyOf(name, body);
   return {
     ...(policy && { 'content-security-policy': policy }),
@@ -70,9 +81,9 @@ function headersOf(name: string, body: Buffer): Record<string, string> {
 }
 
 /** The two programs that parse members' files may request nothing. */
-function ownPolicyOf(name: string, body: Buffer): string | null {
+function ownPolicyOf(name: string, body: Buffer | null): string | null {
   if (name.endsWith('/pdf.worker.js')) return "default-src 'none'; script-src 'wasm-unsafe-eval'";
-  if (name !== 'office.html') return null;
+  if (name !== 'office.html' || body === null) return null;
   const script = body.subarray(body.indexOf('<script>') + '<script>'.length, body.lastIndexOf('</script>'));
   const hash = createHash('sha256').update(script).digest('base64');
   return `sandbox allow-scripts; default-src 'none'; script-src 'sha256-${hash}'; style-src 'unsafe-inline'; img-src data:; font-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'self'`;

@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-files.ts';
-import { readOwnFiles } from '../../../codec/system/base/own-files.ts';
+import { ownFileReaders } from '../../../codec/system/base/own-files.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
 import { newKey, urlOf } from '../address/always.ts';
 import { LaunchTokens } from '../address/launch-tokens.ts';
@@ -47,7 +47,7 @@ const OPEN = '/open';
 /** @throws MtError ADDRESS_IN_USE, PERMISSION */
 export async function startPage(options: PageOptions): Promise<RunningPage> {
   const { port, host, files, key = newKey() } = options;
-  const pages = loadPage(readOwnFiles('web/', files));
+  const pages = loadPage(ownFileReaders('web/', files));
   const life = randomBytes(16).toString('hex');
   const launchTokens = new LaunchTokens();
   const previews = new Previews();

@@ -22,17 +22,17 @@ export function readOwnFile(asset: string, path: string | URL): Buffer {
  * @param assets the prefix of their names in the single executable.
  * @param directory where they are elsewhere.
  */
-export function readOwnFiles(assets: string, directory: string | URL): Map<string, Buffer> {
+export function ownFileReaders(assets: string, directory: string | URL): Map<string, () => Buffer> {
   if (IS_SINGLE) {
     // Not a named import: Node has it only since 24.8.
     const keys = sea.getAssetKeys().filter((key) => key.startsWith(assets));
-    return new Map(keys.map((key) => [key.slice(assets.length), Buffer.from(getRawAsset(key))]));
+    return new Map(keys.map((key) => [key.slice(assets.length), () => Buffer.from(getRawAsset(key))]));
   }
   const top = typeof directory === 'string' ? directory : fileURLToPath(directory);
   const paths = (existsSync(top) ? readdirSync(top, { recursive: true, withFileTypes: true }) : [])
     .filter((entry) => entry.isFile() && !entry.name.endsWith('.new'))
     .map((entry) => join(entry.parentPath, entry.name));
-  return new Map(paths.map((path) => [relative(top, path).replaceAll(sep, '/'), readFileSync(path)]));
+  return new Map(paths.map((path) => [relative(top, path).replaceAll(sep, '/'), () => readFileSync(path)]));
 }
 
 /**

@@ -11,7 +11,7 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-files.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
-import { readOwnFiles } from '../../../codec/system/base/own-files.ts';
+import { ownFileReaders } from '../../../codec/system/base/own-files.ts';
 import type { RouteContext } from './context.ts';
 import { forMember, logFailure, refuse } from './errors.ts';
 import { type Exchange, isToBeServed, pathOf } from './exchange.ts';
@@ -73,9 +73,9 @@ export function makeRouter(
 }
 
 /** The mark on the page's root tells it that it has no daemon. */
-function readPage(): Map<string, Buffer> {
+function readPage(): Map<string, () => Buffer> {
   // From dist/daemon/, where this module is bundled.
-  const files = readOwnFiles('web/', new URL('../web/', import.meta.url));
-  const page = files.get('index.html')?.toString().replace('<html ', '<html data-gateway ');
-  return page ? files.set('index.html', Buffer.from(page)) : files;
+  const files = ownFileReaders('web/', new URL('../web/', import.meta.url));
+  const page = files.get('index.html')?.().toString().replace('<html ', '<html data-gateway ');
+  return page ? files.set('index.html', () => Buffer.from(page)) : files;
 }
