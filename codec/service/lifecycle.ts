@@ -1,6 +1,7 @@
 // How mt-trackerd, mt-peerd and the gateway end: on a signal, on an unexpected error, or because they cannot start.
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../errors.ts';
+import { exitWithoutDestructors } from '../system/process/libc.ts';
 import { onStopSignal } from '../system/process/signals.ts';
 import { notifySystemd } from './notify.ts';
 import { onSupervisorGone, tellSupervisor } from './supervised.ts';
@@ -15,7 +16,7 @@ export function exitOnUncaught(log: Logger, message: string): OnFatal {
   const onFatal = (error: unknown): void => {
     log.fatal({ err: error }, message);
     if (isMtError(error)) tellSupervisor({ failure: error.toWire() });
-    process.exit(1);
+    exitWithoutDestructors(1);
   };
   process.on('uncaughtException', onFatal);
   process.on('unhandledRejection', onFatal);
@@ -54,5 +55,5 @@ export function exitWith(error: unknown, program: string, json: NodeJS.WriteStre
   if (code === 'INTERNAL' && cause) console.error(cause);
   if (json) json.write(`${JSON.stringify({ error: failure.toWire() })}\n`);
   else process.stderr.write(`${program}: ${message}\n${suggestion ? `${suggestion}\n` : ''}`);
-  process.exit(exit);
+  exitWithoutDestructors(exit);
 }

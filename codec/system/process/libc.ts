@@ -22,6 +22,15 @@ export function loadLibc(): Libc | null {
   return loaded;
 }
 
+/**
+ * As `process.exit`, but without native destructors if Koffi is loaded. Its destructor syncs the standard streams, and never returns if
+ * that fails, as with a log file on a failing disk.
+ */
+export function exitWithoutDestructors(code: number): never {
+  process.once('exit', () => loaded?.func('_exit', 'int', ['int'])(code));
+  process.exit(code);
+}
+
 function load(): Libc {
   const ffi = loadFfi();
   // musl answers to this name too.

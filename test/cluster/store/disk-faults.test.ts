@@ -70,7 +70,9 @@ for (const [what, rule, file] of BROKEN) {
       const end = await tamper(leader.process!.pid!, rule, file && join(leader.dataDir, file));
       await until('it has ended', async () => {
         await make(world, 1); // something to write
-        return leader.process!.exitCode !== null;
+        return leader.process!.exitCode !== null || leader.process!.signalCode !== null;
+      }).catch((cause) => {
+        throw new Error(`${cause.message}. The tracker's log:\n${leader.stderr}`, { cause });
       });
       await end();
       safety.is(await leader.exit, 1, leader.stderr);
