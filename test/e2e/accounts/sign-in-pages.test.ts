@@ -160,6 +160,7 @@ async function useAnApp(desk: Tab, phone: Tab): Promise<void> {
   await desk.submit({ 'Code of the app, or a recovery code': await next.code(), Password: 'pw-ann' });
   await desk.see('Off. With an authenticator app');
   await desk.click('Log out');
+  await desk.see('Forgot your password?');
   await desk.page.goto(address);
   await desk.see('This login code has expired or was used');
 }
