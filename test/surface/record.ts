@@ -364,8 +364,9 @@ async function endings(surface: Surface, ann: Daemon, bob: Daemon): Promise<void
   await surface.run(ann, 'transfer_ownership lab bob');
   for (const line of ['remove_member lab ann', 'leave_group lab', 'logout']) await surface.run(bob, line);
   await surface.run(bob, 'login ann new');
-  const own = await surface.run<{ sessions: { session: string; this_daemon: boolean }[] }>(ann, 'sessions');
-  await surface.run(ann, `revoke_session ${own!.sessions.find((row) => !row.this_daemon)!.session}`);
+  // Ann has further sessions, so the daemon names its own.
+  const own = await surface.run<{ sessions: { session: string; this_daemon: boolean }[] }>(bob, 'sessions');
+  await surface.run(ann, `revoke_session ${own!.sessions.find((row) => row.this_daemon)!.session}`);
   await until('the revoked daemon is logged out', async () => (await bob.ok('whoami')).user_id === null);
 }
 

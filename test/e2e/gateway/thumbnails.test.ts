@@ -316,8 +316,11 @@ check('thumbnails go with a purge, and with the membership', async () => {
   await add({ 'private.jpg': photo(33) });
   const member = await gateway.browserOf(bob);
   const before = new Set([gateway.dataDir, join(bob.dir, 'data')].flatMap(thumbnailsIn));
-  assert.is((await askFor(member, 'private.jpg')).result!.image, await askDaemon(bob, 'private.jpg'));
-  const made = [gateway.dataDir, join(bob.dir, 'data')].flatMap(thumbnailsIn).filter((path) => !before.has(path));
+  const { image } = (await askFor(member, 'private.jpg')).result!;
+  assert.is(image, await askDaemon(bob, 'private.jpg'));
+  // Thumbnails that an earlier case has asked for may still arrive.
+  const isThisOne = (path: string) => !before.has(path) && readFileSync(path).includes(Buffer.from(image!, 'base64'));
+  const made = [gateway.dataDir, join(bob.dir, 'data')].flatMap(thumbnailsIn).filter(isThisOne);
   assert.is(made.length, 2);
   a.remove('private.jpg');
   await settle(a);
