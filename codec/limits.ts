@@ -32,10 +32,10 @@ export const INVITATION_USES_MAX = 10_000;
 /** The groups of one invitation. */
 export const INVITATION_GROUPS_MAX = 16;
 /** A year. The author of an older invitation has probably forgotten it. */
-export const INVITATION_LIFE_MS_MAX = 366 * 24 * 60 * 60_000;
+export const INVITATION_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
 
 /** A year, as for an invitation. */
-export const LINK_LIFE_MS_MAX = 366 * 24 * 60 * 60_000;
+export const LINK_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
 export const LINK_DAYS_DEFAULT = 7;
 /** Trackers keep links in memory, and check those of a group whenever a member's rights change. */
 /** What a folder copies to its archive for one link, so that making it takes seconds. */
@@ -45,16 +45,16 @@ export const LINKS_PER_USER_MAX = 1_000;
 /** Trackers keep app passwords in memory, and check those of a group whenever a directory is moved or removed. */
 export const APP_PASSWORDS_PER_USER_MAX = 100;
 export const APP_NAME_LENGTH_MAX = 64;
-export const APP_PASSWORD_LIFE_MS_MAX = 10 * LINK_LIFE_MS_MAX;
+export const APP_PASSWORD_TTL_MS_MAX = 10 * LINK_TTL_MS_MAX;
 /** What an upload link takes unless its maker chooses otherwise, and the most files that one may choose. */
 export const LINK_UPLOAD_FILES_DEFAULT = 1_000;
 export const LINK_UPLOAD_BYTES_DEFAULT = 10 * 1024 ** 3;
 export const LINK_UPLOAD_FILES_MAX = 100_000;
 /** A user's browser and WebDAV sessions together. The oldest one that is not in use makes room. */
 export const BROWSERS_PER_USER_MAX = 32;
-export const BROWSER_LIFE_MS = 30 * 24 * 60 * 60_000;
+export const BROWSER_TTL_MS = 30 * 24 * 60 * 60_000;
 /** A WebDAV client sends its password with every request, so it logs in again by itself. */
-export const WEBDAV_LIFE_MS = 7 * 24 * 60 * 60_000;
+export const WEBDAV_TTL_MS = 7 * 24 * 60 * 60_000;
 
 /** Type names in a frame are short ASCII words. */
 export const FRAME_TYPE_BYTES_MAX = 24;
@@ -153,7 +153,7 @@ export const RETIRED_MS = 30 * 24 * 60 * 60_000;
 /** Items in one page of a listing between programs; listings as a whole have no cap. */
 export const PAGE_ITEMS_MAX = 1_000;
 /** The most files that a request or event names individually. Beyond it, it refers to the whole group. */
-export const FILES_NAMED_MAX = 100;
+export const FILES_LISTED_MAX = 100;
 /** How many of the files that exist only on this computer an overview names. */
 export const ONLY_HERE_NAMED = 10;
 
@@ -165,14 +165,14 @@ export const SHORTFALLS_MAX = 1_000;
 /** The running downloads that one heartbeat reports. For the rest, listings merely lack the progress. */
 export const PARTIALS_MAX = 250;
 /** The peers of one file that a downloader is sent. They fit a frame, and it connects to far fewer. */
-export const PEERS_TOLD_MAX = 800;
+export const PEERS_REPORTED_MAX = 800;
 /** A daemon's further addresses, besides the one in the log. On a machine with more networks, most are internal. */
 export const OTHER_ADDRESSES_MAX = 6;
 /** Only the first this many peers are sent with their further addresses. */
-export const REACH_TOLD_MAX = 150;
+export const REACH_REPORTED_MAX = 150;
 
 /** A ticket's lifetime. It bounds how long a removed member can fetch from a seeder that reaches no tracker. */
-export const TICKET_LIFE_MS = 10 * 60_000;
+export const TICKET_TTL_MS = 10 * 60_000;
 /** A daemon that no tracker reported for this long is offline. */
 export const LEASE_MS = 15_000;
 /** How often a daemon sends a heartbeat, and how often trackers report live daemons to the leader. */

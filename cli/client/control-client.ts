@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
-import { hasCause, worded } from '../../codec/causes/causes.ts';
+import { hasCause, withCause } from '../../codec/causes/causes.ts';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
 import { type Advice, isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
@@ -66,7 +66,7 @@ export class ControlClient {
       const greeted = Promise.race([connection.ready, failed]);
       const hello = await withDeadline(greeted, options.signal, options.timeoutMs + ANSWER_GRACE_MS);
       client.#daemonVersion = hello.version;
-      if (own.pipe) await client.#requireProof(own.pipe, options);
+      if (own.pipe) await client.#requireSecondFactor(own.pipe, options);
       return client;
     } catch (error) {
       client.close();
@@ -125,7 +125,7 @@ export class ControlClient {
     await withDeadline(this.#connection.closed, signal, 0);
   }
 
-  async #requireProof(pipe: Pipe, options: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
+  async #requireSecondFactor(pipe: Pipe, options: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
     const challenge = randomBytes(16).toString('hex');
     const { proof } = await this.call('prove_socket', { challenge }, options);
     if (proof !== proofOf(pipe, challenge)) {
@@ -152,7 +152,7 @@ export class ControlClient {
       if (late)
         return new MtError(
           'TIMEOUT',
-          worded(what, 'no_answer'),
+          withCause(what, 'no_answer'),
           withCommand('Try again, or wait longer with ', '--timeout SECONDS', '.'),
         );
       return new MtError('DAEMON_UNREACHABLE', `${what} (at ${this.#socketPath})`, HOW_TO_START);
@@ -192,7 +192,7 @@ function unreachable(socketPath: string, error: NodeJS.ErrnoException): MtError 
   const why = isAbsent ? 'no daemon answers' : `${error.code ?? error.message}`;
   return new MtError(
     'DAEMON_UNREACHABLE',
-    worded(`mini-torrent is not running (${why} at ${socketPath})`, 'not_running'),
+    withCause(`mini-torrent is not running (${why} at ${socketPath})`, 'not_running'),
     isAbsent ? howToStart() : HOW_TO_START,
   );
 }

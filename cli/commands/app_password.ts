@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { reachOf } from '../../codec/auth/link-secret.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { APP_NAME_LENGTH_MAX, APP_PASSWORD_LIFE_MS_MAX } from '../../codec/limits.ts';
+import { APP_NAME_LENGTH_MAX, APP_PASSWORD_TTL_MS_MAX } from '../../codec/limits.ts';
 import { parseDays } from '../../codec/text/typed-size.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -54,7 +54,7 @@ It opens one group, or one directory of it, through the gateway (mt gateway), an
         'Name a directory, or leave it out for the whole group.',
       );
     }
-    const life_ms = flags.days === undefined ? null : parseDays('--days', flags.days, APP_PASSWORD_LIFE_MS_MAX);
+    const life_ms = flags.days === undefined ? null : parseDays('--days', flags.days, APP_PASSWORD_TTL_MS_MAX);
     const { path } = flags.path ? await this.readPath(group_id, flags.path, { allowTop: true }) : { path: '' };
     const made = await this.ask('create_app_password', { group_id, path, write, name, life_ms, ...(add && { add }) });
     const { url, user_id, password, expires_at, computer_id } = made;

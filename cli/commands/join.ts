@@ -17,7 +17,7 @@ import type { Result } from '../../codec/wire/rpc-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
-import { tryLogin } from '../common/drawn-password.ts';
+import { tryLogin } from '../common/generated-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { nextFolderLines } from '../common/next-folder.ts';
 import { type Credentials, OtpCommand } from '../common/otp-command.ts';

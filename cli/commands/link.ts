@@ -6,7 +6,7 @@ import { MtError, withCommand } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
 import {
   LINK_DAYS_DEFAULT,
-  LINK_LIFE_MS_MAX,
+  LINK_TTL_MS_MAX,
   LINK_UPLOAD_BYTES_DEFAULT,
   LINK_UPLOAD_FILES_DEFAULT,
   LINK_UPLOAD_FILES_MAX,
@@ -147,7 +147,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     const terms = {
       mode: flags.upload ? 'upload' : flags.newest || flags.live ? 'newest' : 'fixed',
       ...(flags.live && { live: true as const }),
-      life_ms: parseDays('--days', days, LINK_LIFE_MS_MAX),
+      life_ms: parseDays('--days', days, LINK_TTL_MS_MAX),
       files_max: parseCount('--max-files', files, { max: LINK_UPLOAD_FILES_MAX }),
       bytes_max: size === undefined ? LINK_UPLOAD_BYTES_DEFAULT : parseRoom('--max-size', size, UPLOAD_BARE_BYTES_MIN),
     } as const;
@@ -229,7 +229,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   }
 
   async #extend(group_id: string, link_id: string, days: string): Promise<void> {
-    const life_ms = parseDays('--days', days, LINK_LIFE_MS_MAX);
+    const life_ms = parseDays('--days', days, LINK_TTL_MS_MAX);
     const link = (await this.ask('list_links', { group_id })).links.find((one) => one.link_id === link_id);
     if (!link) throw noSuchLink(group_id, link_id);
     const { expires_at } = await this.ask('extend_link', { group_id, link_id, life_ms });

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
-import { tryLogin } from '../common/drawn-password.ts';
+import { tryLogin } from '../common/generated-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { OtpCommand } from '../common/otp-command.ts';
 import { passwordArg, userArg } from '../input/arguments.ts';

@@ -11,7 +11,7 @@ import { showsWhole } from '../render/screen.ts';
 import { plural } from '../render/units.ts';
 import { hasDocument } from '../server/files.ts';
 
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 
 export default class Purge extends BaseCommand {
   static override description = `Makes a removed file or directory unrecoverable. Only the owner can do this.
@@ -109,7 +109,7 @@ function remainsOf({ kept, bundles, waiting, older }: Purged, rule: string | nul
 }
 
 function section(title: string, lines: readonly string[]): string[] {
-  const shown = showsWhole() ? lines : lines.slice(0, NAMED_MAX);
+  const shown = showsWhole() ? lines : lines.slice(0, LISTED_MAX);
   const more = shown.length < lines.length ? [`  and ${lines.length - shown.length} more`] : [];
   return lines.length === 0 ? [] : [title, ...shown.map((line) => `  ${escapeForTerminal(line)}`), ...more];
 }

@@ -13,7 +13,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime, historyStartText, plural } from '../render/units.ts';
 
 /** Paths of each kind in the text. --json has all that are left alone. */
-const NAMED_MAX = 20;
+const LISTED_MAX = 20;
 
 interface Scope {
   readonly group_id: string;
@@ -130,10 +130,10 @@ function describe(scope: Scope, result: Rewound, isPreview: boolean): string {
   const target = targetOf(scope, result);
   const { restored, removed, undo, history_since = null } = result;
   const section = (title: string, lines: readonly string[], count = lines.length): string[] => {
-    const more = count > NAMED_MAX ? [`  and ${count - NAMED_MAX} more`] : [];
+    const more = count > LISTED_MAX ? [`  and ${count - LISTED_MAX} more`] : [];
     return count === 0
       ? []
-      : [title, ...lines.slice(0, NAMED_MAX).map((line) => `  ${escapeForTerminal(line)}`), ...more];
+      : [title, ...lines.slice(0, LISTED_MAX).map((line) => `  ${escapeForTerminal(line)}`), ...more];
   };
   const changes = result.examples.map(
     ({ action, path, from }) => `${action.padEnd(7)} ${path}${from ? ` (now ${from})` : ''}`,

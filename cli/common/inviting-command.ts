@@ -7,7 +7,7 @@ import { reachOf } from '../../codec/auth/link-secret.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { INVITATION_GROUPS_MAX, INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
+import { INVITATION_GROUPS_MAX, INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
 import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
 import { NAMES_PROTOCOL } from '../../codec/tracker/people-api.ts';
 import type { Params, Result } from '../../codec/wire/rpc-types.ts';
@@ -62,7 +62,7 @@ export abstract class InvitingCommand extends OperatorCommand {
       ...(further_groups.length > 0 && { further_groups }),
       ...(isForReader && { role: 'reader' as const }),
       uses: parseCount('--uses', flags.uses, { max: INVITATION_USES_MAX }),
-      life_ms: parseDays('--days', flags.days, INVITATION_LIFE_MS_MAX),
+      life_ms: parseDays('--days', flags.days, INVITATION_TTL_MS_MAX),
     });
     const { code, uses, expires_at } = invitation;
     // Scripts read the code from stdout, so the address goes to stderr.

@@ -10,7 +10,7 @@ import { nameWithId } from '../../codec/text/display-name.ts';
 import { whyWaiting } from '../render/arrivals.ts';
 
 /** More arrivals at once share one notification. */
-const NAMED_MAX = 3;
+const LISTED_MAX = 3;
 const REMEMBERED_MAX = 1_000;
 /** The errors that do not pass by themselves. */
 const LASTING = ['PERMISSION', 'DISK_FULL', 'TOO_LARGE'];
@@ -54,10 +54,10 @@ export function arrivalNotices(
     .filter(({ group_id, cause }) => isNew(`waiting ${group_id} ${cause}`));
   const hasNewLoose = loose.filter((name) => isNew(LOOSE + name)).length > 0;
   const due = [
-    ...(names.length > NAMED_MAX
+    ...(names.length > LISTED_MAX
       ? [`${names.length} groups have appeared in your folder ${top}.`]
       : names.map((name) => `${name} has appeared in your folder ${top}.`)),
-    ...(asking.length > NAMED_MAX
+    ...(asking.length > LISTED_MAX
       ? [`${asking.length} groups are not on this computer yet. Open mini-torrent to get them.`]
       : asking.map(waitingText)),
     ...(hasNewLoose ? [`Files that are directly in ${top} do not sync. Move them into a group's folder.`] : []),

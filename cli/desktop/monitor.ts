@@ -86,7 +86,7 @@ export class Monitor {
       const isSetUp = await notices.isSetUp(observation);
       // A newcomer's icon says that there is no folder yet.
       this.#show(isSetUp ? observation : []);
-      if (isSetUp) for (const text of notices.standstills(observation, this.#awayAtMs)) this.#icon.warn(text);
+      if (isSetUp) for (const text of notices.stalls(observation, this.#awayAtMs)) this.#icon.warn(text);
       if (this.#awayAtMs !== null) this.#server.repeatSince(this.#awayAtMs);
       this.#awayAtMs = null;
       if (typeof observation !== 'string') void this.#checkServer();

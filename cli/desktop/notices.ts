@@ -10,7 +10,7 @@ import type { Ask } from '../client/folders.ts';
 import { Additions } from './additions.ts';
 import { pageFile } from './address/always.ts';
 import { Arrivals } from './arrivals.ts';
-import { Standstills } from './standstills.ts';
+import { Stalls } from './stalls.ts';
 import type { Observation } from './status.ts';
 
 /** Bounds the wait for the trackers, which would delay the next observation. */
@@ -29,7 +29,7 @@ const storedSchema = v.array(
 export class Notices {
   readonly #ask: Ask;
   readonly #file: string;
-  readonly #standstills: Standstills;
+  readonly #stalls: Stalls;
   readonly #additions: Additions;
   readonly #arrivals: Arrivals;
   #stored: string;
@@ -44,13 +44,13 @@ export class Notices {
     this.#file = pageFile(socket, 'standstills');
     this.#arrivals = new Arrivals(pageFile(socket, 'arrivals'));
     this.#stored = orNull(() => readFileSync(this.#file, 'utf8')) ?? '[]';
-    this.#standstills = new Standstills(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
+    this.#stalls = new Stalls(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
   }
 
   /** Call it only once this computer is set up. @param awayAtMs since when the user has missed notifications, if they are back. */
-  standstills(observation: Observation, awayAtMs: number | null): string[] {
-    if (awayAtMs !== null) this.#standstills.repeatSince(awayAtMs);
-    const due = this.#standstills.update(observation, Date.now());
+  stalls(observation: Observation, awayAtMs: number | null): string[] {
+    if (awayAtMs !== null) this.#stalls.repeatSince(awayAtMs);
+    const due = this.#stalls.update(observation, Date.now());
     this.#store();
     return due;
   }
@@ -76,7 +76,7 @@ export class Notices {
 
   /** On a full disk this fails, and the timers go on in memory. */
   #store(): void {
-    const text = JSON.stringify(this.#standstills.lasting);
+    const text = JSON.stringify(this.#stalls.lasting);
     if (text !== this.#stored && orNull(() => replaceFileSync(this.#file, text)) !== null) this.#stored = text;
   }
 

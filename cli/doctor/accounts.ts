@@ -5,7 +5,7 @@ import { accountsWithoutGroup } from '../server/registration.ts';
 import type { ServerStatus } from '../server/status.ts';
 import { type Finding, warn } from './checks.ts';
 
-const NAMED_MAX = 20;
+const LISTED_MAX = 20;
 
 /** @param status null if the daemon or the trackers are too old to know. */
 export function checkApp(status: FactorStatus | null): Finding[] {
@@ -20,7 +20,7 @@ export async function checkAccounts({ programs }: ServerStatus): Promise<Finding
   const users = (await accountsWithoutGroup().catch(nullOn())) ?? [];
   if (users.length === 0) return [];
   const names =
-    users.slice(0, NAMED_MAX).join(', ') + (users.length > NAMED_MAX ? ` and ${users.length - NAMED_MAX} more` : '');
+    users.slice(0, LISTED_MAX).join(', ') + (users.length > LISTED_MAX ? ` and ${users.length - LISTED_MAX} more` : '');
   const advice = `To remove an account and end its invitations: mt trackerd users remove ${users.length === 1 ? names : '<user_id>'}`;
   return [
     warn('accounts', 'NEEDS_ATTENTION', `in no group, but able to make groups and invite people: ${names}`, advice),

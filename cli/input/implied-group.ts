@@ -7,7 +7,7 @@ import { type Ask, folderRoots } from '../client/folders.ts';
 import { entryExists, foldersAround, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
 
 /** More groups are not named in an error. */
-const GROUPS_NAMED_MAX = 5;
+const GROUPS_LISTED_MAX = 5;
 
 export interface GrouplessLine {
   /** The command. */
@@ -33,8 +33,8 @@ export async function groupForShortLine(line: GrouplessLine, ask: Ask): Promise<
   if (groups.length === 1) return isGroup && !(await namesPath(line, groups[0]!, ask)) ? null : groups[0]!;
   if (isGroup) return null;
   if (groups.length === 0) throw needsGroup('You are not in any group yet. See them all with: mt list_groups');
-  const more = groups.length > GROUPS_NAMED_MAX ? ', …' : '';
-  throw needsGroup(`Name one of ${groups.slice(0, GROUPS_NAMED_MAX).join(', ')}${more}, or run it in its folder.`);
+  const more = groups.length > GROUPS_LISTED_MAX ? ', …' : '';
+  throw needsGroup(`Name one of ${groups.slice(0, GROUPS_LISTED_MAX).join(', ')}${more}, or run it in its folder.`);
 }
 
 /**

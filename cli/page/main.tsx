@@ -14,9 +14,9 @@ import { Invited, Login, LogOut } from './gateway/login.tsx';
 import { renewSession, startSession } from './gateway/session.ts';
 import { Additions } from './people/additions.tsx';
 import { AppSetUp } from './people/app-set-up.tsx';
-import { DrawnPasswordView } from './people/drawn-password.tsx';
+import { GeneratedPasswordView } from './people/generated-password.tsx';
 import { FactorBanner } from './people/second-factor.tsx';
-import { drawnPassword, followDrawnPassword } from './state/drawn-password.ts';
+import { generatedPassword, followGeneratedPassword } from './state/generated-password.ts';
 import { followNames, personName, serverName } from './state/names.ts';
 import { alarms, followOperator, isOperator } from './state/operator.ts';
 import { followFactor } from './state/second-factor.ts';
@@ -55,12 +55,12 @@ const Group = isGateway ? GatewayGroup : GroupView;
 function Page() {
   if (!hasKey || trouble.value?.code === 'NO_KEY') return <NoKey />;
   if (isLoading.value) return <p class="empty">Loading …</p>;
-  const hasDrawnPassword = drawnPassword.value?.userId === userId.value;
-  if (userId.value === null || firstRun.value !== null || hasDrawnPassword) {
+  const hasGeneratedPassword = generatedPassword.value?.userId === userId.value;
+  if (userId.value === null || firstRun.value !== null || hasGeneratedPassword) {
     return (
       <main class="narrow" tabIndex={-1}>
         <TroubleBar />
-        {hasDrawnPassword ? <OwnPassword /> : isGateway ? <Login /> : <Welcome />}
+        {hasGeneratedPassword ? <OwnPassword /> : isGateway ? <Login /> : <Welcome />}
         <QuestionDialog />
         <Notices dialog={null} />
       </main>
@@ -127,9 +127,9 @@ function Page() {
 
 function OwnPassword() {
   return (
-    <DrawnPasswordView given={drawnPassword.value?.given} around={isGateway ? renewSession : undefined}>
+    <GeneratedPasswordView given={generatedPassword.value?.given} around={isGateway ? renewSession : undefined}>
       {isGateway ? <LogOut /> : <LogOutHere />}
-    </DrawnPasswordView>
+    </GeneratedPasswordView>
   );
 }
 
@@ -202,7 +202,7 @@ userId.subscribe((user) => {
   if (user !== null && user !== uploader) clear();
   uploader = user ?? uploader;
 });
-followDrawnPassword();
+followGeneratedPassword();
 followFactor();
 followOperator();
 if (isGateway) startSession();

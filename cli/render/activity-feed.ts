@@ -38,7 +38,7 @@ export class ActivityFeed {
 
   /** @returns the same object as before if nothing has changed. */
   refresh(): Promise<Shown> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       const loaded = this.#loaded;
       if (loaded === null) return this.#load(null);
       const page = await this.#read({ before: null, after: loaded.newest });
@@ -50,13 +50,13 @@ export class ActivityFeed {
   }
 
   showOlder(): Promise<Shown> {
-    return this.#inTurn(() => {
+    return this.#serialized(() => {
       this.#stepCount++;
       return this.#load(this.#loaded);
     });
   }
 
-  #inTurn(work: () => Promise<void>): Promise<Shown> {
+  #serialized(work: () => Promise<void>): Promise<Shown> {
     const done = this.#turn.then(work, work);
     this.#turn = done;
     return done.then(() => this.#shown);

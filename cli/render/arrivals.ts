@@ -2,7 +2,7 @@
 import type { WaitingGroup } from '../../codec/control/top-folder-api.ts';
 import { formatSize } from './numbers.ts';
 
-const LOOSE_NAMED_MAX = 3;
+const LOOSE_LISTED_MAX = 3;
 
 /** Why a group waits, as a sentence without its full stop. */
 export function whyWaiting({ cause, size, added_by, error }: WaitingGroup): string {
@@ -19,6 +19,6 @@ export function whyWaiting({ cause, size, added_by, error }: WaitingGroup): stri
 }
 
 export function looseText(names: readonly string[]): string {
-  const named = names.slice(0, LOOSE_NAMED_MAX).join(', ') + (names.length > LOOSE_NAMED_MAX ? ' and more' : '');
+  const named = names.slice(0, LOOSE_LISTED_MAX).join(', ') + (names.length > LOOSE_LISTED_MAX ? ' and more' : '');
   return `Not in a group's folder, and so not synced: ${named}`;
 }

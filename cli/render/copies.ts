@@ -2,7 +2,7 @@
 import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import { formatSize, plural } from './numbers.ts';
 
-const HOLDERS_NAMED_MAX = 3;
+const HOLDERS_LISTED_MAX = 3;
 
 /** Empty if every file has two copies, or the counts are unknown. */
 export function copyWarnings(counts: CopyCounts | null | undefined): string[] {
@@ -10,11 +10,11 @@ export function copyWarnings(counts: CopyCounts | null | undefined): string[] {
   const { no_copy, single_copy, single_holders } = counts;
   const subject = ({ files, size }: CopyCounts['no_copy']): string =>
     `${plural(files, 'file')} (${formatSize(size)}) ${files === 1 ? 'has' : 'have'}`;
-  const places = single_holders.slice(0, HOLDERS_NAMED_MAX).map(({ user_id, name, is_caller, files }) => {
+  const places = single_holders.slice(0, HOLDERS_LISTED_MAX).map(({ user_id, name, is_caller, files }) => {
     const computer = is_caller ? 'this computer' : name === '' ? `a computer of ${user_id}` : `${name} (${user_id})`;
     return `${single_holders.length > 1 ? `${files} ` : ''}on ${computer}`;
   });
-  const more = single_holders.length > HOLDERS_NAMED_MAX ? ', and the rest on others' : '';
+  const more = single_holders.length > HOLDERS_LISTED_MAX ? ', and the rest on others' : '';
   return [
     ...(no_copy.files > 0 ? [`${subject(no_copy)} no copy on any computer.`] : []),
     ...(single_copy.files > 0 ? [`${subject(single_copy)} only one copy: ${places.join(', ')}${more}.`] : []),

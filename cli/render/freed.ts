@@ -3,7 +3,7 @@ import type { Freed } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
 /** For each reason. `--json` names all. */
-const NAMED_MAX = 5;
+const LISTED_MAX = 5;
 
 /** A summary, then each reason with its paths. */
 export function freedText({ freed, files, kept, kept_more = 0, single_copy }: Freed): string[] {
@@ -15,8 +15,8 @@ export function freedText({ freed, files, kept, kept_more = 0, single_copy }: Fr
       : `Nothing was freed.${count === 0 ? ' This computer had no files there.' : ''}`;
   const reasons = [...new Set(kept.map(({ reason }) => reason))].map((reason) => {
     const rows = kept.filter((row) => row.reason === reason);
-    const more = rows.length > NAMED_MAX ? ` and ${rows.length - NAMED_MAX} more` : '';
-    const paths = rows.slice(0, NAMED_MAX).map(({ path }) => path);
+    const more = rows.length > LISTED_MAX ? ` and ${rows.length - LISTED_MAX} more` : '';
+    const paths = rows.slice(0, LISTED_MAX).map(({ path }) => path);
     return `${paths.join(', ')}${more}: ${reason}.`;
   });
   const singles = single_copy?.files ?? 0;

@@ -6,7 +6,7 @@ import type { Result } from '../../codec/wire/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
 import { plural } from './numbers.ts';
 
-const NAMED_MAX = 20;
+const LISTED_MAX = 20;
 const CAUSES: Readonly<Record<Waiting['cause'], string>> = {
   uncovered: 'that a .gitignore no longer covers',
   unapplied: 'below a .gitignore that cannot be applied whole',
@@ -66,10 +66,10 @@ function waitingLines(verb: string, waiting: readonly Waiting[]): string[] {
 }
 
 function archivedLines(groupId: string, paths: readonly string[]): string[] {
-  const more = paths.length - NAMED_MAX;
+  const more = paths.length - LISTED_MAX;
   return [
     `${plural(paths.length, 'edited or new file moves', 'edited or new files move')} to the archive for 30 days:`,
-    ...paths.slice(0, NAMED_MAX).map((path) => `  ${escapeForTerminal(path)}`),
+    ...paths.slice(0, LISTED_MAX).map((path) => `  ${escapeForTerminal(path)}`),
     ...(more > 0 ? [`  and ${more} more, which were written earlier`] : []),
     `To get one back, copy it from the place that this lists: mt sync ${groupId}`,
   ];

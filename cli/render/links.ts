@@ -16,7 +16,7 @@ const SUSPENSIONS: Readonly<Record<Suspension, string>> = {
   recovered: 'the trackers were restored',
 };
 /** More paths are only counted. */
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 
 /** A daemon or trackers of 0.4.0 tell neither. */
 export function withKindAndState(row: LinkRow): LinkRow {
@@ -51,8 +51,8 @@ export function describeLinkProblem({
 
 /** The paths and rules are members' text. */
 export function describeIgnoredUploads(groupId: string, uploads: readonly IgnoredUpload[]): string {
-  const names = uploads.slice(0, NAMED_MAX).map(({ path, rule }) => `${path} (rule ${rule})`);
-  const list = names.join(', ') + (uploads.length > NAMED_MAX ? ' and more' : '');
+  const names = uploads.slice(0, LISTED_MAX).map(({ path, rule }) => `${path} (rule ${rule})`);
+  const list = names.join(', ') + (uploads.length > LISTED_MAX ? ' and more' : '');
   return `only the gateway has these uploads, which are ignored here: ${list}. Rename them on the gateway's page, or get one with: mt cat ${groupId} <path>`;
 }
 
@@ -113,7 +113,7 @@ function isLoopback(url: string): boolean {
 }
 
 function named(paths: readonly string[], count: number): string {
-  const shown = paths.slice(0, NAMED_MAX);
+  const shown = paths.slice(0, LISTED_MAX);
   return shown.join(', ') + (count > shown.length ? ` and ${count - shown.length} more` : '');
 }
 

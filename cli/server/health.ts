@@ -1,6 +1,6 @@
 // Reads the server's health for its tracker. It runs `mt server status`, so operators get the same warnings as a shell, and a disk that
 // hangs cannot stop the supervisor. It runs only when an operator asks, and writes no file, so it works on a full disk.
-import { type Health, WARNING_LENGTH_MAX, WARNINGS_TOLD_MAX } from '../../codec/tracker/health.ts';
+import { type Health, WARNING_LENGTH_MAX, WARNINGS_REPORTED_MAX } from '../../codec/tracker/health.ts';
 import { runMt } from './run-mt.ts';
 import type { FullStatus, ServerWarning } from './status.ts';
 
@@ -26,7 +26,7 @@ export class HealthReader {
     if (!known) this.#packages = { atMs, warnings: status.warnings.filter(({ code }) => code === 'PACKAGES') };
     const { version, disk_free, disk_size, certificate_until, last_backup_at, store, offsite } = status;
     const warnings = [...status.warnings, ...(known ?? [])]
-      .slice(0, WARNINGS_TOLD_MAX)
+      .slice(0, WARNINGS_REPORTED_MAX)
       .map((warning) => ({ ...warning, message: warning.message.slice(0, WARNING_LENGTH_MAX).toWellFormed() }));
     return {
       at,

@@ -17,7 +17,7 @@ import { storeSocketOf } from './store.ts';
 
 /** The server's status must not wait for a tracker or a disk. */
 const ANSWER_MS_MAX = 2_000;
-const NAMED_MAX = 20;
+const LISTED_MAX = 20;
 
 export interface StoreFacts {
   readonly teamGroups: TeamGroups;
@@ -125,7 +125,7 @@ function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): ServerWar
           ),
         ]
       : []),
-    ...problems.slice(0, NAMED_MAX).map(notStored),
+    ...problems.slice(0, LISTED_MAX).map(notStored),
     ...(lacking.length > 0
       ? [
           {
@@ -154,5 +154,5 @@ function isBehind({ folder }: Shown['groups'][number]): boolean {
 }
 
 function namesOf(ids: readonly string[]): string {
-  return ids.slice(0, NAMED_MAX).join(', ') + (ids.length > NAMED_MAX ? ` and ${ids.length - NAMED_MAX} more` : '');
+  return ids.slice(0, LISTED_MAX).join(', ') + (ids.length > LISTED_MAX ? ` and ${ids.length - LISTED_MAX} more` : '');
 }

@@ -43,7 +43,7 @@ export const inventory: Subcommand = {
 function* linesOf(state: State, daemonKey: string | undefined): Generator<InventoryLine> {
   const numbers = new Set<number>();
   for (const group of state.groupsInOrder.values()) {
-    const { id, number, tree, createdAt, seat } = group;
+    const { id, number, tree, createdAt, storeMember } = group;
     numbers.add(number);
     yield {
       kind: 'group',
@@ -52,7 +52,7 @@ function* linesOf(state: State, daemonKey: string | undefined): Generator<Invent
       revision: tree?.revision ?? 0,
       created_at: createdAt,
       ...storedField(state, group),
-      has_seat: seat !== null,
+      has_seat: storeMember !== null,
     };
   }
   const rows = paged<EntryRow>((last, limit) => {

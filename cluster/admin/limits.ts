@@ -13,7 +13,7 @@ import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, 
 import type { Subcommand } from './subcommand.ts';
 
 /** --json names all. */
-const NAMED_MAX = 20;
+const LISTED_MAX = 20;
 
 const OWN = {
   'groups-per-user': { type: 'string' },
@@ -80,8 +80,8 @@ export const limits: Subcommand = {
 
 function factorSentences(policy: FactorPolicy, withoutApp: readonly string[]): string[] {
   if (policy === 'optional') return ['A second factor is optional'];
-  const more = withoutApp.length > NAMED_MAX ? ` and ${withoutApp.length - NAMED_MAX} more` : '';
-  const names = `${withoutApp.slice(0, NAMED_MAX).join(', ')}${more}`;
+  const more = withoutApp.length > LISTED_MAX ? ` and ${withoutApp.length - LISTED_MAX} more` : '';
+  const names = `${withoutApp.slice(0, LISTED_MAX).join(', ')}${more}`;
   const lacking = `These have no app, so a new computer or browser of theirs needs a login code: ${names}`;
   return ['Every account needs a second factor', ...(withoutApp.length > 0 ? [lacking] : [])];
 }

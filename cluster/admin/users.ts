@@ -2,7 +2,7 @@
 // operator's role. It needs the cluster key.
 
 import { buffer } from 'node:stream/consumers';
-import { drawPassword } from '../../codec/auth/drawn-password.ts';
+import { generatePassword } from '../../codec/auth/generated-password.ts';
 import type { AdminApi, IssuedCode } from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId, requirePassword } from '../../codec/ids.ts';
@@ -134,7 +134,7 @@ function unknownVerb(word: string): MtError {
 
 async function setPassword({ user_id, flags, call }: Request, method: 'add_user' | 'reset_password'): Promise<Answer> {
   const is_drawn = flags['password-stdin'] !== true;
-  const password = is_drawn ? drawPassword() : requirePassword(decodePassword(await buffer(process.stdin)));
+  const password = is_drawn ? generatePassword() : requirePassword(decodePassword(await buffer(process.stdin)));
   const answer: Result<AdminApi, 'reset_password'> = await call(method, { user_id, password, is_drawn });
   const { login_code, ...ended } = answer;
   const state =

@@ -7,7 +7,7 @@ import { plainHost } from '../../codec/ids.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
 import type { Member } from './member.ts';
-import { operatorHandlers } from './server/operator-server.ts';
+import { adminHandlers } from './server/admin-server.ts';
 
 type AdminConnection = RpcConnection<Record<never, never>, AdminApi, typeof adminHelloSchema>;
 
@@ -35,7 +35,7 @@ export class AdminServer {
       serves: adminApi,
       handlers: {
         members: () => this.#member().context.clusterStatus(),
-        ...operatorHandlers(() => this.#member().context),
+        ...adminHandlers(() => this.#member().context),
         offer_relay: ({ host, port, tracker }) => {
           const { relays, medianClock } = this.#member();
           relays.offered(

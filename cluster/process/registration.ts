@@ -3,7 +3,7 @@
 import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { tellSupervisor } from '../../codec/service/supervised.ts';
 import type { RaftEngine } from '../node/replication/raft-engine.ts';
-import { setRegistration } from '../node/server/operator-server.ts';
+import { setRegistration } from '../node/server/admin-server.ts';
 import type { StateEvent } from '../state/log/types.ts';
 
 /** Enough for the first election on a busy computer. */

@@ -59,7 +59,7 @@ const REPORTED_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'upgraded',
 ]);
 /** The supervisor keeps the report in its memory. */
-const TEAM_GROUPS_TOLD_MAX = 1_000;
+const TEAM_GROUPS_REPORTED_MAX = 1_000;
 const NO_OPERATOR =
   "No account is an operator, so nobody is told of the server's warnings. To choose one: mt trackerd users operator <user_id>";
 
@@ -86,7 +86,7 @@ export class StateReporter {
     const team_groups = { on: [] as string[], waiting: [] as string[] };
     for (const group of state.groupsInOrder.values()) {
       const stored = storedOf(state, group);
-      if (stored && stored !== 'off' && team_groups[stored].length < TEAM_GROUPS_TOLD_MAX)
+      if (stored && stored !== 'off' && team_groups[stored].length < TEAM_GROUPS_REPORTED_MAX)
         team_groups[stored].push(group.id);
     }
     const hasOperator = state.operators.all().some(({ user }) => !isSuspended(state, user));

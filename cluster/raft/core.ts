@@ -61,7 +61,7 @@ import {
   replicate,
   tickLeader,
 } from './replication.ts';
-import { becomeFollower, bestHeir, relinquish } from './roles.ts';
+import { becomeFollower, bestTransferee, relinquish } from './roles.ts';
 import { onSnapshotSent } from './snapshot.ts';
 import { RaftState } from './state.ts';
 import { statusOf } from './status.ts';
@@ -193,13 +193,13 @@ function onDisk(s: RaftState, full: boolean): void {
  * so many disks are full that the rest is no majority (a node that cannot write cannot vote).
  */
 function handOverWhenFull(s: RaftState): void {
-  const heir = bestHeir(s);
+  const transferee = bestTransferee(s);
   const electors = s.membership.voters.filter((node) => {
     const peer = s.peers.get(node);
     return peer !== undefined && s.isActive(peer) && peer.fit;
   });
   const isElectable =
-    heir !== null && heir.match >= s.commit && electors.length >= majority(s.membership.voters.length);
+    transferee !== null && transferee.match >= s.commit && electors.length >= majority(s.membership.voters.length);
   if (isElectable) relinquish(s, 'disk full');
 }
 

@@ -25,7 +25,7 @@ export function becomeFollower(s: RaftState, term: Term, leader: NodeId | null, 
   if (wasFollower && leader === null) return;
   s.silentTicks = 0;
   s.leaderSuspected = false;
-  s.timeoutTicks = s.drawTimeout();
+  s.timeoutTicks = s.randomizeElectionTimeout();
 }
 
 export function becomePreCandidate(s: RaftState): void {
@@ -48,7 +48,7 @@ function beginCampaign(s: RaftState, role: 'pre_candidate' | 'candidate'): void 
   s.leader = null;
   s.leaderSuspected = false;
   s.silentTicks = 0;
-  s.timeoutTicks = s.drawTimeout();
+  s.timeoutTicks = s.randomizeElectionTimeout();
   s.votes.clear();
 }
 
@@ -80,13 +80,13 @@ export function syncPeers(s: RaftState): void {
  * need be written for it, so a node with a dead disk can do it.
  */
 export function relinquish(s: RaftState, reason: string): void {
-  const heir = bestHeir(s);
-  if (heir !== null) s.out.sendNow.push({ type: 'timeout_now', from: s.id, to: heir.id, term: s.term });
+  const transferee = bestTransferee(s);
+  if (transferee !== null) s.out.sendNow.push({ type: 'timeout_now', from: s.id, to: transferee.id, term: s.term });
   becomeFollower(s, s.term, null, reason);
 }
 
 /** The active, fit voter with the longest matching log. */
-export function bestHeir(s: RaftState): Progress | null {
+export function bestTransferee(s: RaftState): Progress | null {
   let best: Progress | null = null;
   for (const peer of s.peers.values()) {
     if (!s.membership.voters.includes(peer.id) || !s.isActive(peer) || !peer.fit) continue;

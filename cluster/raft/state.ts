@@ -134,7 +134,7 @@ export class RaftState {
       if (entry.index > snapshot.index) this.memberships.append(entry);
     }
     this.memberships.commitTo(this.commit);
-    this.timeoutTicks = this.drawTimeout();
+    this.timeoutTicks = this.randomizeElectionTimeout();
   }
 
   get membership(): Membership {
@@ -168,7 +168,7 @@ export class RaftState {
     return Math.max(this.config.electionTicks, 2 * (this.config.heartbeatTicks + this.roundTripTicks));
   }
 
-  drawTimeout(): number {
+  randomizeElectionTimeout(): number {
     return this.electionTicks + this.random.below(this.electionTicks);
   }
 

@@ -3,7 +3,7 @@
  * entry commits, so that a planned hand-over leaves nobody in doubt; reads go on, each round proves leadership afresh. If the
  * new leader has not shown itself within an election timeout, this one carries on (scenario 30).
  */
-import { bestHeir } from './roles.ts';
+import { bestTransferee } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { NodeId, Ref } from './types.ts';
 
@@ -16,17 +16,17 @@ export function beginTransfer(s: RaftState, ref: Ref, wanted: NodeId | null): vo
     s.out.refuse(ref, 'transferring');
     return;
   }
-  const to = wanted ?? bestHeir(s)?.id ?? null;
+  const to = wanted ?? bestTransferee(s)?.id ?? null;
   if (to !== null && (to === s.id || !s.membership.voters.includes(to))) {
     s.out.refuse(ref, 'invalid_change');
     return;
   }
-  const heir = to === null ? undefined : s.peers.get(to);
-  if (heir === undefined || !heir.fit || !s.isActive(heir)) {
+  const transferee = to === null ? undefined : s.peers.get(to);
+  if (transferee === undefined || !transferee.fit || !s.isActive(transferee)) {
     s.out.refuse(ref, 'behind');
     return;
   }
-  s.transfer = { ref, to: heir.id, startTick: s.now, told: false };
+  s.transfer = { ref, to: transferee.id, startTick: s.now, told: false };
 }
 
 function abortTransfer(s: RaftState, outcome: 'aborted' | 'timeout'): void {
@@ -43,12 +43,12 @@ export function tickTransfer(s: RaftState): void {
 export function runTransfer(s: RaftState): void {
   const transfer = s.transfer;
   if (transfer === null || transfer.told) return;
-  const heir = s.peers.get(transfer.to);
-  if (heir === undefined || !s.membership.voters.includes(heir.id)) {
+  const transferee = s.peers.get(transfer.to);
+  if (transferee === undefined || !s.membership.voters.includes(transferee.id)) {
     abortTransfer(s, 'aborted');
     return;
   }
-  if (heir.match < s.log.last || s.commit < s.log.last) return;
+  if (transferee.match < s.log.last || s.commit < s.log.last) return;
   transfer.told = true;
-  s.out.sendNow.push({ type: 'timeout_now', from: s.id, to: heir.id, term: s.term });
+  s.out.sendNow.push({ type: 'timeout_now', from: s.id, to: transferee.id, term: s.term });
 }

@@ -21,9 +21,9 @@ import { loginCodeRules } from './rules/accounts/login-codes.ts';
 import { secondFactorRules } from './rules/accounts/second-factor.ts';
 import { auditRules, nameOfRetired, rememberForAudit } from './rules/cluster/audit.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
-import { consoleRules } from './rules/cluster/console.ts';
+import { operatorRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
-import { operatorRules } from './rules/cluster/operators.ts';
+import { adminRules } from './rules/cluster/admin.ts';
 import { commitRules } from './rules/files/commit.ts';
 import { fileRules } from './rules/files/files.ts';
 import { keeperRules } from './rules/files/keeping.ts';
@@ -32,10 +32,10 @@ import { removalRules } from './rules/files/remove-directory.ts';
 import { revertRules } from './rules/files/revert.ts';
 import { snapshotRules } from './rules/files/tree-snapshots.ts';
 import { appEditRules } from './rules/gateway/app-edits.ts';
-import { appPasswordRules, endForfeitedAppPasswords } from './rules/gateway/app-passwords.ts';
+import { appPasswordRules, revokeUnauthorizedAppPasswords } from './rules/gateway/app-passwords.ts';
 import { editRules } from './rules/gateway/edits.ts';
 import { followLinkTargets } from './rules/gateway/link-targets.ts';
-import { endForfeitedLinks, linkRules } from './rules/gateway/links.ts';
+import { revokeUnauthorizedLinks, linkRules } from './rules/gateway/links.ts';
 import { spoolRules } from './rules/gateway/spools.ts';
 import { additionRules } from './rules/groups/additions.ts';
 import { computerRules } from './rules/groups/computers.ts';
@@ -72,8 +72,8 @@ const RULES: Rules = {
   ...appPasswordRules,
   ...appEditRules,
   ...spoolRules,
+  ...adminRules,
   ...operatorRules,
-  ...consoleRules,
   ...auditRules,
   ...clusterRules,
   register_client: registerClient,
@@ -115,10 +115,10 @@ function applyCommand(state: State, command: Command): Applied {
   const retiredName = nameOfRetired(state, command);
   const reply = run(tx, command);
   if (reply.ok) {
-    endForfeitedLinks(tx);
+    revokeUnauthorizedLinks(tx);
     runJobs(tx, command.type === 'expire');
     followLinkTargets(tx);
-    endForfeitedAppPasswords(tx);
+    revokeUnauthorizedAppPasswords(tx);
     rememberEvents(tx, command);
     enforceHistoryQuotas(state);
   }

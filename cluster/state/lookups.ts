@@ -3,14 +3,14 @@
 
 import type { Address } from '../../codec/ids.ts';
 import type { PeerInfo } from '../../codec/tracker/reach.ts';
-import { findSession, isBarred, requireSession } from './access/guards.ts';
+import { findSession, isRetiredFrom, requireSession } from './access/guards.ts';
 import { fromHex } from './base/bytes.ts';
 import type { Actor, PasswordHash } from './log/types.ts';
 import type { File } from './model/entry.ts';
 import type { Link } from './model/gateway-records.ts';
 import { addressOf } from './model/records.ts';
 import type { State } from './model/state.ts';
-import { peerInfo, type ShortfallOf } from './queries/queries.ts';
+import { peerInfo, type MissingPiecesOf } from './queries/queries.ts';
 
 export { isKnownDevice, loginWaitMs, tooManyAttempts } from './access/attempts.ts';
 export { elapsedAfter } from './model/clock.ts';
@@ -61,7 +61,7 @@ export function* groupsOf(
 }
 
 export function isMember(state: State, groupId: string, userId: string): boolean {
-  return state.groups.get(groupId)?.memberOrSeat(userId) !== undefined;
+  return state.groups.get(groupId)?.memberOrStore(userId) !== undefined;
 }
 
 /** Whether the session's user is a member, and its computer was not retired from the group. */
@@ -70,8 +70,8 @@ export function mayUse(state: State, groupId: string, actor: Actor): boolean {
   return (
     group !== undefined &&
     daemon !== undefined &&
-    group.memberOrSeat(daemon.user.id) !== undefined &&
-    !isBarred(group, daemon)
+    group.memberOrStore(daemon.user.id) !== undefined &&
+    !isRetiredFrom(group, daemon)
   );
 }
 
@@ -87,7 +87,7 @@ export function standingOfBearer(
     const isApp = state.appPasswords.withKey(user_id, fingerprint).some(({ terms }) => terms.group.id === group_id);
     return isApp || state.gateway.linksIn(group_id).some(isMeant) ? 'valid' : 'logged_out';
   }
-  return isMember(state, group_id, user_id) && !isBarred(state.groups.get(group_id)!, daemon) ? 'valid' : 'left';
+  return isMember(state, group_id, user_id) && !isRetiredFrom(state.groups.get(group_id)!, daemon) ? 'valid' : 'left';
 }
 
 /** Names one sharer of one file. */
@@ -107,11 +107,11 @@ export function isSharer(state: State, { group_id, file_name, user_id, fingerpri
 export function peerOf(
   state: State,
   { group_id, file_name, user_id, fingerprint }: ShareKey,
-  shortfallOf?: ShortfallOf,
+  missingPiecesOf?: MissingPiecesOf,
 ): PeerInfo | null {
   const file = listedFile(state, group_id, file_name);
   const share = file?.sharers.get({ user: { id: user_id }, fingerprint });
-  return file && share ? peerInfo(file, share, shortfallOf) : null;
+  return file && share ? peerInfo(file, share, missingPiecesOf) : null;
 }
 
 function listedFile(state: State, groupId: string, name: string): File | undefined {

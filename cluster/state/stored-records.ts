@@ -123,9 +123,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
     TABLE.user,
     ['text', 'count', 'count', 'count', 'count', 'text', 'text', 'count', 'count', 'count', 'count', 'count', 'flag'],
     ({ state }, [, id, createdAt, n, r, p, salt, hash, version, ...more]) => {
-      const [seenAt = 0, shareCount = 0, metadataBytes = 0, retiredBytes = 0, hasDrawnPassword = false] = more;
+      const [seenAt = 0, shareCount = 0, metadataBytes = 0, retiredBytes = 0, hasGeneratedPassword = false] = more;
       const user = new User(id, createdAt, { n, r, p, salt, hash, version });
-      state.addUser(Object.assign(user, { seenAt, shareCount, metadataBytes, retiredBytes, hasDrawnPassword }));
+      state.addUser(Object.assign(user, { seenAt, shareCount, metadataBytes, retiredBytes, hasGeneratedPassword }));
       return user;
     },
     8,
@@ -206,11 +206,11 @@ export const RECORD_LOADERS: readonly Loader[] = [
       'count',
     ],
     (found, [, id, user, fingerprint, since, host, port, online, epoch, kind = '', ...more]) => {
-      const [name, endsAt, isInherited, isOfKey, appVersion, codeAt] = more;
+      const [name, endsAt, isInherited, isByClusterKey, authenticatorVersion, codeAt] = more;
       const daemon = found.daemon(user, fingerprint);
       if (daemon.session !== null) throw damaged('a daemon has two sessions');
       const session = Object.assign(new Session(id, daemon, since, host, port, epoch), { online });
-      if (isOfKey !== undefined) session.proof = { isOfKey, appVersion, codeAt };
+      if (isByClusterKey !== undefined) session.proof = { isByClusterKey, authenticatorVersion, codeAt };
       if (kind !== '')
         session.gateway = { kind: known(GATEWAY_SESSION_KINDS.find((one) => one === kind)), name, endsAt, isInherited };
       return added(session, (one) => found.state.addSession(one));
@@ -260,7 +260,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(
     TABLE.loginCode,
     ['text', 'text', 'text', 'count', 'text', 'count', 'count', 'flag', 'flag'],
-    (found, [, id, user, secretHash, index, session, endsAt, expiresAt, isSpent, isOfKey]) => {
+    (found, [, id, user, secretHash, index, session, endsAt, expiresAt, isSpent, isByClusterKey]) => {
       const code = new LoginCode({
         id,
         user: found.user(user),
@@ -269,13 +269,13 @@ export const RECORD_LOADERS: readonly Loader[] = [
         session,
         endsAt,
         expiresAt,
-        isOfKey,
+        isByClusterKey,
       });
       return added(Object.assign(code, { isSpent }), (one) => found.state.factors.addCode(one));
     },
   ),
-  loader(TABLE.operator, ['text', 'count'], (found, [, user, appVersion]) =>
-    added(new Operator(found.user(user), appVersion), (one) => found.state.operators.addRole(one)),
+  loader(TABLE.operator, ['text', 'count'], (found, [, user, authenticatorVersion]) =>
+    added(new Operator(found.user(user), authenticatorVersion), (one) => found.state.operators.addRole(one)),
   ),
   loader(TABLE.suspendedAccount, ['text', 'count', 'text'], (found, [, user, at, onlyCopies]) =>
     added(new SuspendedAccount(found.user(user), at, JSON.parse(onlyCopies)), (one) =>

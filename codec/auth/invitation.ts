@@ -12,7 +12,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import * as v from 'valibot';
-import { worded } from '../causes/causes.ts';
+import { withCause } from '../causes/causes.ts';
 import { MtError, withCommand } from '../errors.ts';
 import { type Address, addressSchema } from '../ids.ts';
 import { HOST_LENGTH_MAX } from '../limits.ts';
@@ -104,7 +104,7 @@ export function refuseServerCode(code: Pick<Invitation, 'id' | 'secret'>): void 
 export function loginCodeOver(): MtError {
   return new MtError(
     'INVALID_INVITATION',
-    worded('This login code was used already, or has ended', 'ask_for_login_code'),
+    withCause('This login code was used already, or has ended', 'ask_for_login_code'),
     NEW_LOGIN_CODE,
   );
 }
@@ -113,7 +113,7 @@ export function loginCodeOver(): MtError {
 export function loginCodeOfAnother(userId: string): MtError {
   return new MtError(
     'INVALID_INVITATION',
-    worded(`This login code is only for the account ${userId}`, 'ask_for_login_code'),
+    withCause(`This login code is only for the account ${userId}`, 'ask_for_login_code'),
     NEW_LOGIN_CODE,
   );
 }

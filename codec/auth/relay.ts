@@ -24,7 +24,7 @@ const PASS_DOMAIN = Buffer.from('mini-torrent relay pass v1\0');
 const PROOF_DOMAIN = Buffer.from('mini-torrent relay proof v1\0');
 export const PASS_BYTES_MAX = 1_024;
 /** Both daemons get the pass at the same time, and have given up after this long. */
-export const PASS_LIFE_MS = 60_000;
+export const PASS_TTL_MS = 60_000;
 /** Largest payload of the frames above. */
 const PAYLOAD_BYTES_MAX = PASS_BYTES_MAX + 512;
 const SPKI_SIZE = 44;

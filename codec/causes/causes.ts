@@ -22,11 +22,11 @@ const ON_PAGE: Say = (_, words = '') => words;
 /** A reason in the table's words for a terminal. */
 export function because<C extends CauseName>(cause: C, ...args: ArgsOf<C>): Reason {
   const { text } = CAUSES[cause] as Cause<string>;
-  return worded(text?.(args[0] ?? {}, AT_TERMINAL) ?? '', cause, ...args);
+  return withCause(text?.(args[0] ?? {}, AT_TERMINAL) ?? '', cause, ...args);
 }
 
 /** A reason with its own message for a terminal. */
-export function worded<C extends CauseName>(message: string, cause: C, ...[args]: ArgsOf<C>): Reason {
+export function withCause<C extends CauseName>(message: string, cause: C, ...[args]: ArgsOf<C>): Reason {
   return { message, cause, ...(args && { args }) };
 }
 

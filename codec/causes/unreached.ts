@@ -1,6 +1,6 @@
 // The reasons for a file whose holders are online and cannot be reached.
 import type { Reason } from '../errors.ts';
-import { worded } from './causes.ts';
+import { withCause } from './causes.ts';
 
 /** The diagnosis. The caller's sentence names the other end. */
 export const LARGE_LOST = 'large packets get lost on the way, as in some VPNs';
@@ -10,7 +10,7 @@ export const LARGE_LOST_ADVICE = 'Give the VPN a smaller MTU, at either end: 128
 export function unreached(userIds: readonly string[]): Reason {
   const [user, ...others] = [...new Set(userIds)] as [string, ...string[]];
   if (others.length === 0)
-    return worded(`${user} has this file, but their computer cannot be reached right now`, 'unreached', { user });
+    return withCause(`${user} has this file, but their computer cannot be reached right now`, 'unreached', { user });
   const rest = others.length === 1 ? others[0] : `${others.length} others`;
-  return worded(`${user} and ${rest} have this file, but their computers cannot be reached right now`, 'all_unreached');
+  return withCause(`${user} and ${rest} have this file, but their computers cannot be reached right now`, 'all_unreached');
 }

@@ -12,7 +12,7 @@ import {
 } from '../tracker/activity-rpc.ts';
 import { listedEntryEntries } from '../tracker/browse-rpc.ts';
 import { sha1TextSchema } from '../tracker/gateway-rpc.ts';
-import { ofGroup } from '../tracker/logged-commands.ts';
+import { groupFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
 
 const entryRowSchema = v.strictObject({
@@ -41,16 +41,16 @@ const trashRowSchema = v.strictObject({
 });
 export type TrashRow = v.InferOutput<typeof trashRowSchema>;
 
-const foundEntrySchema = v.strictObject({ ...ofGroup, ...listedEntryEntries });
+const foundEntrySchema = v.strictObject({ ...groupFields, ...listedEntryEntries });
 export type FoundEntry = v.InferOutput<typeof foundEntrySchema>;
 
-const ofEntry = { ...ofGroup, path: pathTextSchema };
+const ofEntry = { ...groupFields, path: pathTextSchema };
 const placed = v.strictObject({ path: v.string() });
 
 export const browseApi = {
   /** One sorted page. `is_offline`: no tracker answered, so it comes from the synced folder alone. */
   list_entries: read(
-    { ...ofGroup, ...entryQueryEntries },
+    { ...groupFields, ...entryQueryEntries },
     v.strictObject({
       entries: v.array(entryRowSchema),
       total: countSchema,
@@ -71,10 +71,10 @@ export const browseApi = {
   delete_entry: change(ofEntry, v.strictObject({ kept: countSchema })),
   /** Newest first. `total` also counts the rows beyond `limit`. */
   list_trash: read(
-    { ...ofGroup, limit: countSchema },
+    { ...groupFields, limit: countSchema },
     v.strictObject({ rows: v.array(trashRowSchema), total: countSchema }),
   ),
-  restore_deleted: change({ ...ofGroup, ...deletionEntries }, v.strictObject({ restored: countSchema })),
+  restore_deleted: change({ ...groupFields, ...deletionEntries }, v.strictObject({ restored: countSchema })),
   /** The first page of the matches in all of the user's groups, by name. */
   search_groups: read(
     { text: pathTextSchema },

@@ -1,18 +1,18 @@
 // The control API for long-lived shares: relocation, scrubbing and watched directories.
 import * as v from 'valibot';
 import { countSchema, idSchema } from '../ids.ts';
-import { ofFile } from '../tracker/logged-commands.ts';
+import { fileFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, rate, read } from './control-method.ts';
 
 export const careApi = {
   /** Points a share at a new path, and streams the hashing progress. Size and hashes must match the manifest. */
   relocate: {
-    ...change({ ...ofFile, path: pathSchema }, v.strictObject({ ...ofFile, path: v.string() })),
+    ...change({ ...fileFields, path: pathSchema }, v.strictObject({ ...fileFields, path: v.string() })),
     event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
   },
   /** Verifies every piece of a share at once, and streams the progress. Repairs follow in the background. */
   scrub: {
-    ...read(ofFile, v.strictObject({ ...ofFile, pieces: countSchema, damaged_pieces: countSchema })),
+    ...read(fileFields, v.strictObject({ ...fileFields, pieces: countSchema, damaged_pieces: countSchema })),
     event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
   },
   /** The state of the background scrub. `start` makes all shares due now. */
@@ -23,7 +23,7 @@ export const careApi = {
       rate,
       /** The scrub interval of each share; 0 for only on request. */
       interval_ms: countSchema,
-      running: v.nullable(v.strictObject({ ...ofFile, bytes_done: countSchema, size: countSchema })),
+      running: v.nullable(v.strictObject({ ...fileFields, bytes_done: countSchema, size: countSchema })),
       /** Repairs under way. */
       repairing: countSchema,
       /** Since the daemon started. */
@@ -32,7 +32,7 @@ export const careApi = {
       pieces_repaired: countSchema,
       shares: v.array(
         v.strictObject({
-          ...ofFile,
+          ...fileFields,
           /** Unix ms of the last complete scrub; null: never. */
           checked_at: v.nullable(countSchema),
           damaged_pieces: countSchema,

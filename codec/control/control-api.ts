@@ -7,7 +7,7 @@ import { causeEntries, errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
-import { methodsOf, ofFile, ofGroup, userCommands } from '../tracker/logged-commands.ts';
+import { methodsOf, fileFields, groupFields, userCommands } from '../tracker/logged-commands.ts';
 import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
 import { storedSchema } from '../tracker/store-api.ts';
@@ -47,7 +47,7 @@ export const controlHelloSchema = v.strictObject({
 
 export const downloadStateSchema = v.picklist(['downloading', 'complete', 'failed', 'paused']);
 export const downloadRowSchema = v.strictObject({
-  ...ofFile,
+  ...fileFields,
   state: downloadStateSchema,
   /** Bytes of verified pieces. */
   bytes_done: countSchema,
@@ -69,7 +69,7 @@ export const downloadRowSchema = v.strictObject({
 export type DownloadRow = v.InferOutput<typeof downloadRowSchema>;
 
 export const shareRowSchema = v.strictObject({
-  ...ofFile,
+  ...fileFields,
   path: v.string(),
   /** `damaged`: some pieces differ on the disk, the others are served. */
   state: v.picklist(['shared', 'missing', 'changed', 'damaged', 'not_shared', 'pending']),
@@ -167,7 +167,7 @@ export const controlApi = {
        */
       only_here: v.optional(countSchema),
       /** The first ONLY_HERE_NAMED of them. Empty without a tracker. */
-      only_here_files: v.optional(v.array(v.strictObject(ofFile))),
+      only_here_files: v.optional(v.array(v.strictObject(fileFields))),
       shares: countSchema,
       /** The number of shares of which the group has a newer version. */
       outdated: v.optional(countSchema),
@@ -210,7 +210,7 @@ export const controlApi = {
     }),
   ),
   list_members: read(
-    ofGroup,
+    groupFields,
     v.strictObject({
       members: v.array(
         v.strictObject({
@@ -246,7 +246,7 @@ export const controlApi = {
   ),
   ...versionMethods,
   list_seeders: read(
-    ofFile,
+    fileFields,
     v.strictObject({
       seeders: v.array(seederSchema),
     }),
@@ -286,7 +286,7 @@ export const controlApi = {
         or_known: v.optional(v.boolean()),
       },
       v.strictObject({
-        ...ofFile,
+        ...fileFields,
         ...ofKind,
         version: v.optional(countSchema),
         size: countSchema,
@@ -305,7 +305,7 @@ export const controlApi = {
   download_file: {
     ...change(
       {
-        ...ofFile,
+        ...fileFields,
         /** A directory (the file keeps its name) or a file path. */
         destination: pathSchema,
         force: v.boolean(),
@@ -316,7 +316,7 @@ export const controlApi = {
         version: v.optional(v.nullable(countSchema)),
       },
       v.strictObject({
-        ...ofFile,
+        ...fileFields,
         destination: v.string(),
         version: v.optional(countSchema),
         /** The bytes fetched from peers. The rest was reused from a local basis. */
@@ -333,7 +333,7 @@ export const controlApi = {
   show_downloads: read({}, v.strictObject({ downloads: v.array(downloadRowSchema) })),
   /** Which parts of a running download are here, and from whom. */
   show_pieces: read(
-    ofFile,
+    fileFields,
     v.strictObject({
       /** Members who sent something. */
       users: v.array(idSchema),
@@ -344,13 +344,13 @@ export const controlApi = {
       cells: v.array(v.pipe(v.number(), v.safeInteger())),
     }),
   ),
-  pause_download: change(ofFile),
-  resume_download: change(ofFile),
-  cancel_download: change(ofFile),
+  pause_download: change(fileFields),
+  resume_download: change(fileFields),
+  cancel_download: change(fileFields),
   /** `null` leaves a limit as it is. */
   limits: change({ up: v.nullable(rate), down: v.nullable(rate) }, v.strictObject({ up: rate, down: rate })),
   ...proxyApi,
-  stop_share: change(ofFile),
+  stop_share: change(fileFields),
   /** `only_here`: only those of which no other daemon has a complete copy. `singles`: without the files of folders. */
   show_shares: read(
     { only_here: v.optional(v.boolean()), singles: v.optional(v.boolean()) },
@@ -361,7 +361,7 @@ export const controlApi = {
    * has one, or at the timeout. Streams the intermediate counts.
    */
   wait_for_copies: {
-    ...read({ ...ofFile, copies: v.nullable(countSchema) }, copiesSchema),
+    ...read({ ...fileFields, copies: v.nullable(countSchema) }, copiesSchema),
     event: copiesSchema,
   },
   ...careApi,

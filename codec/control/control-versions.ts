@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha1Schema } from '../ids.ts';
 import { historyEventEntries } from '../tracker/file-reads.ts';
-import { ofFile, ofGroup } from '../tracker/logged-commands.ts';
+import { fileFields, groupFields } from '../tracker/logged-commands.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { type Columns, columnsSchema, type Row, toColumns, toRows } from '../wire/columns.ts';
 import { browseApi } from './browse-api.ts';
@@ -63,7 +63,7 @@ export const versionMethods = {
     ...read(
       /** `removed`: lists the restorable files instead. `brief`: pages omit the columns that a table does not show. */
       {
-        ...ofGroup,
+        ...groupFields,
         removed: v.optional(v.boolean()),
         in_pages: v.optional(v.boolean()),
         brief: v.optional(v.boolean()),
@@ -73,7 +73,7 @@ export const versionMethods = {
     event: columnsSchema(pagedRow),
   },
   list_versions: read(
-    ofFile,
+    fileFields,
     v.strictObject({
       versions: v.array(
         v.strictObject({
@@ -91,7 +91,7 @@ export const versionMethods = {
   /** `after`: the `cursor` of an earlier answer, or as in file-reads.ts. */
   history: read(
     {
-      ...ofGroup,
+      ...groupFields,
       file_name: v.nullable(fileNameSchema),
       after: v.nullable(v.string()),
       revisions: v.optional(v.boolean()),

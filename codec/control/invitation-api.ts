@@ -2,14 +2,14 @@
 import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { countSchema, idSchema } from '../ids.ts';
-import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
+import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { roleSchema } from '../tracker/lock-api.ts';
 import { furtherGroupsSchema, ofGroups } from '../tracker/people-api.ts';
 
 export const invitationEntries = {
   group_id: v.nullable(idSchema),
   uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
-  life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
+  life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_TTL_MS_MAX)),
   role: v.optional(roleSchema),
   /** Since protocol 8. */
   further_groups: v.optional(furtherGroupsSchema),

@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { causeEntries } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
-import { ofGroup } from '../tracker/logged-commands.ts';
+import { groupFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
 import { ofEnded } from './folder-api.ts';
 
@@ -19,8 +19,8 @@ const how = {
 export const keepApi = {
   /** Repeating it changes the directory or the options. */
   keep: change(
-    { ...ofGroup, path: pathSchema, ...how },
-    v.strictObject({ ...ofGroup, directory: v.string(), ...how, new_keep: v.boolean(), ...ofEnded }),
+    { ...groupFields, path: pathSchema, ...how },
+    v.strictObject({ ...groupFields, directory: v.string(), ...how, new_keep: v.boolean(), ...ofEnded }),
   ),
   show_kept: read(
     {},

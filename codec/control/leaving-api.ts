@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { idSchema } from '../ids.ts';
 import { onlyCopySchema } from '../tracker/computer-rpc.ts';
-import { ofGroup, removedEntries } from '../tracker/logged-commands.ts';
+import { groupFields, removedEntries } from '../tracker/logged-commands.ts';
 import { unnamed } from './computer-api.ts';
 import { change, read } from './control-method.ts';
 
@@ -11,9 +11,9 @@ const named = { only_copies: v.optional(v.nullable(v.array(onlyCopySchema))), un
 
 export const leavingApi = {
   /** What the methods below would name now. `user_id`: for all computers of that member; null: for this computer. */
-  list_last_copies: read({ ...ofGroup, user_id: v.nullable(idSchema) }, v.strictObject(named)),
-  remove_member: change({ ...ofGroup, user_id: idSchema }, v.strictObject({ ...named, ...removedEntries })),
-  leave_group: change(ofGroup, v.strictObject(named)),
-  unsync: change(ofGroup, v.strictObject({ ...ofGroup, path: v.string(), ...named })),
-  unkeep: change(ofGroup, v.strictObject({ ...ofGroup, directory: v.string(), ...named })),
+  list_last_copies: read({ ...groupFields, user_id: v.nullable(idSchema) }, v.strictObject(named)),
+  remove_member: change({ ...groupFields, user_id: idSchema }, v.strictObject({ ...named, ...removedEntries })),
+  leave_group: change(groupFields, v.strictObject(named)),
+  unsync: change(groupFields, v.strictObject({ ...groupFields, path: v.string(), ...named })),
+  unkeep: change(groupFields, v.strictObject({ ...groupFields, directory: v.string(), ...named })),
 };

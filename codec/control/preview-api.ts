@@ -1,7 +1,7 @@
 // The control API that shows the effect of a command before it is given. Nothing here changes anything.
 import * as v from 'valibot';
 import { countSchema, idSchema } from '../ids.ts';
-import { ofGroup } from '../tracker/logged-commands.ts';
+import { groupFields } from '../tracker/logged-commands.ts';
 import { ignoreRulesSchema } from '../tracker/tree-rpc.ts';
 import { pathSchema, read } from './control-method.ts';
 
@@ -48,13 +48,13 @@ export type Comparison = v.InferOutput<typeof comparisonSchema>;
 export const previewApi = {
   /** How the directory's files compare with the group's. Without `whole`, it stops at as many files as `preview_sync`. */
   compare_directory: {
-    ...read({ ...ofGroup, path: pathSchema, whole: v.optional(v.boolean()) }, comparisonSchema),
+    ...read({ ...groupFields, path: pathSchema, whole: v.optional(v.boolean()) }, comparisonSchema),
     event: v.strictObject({ files_done: countSchema, files: countSchema }),
   },
   /** The files that `sync` would take from this directory. null: it is the group's two-way folder already, here or before a move. */
   preview_sync: read(
     {
-      ...ofGroup,
+      ...groupFields,
       path: pathSchema,
       /** Also in the folder's own place, if its marker is not there. */
       anyway: v.optional(v.boolean()),
@@ -66,12 +66,12 @@ export const previewApi = {
    * The parameter `path` is a directory that is about to be synced; null stands for the group's folders here.
    */
   preview_outer_gitignore: read(
-    { ...ofGroup, path: v.nullable(pathSchema) },
+    { ...groupFields, path: v.nullable(pathSchema) },
     v.strictObject({ found: v.nullable(v.strictObject({ file: v.string(), path: v.string() })) }),
   ),
   /** The archive's contents, and the limit that `default` stands for: null if the disk does not tell its size. */
   preview_archive: read(
-    ofGroup,
+    groupFields,
     v.strictObject({ files: countSchema, size: countSchema, default_limit: v.nullable(countSchema) }),
   ),
   /**
@@ -79,7 +79,7 @@ export const previewApi = {
    * null: none so far, but there are too many paths to try them all.
    */
   count_matches: read(
-    { ...ofGroup, patterns: ignoreRulesSchema },
+    { ...groupFields, patterns: ignoreRulesSchema },
     v.strictObject({ counts: v.array(v.nullable(countSchema)) }),
   ),
 } as const;

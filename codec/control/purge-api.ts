@@ -1,7 +1,7 @@
 // The control API for removing a directory and for purging. Part of control-api.ts.
 import * as v from 'valibot';
 import { countSchema, idSchema } from '../ids.ts';
-import { ofPath } from '../tracker/lock-api.ts';
+import { pathFields } from '../tracker/lock-api.ts';
 import { keptContentSchema } from '../tracker/purge-rpc.ts';
 import { change, read } from './control-method.ts';
 
@@ -21,7 +21,7 @@ const purgedSchema = v.strictObject({
 export type Purged = v.InferOutput<typeof purgedSchema>;
 
 export const purgeApi = {
-  remove_directory: change(ofPath, v.strictObject({ files: countSchema })),
-  preview_purge: read(ofPath, purgedSchema),
-  purge: change(ofPath, purgedSchema),
+  remove_directory: change(pathFields, v.strictObject({ files: countSchema })),
+  preview_purge: read(pathFields, purgedSchema),
+  purge: change(pathFields, purgedSchema),
 };

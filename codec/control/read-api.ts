@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { fileNodeSchema, listCursorSchema, treeNodeSchema, treePageSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema } from '../ids.ts';
-import { nothing, ofGroup } from '../tracker/logged-commands.ts';
+import { nothing, groupFields } from '../tracker/logged-commands.ts';
 import { momentSchema } from '../tracker/rewind-rpc.ts';
 import { read } from './control-method.ts';
 
@@ -11,7 +11,7 @@ import { read } from './control-method.ts';
 export const BYTES_FRAME = 'bytes';
 
 /** `revision` null is the newest. */
-const ofPath = { ...ofGroup, path: pathTextSchema, revision: v.nullable(countSchema) };
+const pathFields = { ...groupFields, path: pathTextSchema, revision: v.nullable(countSchema) };
 
 const thumbnailSchema = v.strictObject({
   /** A WebP picture in base64, or null if the file has none. */
@@ -22,17 +22,17 @@ const thumbnailSchema = v.strictObject({
 export type ThumbnailAnswer = v.InferOutput<typeof thumbnailSchema>;
 
 export const readApi = {
-  resolve_moment: read({ ...ofGroup, moment: momentSchema }, v.strictObject({ revision: countSchema })),
+  resolve_moment: read({ ...groupFields, moment: momentSchema }, v.strictObject({ revision: countSchema })),
   /** `version`: of the file, or of the bundle that contains it. */
-  find_path: read({ ...ofPath, version: v.optional(countSchema) }, treeNodeSchema),
-  list_path: read({ ...ofPath, cursor: v.nullable(listCursorSchema) }, treePageSchema),
+  find_path: read({ ...pathFields, version: v.optional(countSchema) }, treeNodeSchema),
+  list_path: read({ ...pathFields, cursor: v.nullable(listCursorSchema) }, treePageSchema),
   /**
    * Sends the range in `bytes` frames, and then answers. The frames carry no call id and the socket is the back-pressure, so each read needs
    * a connection of its own. `timeout_ms` also bounds each wait for a holder.
    */
-  read_file: read({ ...ofGroup, file: fileNodeSchema, first: countSchema, length: countSchema }, nothing),
+  read_file: read({ ...groupFields, file: fileNodeSchema, first: countSchema, length: countSchema }, nothing),
   /** Of a file's current version. `large`: uncropped, for the viewer. */
-  read_thumbnail: read({ ...ofGroup, path: pathTextSchema, large: v.optional(v.boolean()) }, thumbnailSchema),
+  read_thumbnail: read({ ...groupFields, path: pathTextSchema, large: v.optional(v.boolean()) }, thumbnailSchema),
   /** Sets the size of the read cache in bytes, for later runs too. */
   resize_cache: read({ size: countSchema }, nothing),
 } as const;

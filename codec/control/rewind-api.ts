@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
-import { ofGroup } from '../tracker/logged-commands.ts';
+import { groupFields } from '../tracker/logged-commands.ts';
 import { momentSchema, snapshotRowSchema } from '../tracker/rewind-rpc.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { change, pathSchema, read } from './control-method.ts';
@@ -32,13 +32,13 @@ const rewoundSchema = v.strictObject({
 });
 export type Rewound = v.InferOutput<typeof rewoundSchema>;
 
-const ofSnapshot = { ...ofGroup, name: idSchema };
+const ofSnapshot = { ...groupFields, name: idSchema };
 
 export const rewindApi = {
   /** `until`: the `undo` of a dry run. Paths that changed after it are skipped, so that only the previewed changes are made. */
   rewind: change(
     {
-      ...ofGroup,
+      ...groupFields,
       path: v.nullable(groupPathSchema),
       to: momentSchema,
       by: v.nullable(idSchema),
@@ -49,7 +49,7 @@ export const rewindApi = {
   ),
   /** Protocol 5: restores what was deleted below `path` ('' for all). It fails with the first refusal only if nothing came back. */
   restore_directory: change(
-    { ...ofGroup, path: pathTextSchema },
+    { ...groupFields, path: pathTextSchema },
     v.strictObject({
       files: pathsSchema,
       links: pathsSchema,
@@ -60,13 +60,13 @@ export const rewindApi = {
     }),
   ),
   /** `bytes` null: the default. */
-  limit_archive: change({ ...ofGroup, bytes: v.nullable(countSchema) }),
+  limit_archive: change({ ...groupFields, bytes: v.nullable(countSchema) }),
   snapshot: change(ofSnapshot, snapshotRowSchema),
   /** Unix ms by the leader's clock, which dates the changes, when the request arrived. */
   tracker_time: read({}, v.strictObject({ now: countSchema })),
   /** Unlike `list_snapshots`, it does not read the snapshots. */
-  list_snapshot_names: read(ofGroup, v.strictObject({ names: v.array(idSchema) })),
-  list_snapshots: read(ofGroup, v.strictObject({ snapshots: v.array(snapshotRowSchema) })),
+  list_snapshot_names: read(groupFields, v.strictObject({ names: v.array(idSchema) })),
+  list_snapshots: read(groupFields, v.strictObject({ snapshots: v.array(snapshotRowSchema) })),
   /** `check`: only compares, and fails with INTEGRITY if the directory differs. */
   download_snapshot: change(
     { ...ofSnapshot, directory: pathSchema, check: v.boolean() },

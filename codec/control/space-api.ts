@@ -6,7 +6,7 @@ import { causeEntries } from '../errors.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema } from '../ids.ts';
 import { copyCountsSchema } from '../tracker/browse-rpc.ts';
-import { ofGroup } from '../tracker/logged-commands.ts';
+import { groupFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
 import { SELECTED_PATHS_MAX, selectionSchema } from './folder-api.ts';
 
@@ -14,7 +14,7 @@ const amountEntries = { files: countSchema, size: countSchema };
 
 /** '' is the top. */
 const ofPaths = {
-  ...ofGroup,
+  ...groupFields,
   paths: v.pipe(v.array(v.union([v.literal(''), groupPathSchema])), v.maxLength(SELECTED_PATHS_MAX)),
 };
 
@@ -66,10 +66,10 @@ export const spaceApi = {
   free: change(ofPaths, freedSchema),
   /** One page of a directory, or the one entry of a file. */
   list_sizes: read(
-    { ...ofGroup, path: pathTextSchema, cursor: v.nullable(listCursorSchema) },
+    { ...groupFields, path: pathTextSchema, cursor: v.nullable(listCursorSchema) },
     v.strictObject({ entries: v.array(sizeRowSchema), next: v.nullable(listCursorSchema) }),
   ),
-  count_copies: read(ofGroup, copyCountsSchema),
+  count_copies: read(groupFields, copyCountsSchema),
   /** What a first sync would fetch into this directory, which need not exist. `selection` null: that of the folder, or everything. */
-  preview_fetch: read({ ...ofGroup, path: pathSchema, selection: v.nullable(selectionSchema) }, firstFetchSchema),
+  preview_fetch: read({ ...groupFields, path: pathSchema, selection: v.nullable(selectionSchema) }, firstFetchSchema),
 } as const;

@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
-import { ofGroup } from '../tracker/logged-commands.ts';
+import { groupFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
 import { folderRowSchema } from './folder-api.ts';
 
@@ -11,7 +11,7 @@ export const ASK_ABOVE_DEFAULT = 2 ** 30;
 export const LOOSE_LISTED_MAX = 100;
 
 const waitingGroupSchema = v.strictObject({
-  ...ofGroup,
+  ...groupFields,
   size: countSchema,
   display_name: v.nullable(v.string()),
   /** `stranger`: whoever added the user may edit none of the user's other groups. `error`: its folder could not be made. */
@@ -30,9 +30,9 @@ const topFolderSchema = v.strictObject({
   state: v.picklist(['ok', 'missing', 'off']),
   waiting: v.array(waitingGroupSchema),
   /** The folders that have arrived, and that the user has neither ended nor named elsewhere. */
-  arrived: v.array(v.strictObject({ ...ofGroup, path: v.string() })),
+  arrived: v.array(v.strictObject({ ...groupFields, path: v.string() })),
   /** Those, and the other folders that are inside the top folder. */
-  folders: v.array(v.strictObject({ ...ofGroup, path: v.string() })),
+  folders: v.array(v.strictObject({ ...groupFields, path: v.string() })),
   /** The first names in the top folder that belong to no folder, and so do not sync. */
   loose: v.array(v.string()),
   /** Advice that stops nothing, such as that another program syncs the directory too. */
@@ -48,14 +48,14 @@ const storeSchema = v.strictObject({
   /** `folder` null: it has not been made. `error`: why it could not be made or moved. */
   groups: v.array(
     v.strictObject({
-      ...ofGroup,
+      ...groupFields,
       size: countSchema,
       folder: v.nullable(folderRowSchema),
       error: v.nullable(errorWireSchema),
     }),
   ),
   /** The directories of groups that have ended or are no longer stored. `size` includes the archive. */
-  leftovers: v.array(v.strictObject({ ...ofGroup, path: v.string(), size: countSchema })),
+  leftovers: v.array(v.strictObject({ ...groupFields, path: v.string(), size: countSchema })),
 });
 export type StoreStatus = v.InferOutput<typeof storeSchema>;
 
@@ -75,7 +75,7 @@ export const topFolderApi = {
     topFolderSchema,
   ),
   /** Lets a waiting group arrive. */
-  accept_group: change(ofGroup, v.strictObject({ ...ofGroup, path: v.string() })),
+  accept_group: change(groupFields, v.strictObject({ ...groupFields, path: v.string() })),
   /** It also answers without a tracker. */
   show_store: read({}, storeSchema),
 } as const;

@@ -6,7 +6,7 @@ import type { Writable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { type ByteRange, type ByteSink, type FileNode, type FileTree, versionTagOf } from '../content/file-tree.ts';
 import { type ErrorCode, MtError } from '../errors.ts';
-import { inOwnTurn } from '../turns.ts';
+import { timeSliced } from '../time-slices.ts';
 
 /** TLS encrypts a whole write into new memory, which a slow client would hold for long. */
 const WRITE_SIZE_MAX = 256 * 1024;
@@ -71,7 +71,7 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
     begin();
     for (let at = 0; at < bytes.length; at += WRITE_SIZE_MAX) {
       // While the kernel takes the bytes, Node completes one write after another within a single turn.
-      await inOwnTurn(() => write(response, bytes.subarray(at, at + WRITE_SIZE_MAX)));
+      await timeSliced(() => write(response, bytes.subarray(at, at + WRITE_SIZE_MAX)));
     }
   };
   try {

@@ -15,7 +15,7 @@ import {
 import { MtError } from '../errors.ts';
 import { lastName } from '../group-path.ts';
 import { maskBidi } from '../text/bidi.ts';
-import { inOwnTurn } from '../turns.ts';
+import { timeSliced } from '../time-slices.ts';
 import type { Servable } from './send-file.ts';
 import {
   BLOCK_BYTES_MAX,
@@ -31,7 +31,7 @@ import {
 
 /** Links can multiply a tree without end, and nothing is sent while it is measured. */
 export const ZIP_ENTRIES_MAX = 200_000;
-const MISSING_NAMED_MAX = 50;
+const MISSING_LISTED_MAX = 50;
 const OUTPUT_BYTES = 256 * 1024;
 /** The small files of a run of entries are fetched together, and are in memory until they are sent. */
 const RUN = { entriesMax: 250, bytesMax: 768 * 1024, fileBytesMax: 256 * 1024 } as const;
@@ -77,7 +77,7 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
   const isAvailable: Filter = (node, visit) => {
     if ((node.availability ?? 'online') === 'online' || (node.kind === 'file' && node.size === 0)) return true;
     leftOut[visit >> 3]! |= 1 << (visit & 7);
-    if (missing.count++ < MISSING_NAMED_MAX) missing.paths.push(node.path);
+    if (missing.count++ < MISSING_LISTED_MAX) missing.paths.push(node.path);
     missing.isGone &&= node.availability === 'gone';
     return false;
   };
@@ -139,7 +139,7 @@ async function sendEntry(
   const { node, size } = entry;
   let [crc, position] = [0, 0];
   const send: ByteSink = async (bytes) => {
-    crc = await inOwnTurn(() => crc32(bytes, crc));
+    crc = await timeSliced(() => crc32(bytes, crc));
     for (let at = 0; at < bytes.length; ) {
       const inBlock = position % BLOCK_BYTES_MAX;
       if (inBlock === 0) await output.add(blockHeader(size - position));
@@ -205,7 +205,7 @@ async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSi
     for await (const { nodes: children } of pagesIn(source.tree, directory.path, signal)) {
       for (const child of children) {
         if (++visitCount >= ZIP_ENTRIES_MAX) throw tooMany();
-        if (visitCount % ENTRIES_PER_TURN_CHECK === 0) await inOwnTurn(() => {});
+        if (visitCount % ENTRIES_PER_TURN_CHECK === 0) await timeSliced(() => {});
         if (!isIncluded(child, visitCount)) continue;
         const name = prefix + withoutBidi(lastName(child.path));
         if (child.kind === 'file') yield entryOf(child, name);

@@ -3,7 +3,7 @@
 // only, instead of about 1,450.
 
 import { connect } from 'node:tls';
-import { worded } from '../causes/causes.ts';
+import { withCause } from '../causes/causes.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../causes/unreached.ts';
 import { MtError } from '../errors.ts';
 import { type Address, formatAddress } from '../ids.ts';
@@ -33,7 +33,7 @@ export async function explainSilence(at: Address, error: MtError): Promise<MtErr
   if (!(await answersSmallPackets(at))) return error;
   return new MtError(
     error.code,
-    worded(`Nothing comes from ${formatAddress(at)}: ${LARGE_LOST}`, 'large_packets'),
+    withCause(`Nothing comes from ${formatAddress(at)}: ${LARGE_LOST}`, 'large_packets'),
     LARGE_LOST_ADVICE,
   );
 }

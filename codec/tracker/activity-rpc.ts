@@ -51,7 +51,7 @@ export type RecentRow = v.InferOutput<typeof recentSchema>['rows'][number];
 
 /** One row. With `at`, a key from before a restore of the trackers cannot name another event. */
 export const changeEntries = { group_id: idSchema, key: eventKeySchema, at: countSchema };
-export type OfChange = v.InferOutput<v.StrictObjectSchema<typeof changeEntries, undefined>>;
+export type ChangeParams = v.InferOutput<v.StrictObjectSchema<typeof changeEntries, undefined>>;
 
 export const undoEffectSchema = v.picklist(['delete', 'restore', 'earlier_version', 'move_back']);
 const undoPlanSchema = v.strictObject({ effect: undoEffectSchema, revert: revertSchema });

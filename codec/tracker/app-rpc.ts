@@ -7,7 +7,7 @@ import { pathTextSchema } from '../entry-order.ts';
 import { MtError } from '../errors.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { bytesSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
-import { APP_NAME_LENGTH_MAX, APP_PASSWORD_LIFE_MS_MAX } from '../limits.ts';
+import { APP_NAME_LENGTH_MAX, APP_PASSWORD_TTL_MS_MAX } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
 import { holderSchema, manifestSchema } from './gateway-rpc.ts';
 import { gatewayUrlSchema } from './link-api.ts';
@@ -29,7 +29,7 @@ export const newAppPasswordEntries = {
   add: since(APP_WRITERS_SINCE, v.optional(v.literal(true))),
   name: v.pipe(v.string(), v.maxLength(APP_NAME_LENGTH_MAX)),
   /** Null: it does not expire. */
-  life_ms: v.nullable(v.pipe(countSchema, v.minValue(1), v.maxValue(APP_PASSWORD_LIFE_MS_MAX))),
+  life_ms: v.nullable(v.pipe(countSchema, v.minValue(1), v.maxValue(APP_PASSWORD_TTL_MS_MAX))),
 };
 /** The maker's daemon or gateway draws the secret. `fingerprint`: of the key that is derived from it. */
 export const createAppPasswordEntries = {
@@ -90,15 +90,15 @@ export type AppStat = v.InferOutput<typeof appStatSchema>;
 const expectedSchema = v.union([sha256Schema, v.literal('nothing'), v.literal('anything')]);
 export type Expected = v.InferOutput<typeof expectedSchema>;
 
-const ofPath = { path: groupPathSchema, expect: expectedSchema };
+const pathFields = { path: groupPathSchema, expect: expectedSchema };
 
 export const appEditSchema = v.variant('op', [
   v.strictObject({ op: v.literal('mkdir'), path: groupPathSchema }),
   /** A file at `to` gets a new version, if a file is moved and `to_expect` allows it. Anything else there is FILE_EXISTS. */
-  v.strictObject({ op: v.literal('move'), ...ofPath, to: groupPathSchema, to_expect: expectedSchema }),
+  v.strictObject({ op: v.literal('move'), ...pathFields, to: groupPathSchema, to_expect: expectedSchema }),
   /** As `remove_directory`, a large directory takes several. */
-  v.strictObject({ op: v.literal('remove'), ...ofPath }),
-  v.strictObject({ op: v.literal('touch'), ...ofPath, mtime_ms: countSchema }),
+  v.strictObject({ op: v.literal('remove'), ...pathFields }),
+  v.strictObject({ op: v.literal('touch'), ...pathFields, mtime_ms: countSchema }),
   /** An automatic lock, as for an office program that has opened the file in a folder. */
   v.strictObject({ op: v.literal('lock'), path: groupPathSchema, life_ms: lockLifeSchema }),
   v.strictObject({ op: v.literal('unlock'), path: groupPathSchema }),

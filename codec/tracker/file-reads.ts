@@ -1,10 +1,10 @@
 // The tracker API for reading a group's files, their versions and its history. Part of tracker-rpc.ts.
 import * as v from 'valibot';
 import { countSchema, fileNameSchema, idSchema, sha1Schema, sha256Schema, tokenSchema } from '../ids.ts';
-import { FILES_NAMED_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
+import { FILES_LISTED_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
 import { columnsSchema } from '../wire/columns.ts';
 import { browseReads } from './browse-rpc.ts';
-import { ofFile, ofGroup } from './logged-commands.ts';
+import { fileFields, groupFields } from './logged-commands.ts';
 import { historySinceSchema } from './tree-rpc.ts';
 
 /** A read by a session, in pages: pass `next` as `after` until it is null. */
@@ -24,7 +24,7 @@ export function listing<const E extends v.ObjectEntries, const R extends v.Objec
 const asColumns = { columns: v.optional(v.boolean()) };
 
 /** Restricts a listing to these files. */
-export const fileNamesSchema = v.pipe(v.array(fileNameSchema), v.maxLength(FILES_NAMED_MAX));
+export const fileNamesSchema = v.pipe(v.array(fileNameSchema), v.maxLength(FILES_LISTED_MAX));
 
 /** A row of a listing of files. */
 export const listedFile = {
@@ -49,7 +49,7 @@ export const listedFile = {
 };
 
 export const fileListing = listing(
-  { ...ofGroup, ...asColumns, manifest_hashes: v.optional(v.boolean()) },
+  { ...groupFields, ...asColumns, manifest_hashes: v.optional(v.boolean()) },
   { files: v.array(v.strictObject(listedFile)), columns: v.optional(columnsSchema(listedFile)) },
 );
 
@@ -119,25 +119,25 @@ export const copyReads = {
    * removed file precede those of the current file of that name.
    */
   list_contents: listing(
-    { ...ofGroup, ...asColumns, file_names: v.optional(fileNamesSchema) },
+    { ...groupFields, ...asColumns, file_names: v.optional(fileNamesSchema) },
     { contents: v.array(v.strictObject(groupContent)), columns: v.optional(columnsSchema(groupContent)) },
   ),
   /** The caller's shares of which no other daemon has a complete copy. */
-  list_only_here: listing({}, { files: v.array(v.strictObject(ofFile)) }),
+  list_only_here: listing({}, { files: v.array(v.strictObject(fileFields)) }),
   /** A summary for `mt status`: files that exist only on this daemon, and pending join requests. */
   overview: {
     params: v.strictObject({ session: tokenSchema }),
     result: v.strictObject({
       /** As list_only_here: their number, and the first ONLY_HERE_NAMED of them. */
       only_here: countSchema,
-      files: v.array(v.strictObject(ofFile)),
+      files: v.array(v.strictObject(fileFields)),
       /** Join requests that wait for the user, over all groups. */
       requests: countSchema,
     }),
   },
   /** Counts the other copies of a content. */
   count_copies: {
-    params: v.strictObject({ session: tokenSchema, ...ofFile, manifest_hash: sha256Schema }),
+    params: v.strictObject({ session: tokenSchema, ...fileFields, manifest_hash: sha256Schema }),
     result: v.strictObject({
       /** Other daemons with a complete copy, online or not. */
       copies: countSchema,
@@ -155,7 +155,7 @@ export const versionReads = {
   /** Newest first. For a removed file, only the restorable versions. */
   list_versions: {
     /** `own` (protocol 4; always so before): without the versions of a deleted file whose name the listed one took. */
-    params: v.strictObject({ session: tokenSchema, ...ofFile, own: v.optional(v.boolean()) }),
+    params: v.strictObject({ session: tokenSchema, ...fileFields, own: v.optional(v.boolean()) }),
     result: v.strictObject({
       versions: v.array(
         v.strictObject({
@@ -176,7 +176,7 @@ export const versionReads = {
    * `after` and `file_name`, it begins at the latest HISTORY_LATEST_EVENTS.
    */
   history: listing(
-    { ...ofGroup, file_name: v.nullable(fileNameSchema) },
+    { ...groupFields, file_name: v.nullable(fileNameSchema) },
     {
       events: v.array(v.strictObject({ key: v.string(), ...historyEventEntries })),
       history_since: historySinceSchema,

@@ -5,7 +5,7 @@ import { countSchema } from '../ids.ts';
 /** Older health is unknown. */
 export const HEALTH_AGE_MS_MAX = 180_000;
 /** With these two, it fits a frame. */
-export const WARNINGS_TOLD_MAX = 100;
+export const WARNINGS_REPORTED_MAX = 100;
 export const WARNING_LENGTH_MAX = 2_000;
 
 const countOrNull = v.nullable(countSchema);

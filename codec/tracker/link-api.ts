@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
-import { LINK_LIFE_MS_MAX, LINK_UPLOAD_FILES_MAX } from '../limits.ts';
+import { LINK_TTL_MS_MAX, LINK_UPLOAD_FILES_MAX } from '../limits.ts';
 import { since } from './since.ts';
 
 /** The log rules, and the protocol, that brought live links, suspension and `list_linked_files`. */
@@ -41,7 +41,7 @@ export const newLinkEntries = {
   mode: linkModeSchema,
   /** Not with `fixed`: it follows its entry through moves, and a deletion only suspends it. */
   live: since(LIVE_LINKS_SINCE, v.optional(v.literal(true))),
-  life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(LINK_LIFE_MS_MAX)),
+  life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(LINK_TTL_MS_MAX)),
   files_max: v.pipe(countSchema, v.maxValue(LINK_UPLOAD_FILES_MAX)),
   bytes_max: countSchema,
 };

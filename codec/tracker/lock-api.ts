@@ -12,7 +12,7 @@ export const HOUR_MS = 3_600_000;
 export const roleSchema = v.picklist(['member', 'reader']);
 export const memberRoleSchema = v.picklist(['owner', 'admin', 'member', 'reader']);
 
-export const ofPath = { group_id: idSchema, path: groupPathSchema };
+export const pathFields = { group_id: idSchema, path: groupPathSchema };
 export const lockLifeSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(LOCK_HOURS_MAX * HOUR_MS));
 
 /** Times are Unix ms. `automatic`: taken because an office program opened the file. */

@@ -19,12 +19,12 @@ import {
   sha256Schema,
   tokenSchema,
 } from '../ids.ts';
-import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
+import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import type { Schema } from '../wire/rpc-types.ts';
 import { FACTOR_SINCE, hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
-import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
+import { lockLifeSchema, lockRowSchema, pathFields, roleSchema, unlockedSchema } from './lock-api.ts';
 import { addingEntries, displayNameSchema, furtherGroupsSchema, NAMES_SINCE, namingEntries } from './people-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
@@ -41,10 +41,10 @@ export const RULES_VERSION = 7;
 /** The log rules that brought the operator's role and suspended accounts. */
 export const OPERATORS_SINCE = 7;
 
-export const ofGroup = { group_id: idSchema };
-export const ofMember = { group_id: idSchema, user_id: idSchema };
-export const ofFile = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
-const ofContent = { ...ofFile, manifest_hash: sha256Schema };
+export const groupFields = { group_id: idSchema };
+export const memberFields = { group_id: idSchema, user_id: idSchema };
+export const fileFields = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
+const contentFields = { ...fileFields, manifest_hash: sha256Schema };
 
 /** Such as 0.7.0, or 0.8.0-rc.1. */
 const releaseSchema = v.pipe(v.string(), v.regex(/^\d[\w.+-]{0,31}$/));
@@ -90,7 +90,7 @@ const invitationEntries = {
   /** Null: it creates an account and joins no group. */
   group_id: v.nullable(idSchema),
   uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
-  life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
+  life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_TTL_MS_MAX)),
   /** Whoever joins by it is a reader. */
   reader: since(3, v.optional(v.literal(true))),
   further_groups: since(NAMES_SINCE, v.optional(furtherGroupsSchema)),
@@ -99,61 +99,61 @@ const invitedSchema = v.strictObject({ expires_at: countSchema });
 
 /** The commands that users issue with `mt`. */
 export const userCommands = {
-  remove_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
+  remove_snapshot: command({ ...groupFields, name: idSchema }, { since: 3 }),
   /** `team`: a group for a shared folder, in which every member may edit. `store`: its creator declines the store. */
   create_group: command({
-    ...ofGroup,
+    ...groupFields,
     team: since(3, v.optional(v.boolean())),
     display_name: since(NAMES_SINCE, v.optional(displayNameSchema)),
     store: since(STORE_SINCE, v.optional(v.literal(false))),
   }),
   /** The owner's choice. Without `force`, it is not turned off while the store has the only copy of a current file. */
   store_group: command(
-    { ...ofGroup, on: v.boolean(), force: v.optional(v.boolean()) },
+    { ...groupFields, on: v.boolean(), force: v.optional(v.boolean()) },
     { since: STORE_SINCE, result: v.strictObject({ stored: storedSchema, ...storeCopiesEntries }) },
   ),
-  join_group: command(ofGroup),
+  join_group: command(groupFields),
   /** Makes an existing account a member at once. */
   add_member: command(addingEntries, { since: NAMES_SINCE }),
   /** The user's own, or that of a group that the user manages. */
   set_display_name: command(namingEntries, { since: NAMES_SINCE }),
-  accept_request: command(ofMember),
-  reject_request: command(ofMember),
-  transfer_ownership: command(ofMember),
+  accept_request: command(memberFields),
+  reject_request: command(memberFields),
+  transfer_ownership: command(memberFields),
   /** Whether every member may replace, restore and remove the group's files, or only their publisher and the owner. */
-  allow_edits: command({ ...ofGroup, everyone: v.boolean() }, { since: 2 }),
-  change_role: command({ ...ofMember, role: roleSchema }, { since: 3 }),
+  allow_edits: command({ ...groupFields, everyone: v.boolean() }, { since: 2 }),
+  change_role: command({ ...memberFields, role: roleSchema }, { since: 3 }),
   /** Not a value of `change_role`: an older tracker would pass an unknown role on to the leader, and then halt at its entry. */
-  make_admin: command(ofMember, { since: 4 }),
-  remove_file: command(ofFile),
+  make_admin: command(memberFields, { since: 4 }),
+  remove_file: command(fileFields),
   /** Makes a member the file's publisher, who may replace, restore and remove it. */
-  change_publisher: command({ ...ofFile, user_id: idSchema }, { since: 2 }),
-  revoke_link: command({ ...ofGroup, link_id: linkIdSchema }, { since: 4 }),
+  change_publisher: command({ ...fileFields, user_id: idSchema }, { since: 2 }),
+  revoke_link: command({ ...groupFields, link_id: linkIdSchema }, { since: 4 }),
   /** `entry`: the id of what the user saw at the link's path; 0 for the top. */
-  resume_link: command({ ...ofGroup, link_id: linkIdSchema, entry: countSchema }, { since: 5 }),
+  resume_link: command({ ...groupFields, link_id: linkIdSchema, entry: countSchema }, { since: 5 }),
   /** `life_ms` counts from now, as for a new link. */
   extend_link: command(
-    { ...ofGroup, link_id: linkIdSchema, life_ms: newLinkEntries.life_ms },
+    { ...groupFields, link_id: linkIdSchema, life_ms: newLinkEntries.life_ms },
     { since: 7, result: v.strictObject({ expires_at: countSchema }) },
   ),
-  allow_links: command({ ...ofGroup, allow: linkMakersSchema }, { since: 4 }),
+  allow_links: command({ ...groupFields, allow: linkMakersSchema }, { since: 4 }),
   revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: 2 }),
   /** With `version` null, it restores the last version of a removed file, and the previous version of any other. */
   restore_file: command(
-    { ...ofFile, version: v.nullable(countSchema) },
+    { ...fileFields, version: v.nullable(countSchema) },
     { result: v.strictObject({ version: countSchema }), since: 2 },
   ),
 };
 
 /** The commands that a daemon issues itself, or whose parameters it computes. */
 const daemonCommands = {
-  leave_group: command({ ...ofGroup, ...lastCopies }),
-  remove_member: command({ ...ofMember, ...lastCopies }, { result: v.strictObject(removedEntries) }),
-  create_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
+  leave_group: command({ ...groupFields, ...lastCopies }),
+  remove_member: command({ ...memberFields, ...lastCopies }, { result: v.strictObject(removedEntries) }),
+  create_snapshot: command({ ...groupFields, name: idSchema }, { since: 3 }),
   /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
-  edit_tree: command({ ...ofGroup, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
+  edit_tree: command({ ...groupFields, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
   /** Removes some of a directory's entries, and with the last one the directory. Repeat it until it is `done`. */
-  remove_directory: command(ofPath, { since: 4, result: v.strictObject({ files: countSchema, done: v.boolean() }) }),
+  remove_directory: command(pathFields, { since: 4, result: v.strictObject({ files: countSchema, done: v.boolean() }) }),
   purge: command(purgeEntries, { since: 4, result: purgeResultSchema }),
   /** One batch of a rewind. */
   revert: command(revertEntries, { since: 3, result: revertResultSchema }),
@@ -182,28 +182,28 @@ const daemonCommands = {
     result: v.strictObject({ expires_at: countSchema }),
   }),
   /** Makes this daemon a partial source while it downloads. */
-  begin_download: command(ofContent),
+  begin_download: command(contentFields),
   /** Makes this daemon a seeder after a complete download. */
-  record_share: command(ofContent),
+  record_share: command(contentFields),
   /** Ends a share or a cancelled download. */
-  stop_share: command(ofFile),
+  stop_share: command(fileFields),
   /** Ends the share of one content only, while the file has others. */
-  drop_copy: command(ofContent, { since: 2 }),
+  drop_copy: command(contentFields, { since: 2 }),
   /** As remove_file, but only while this is the newest version, so that a later one is not removed. */
-  remove_version: command(ofContent, { since: 2 }),
+  remove_version: command(contentFields, { since: 2 }),
   /** Makes this daemon a keeper of the group, until it unregisters or its user leaves the group. */
-  keep_group: command(ofGroup, { since: 2 }),
-  unkeep_group: command(ofGroup, { since: 2 }),
+  keep_group: command(groupFields, { since: 2 }),
+  unkeep_group: command(groupFields, { since: 2 }),
   /**
    * As drop_copy, but only while at least `others` other daemons have a complete copy. Of two concurrent requests, one
    * is refused. Since rules 5, only daemons that sync or keep the group count.
    */
-  give_up_copy: command({ ...ofContent, others: countSchema }, { since: 2 }),
+  give_up_copy: command({ ...contentFields, others: countSchema }, { since: 2 }),
   /** By the owner or an admin. Removes, then appends; a pattern that the group has already moves to the end. */
   change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
   /** Takes or renews a file's lock. */
-  lock: command({ ...ofPath, life_ms: lockLifeSchema, automatic: v.boolean() }, { result: lockRowSchema, since: 3 }),
-  unlock: command({ ...ofPath, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
+  lock: command({ ...pathFields, life_ms: lockLifeSchema, automatic: v.boolean() }, { result: lockRowSchema, since: 3 }),
+  unlock: command({ ...pathFields, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
 };
 
 export const grantedRoleSchema = v.picklist(['reader', 'member', 'admin', 'owner']);
@@ -215,11 +215,11 @@ const operatorCommands = {
   operator_suspend: command(ofUser, ofOperator),
   operator_forget: command({ ...ofUser, fingerprint: fingerprintSchema, stolen: v.boolean() }, ofOperator),
   operator_revoke_link: command({ link_id: linkIdSchema }, ofOperator),
-  operator_remove_member: command({ ...ofMember, yes: v.boolean() }, ofOperator),
+  operator_remove_member: command({ ...memberFields, yes: v.boolean() }, ofOperator),
   /** With `role` null it adds a member, and refuses one who is in the group already. */
-  operator_add_member: command({ ...ofMember, role: v.nullable(grantedRoleSchema) }, ofOperator),
+  operator_add_member: command({ ...memberFields, role: v.nullable(grantedRoleSchema) }, ofOperator),
   operator_invite: command(invitationEntries, { ...ofOperator, result: invitedSchema }),
-  operator_store: command(ofGroup, { ...ofOperator, result: v.strictObject({ stored: storedSchema }) }),
+  operator_store: command(groupFields, { ...ofOperator, result: v.strictObject({ stored: storedSchema }) }),
   /** `has_code`: the account needs the login code, which was therefore recorded. */
   operator_resume: command(
     { ...ofUser, login_code: hashedCodeSchema },

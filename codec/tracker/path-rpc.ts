@@ -9,7 +9,7 @@ import { directoryTotalsSchema } from './browse-rpc.ts';
 import { ofVersion } from './tracker-events.ts';
 
 /** The most holders in one answer. They are only named in a message. */
-export const HOLDERS_TOLD_MAX = 100;
+export const HOLDERS_REPORTED_MAX = 100;
 
 /** The protocol version that brought `detailed` rows, `follow_path`, `link_locate_batch`, and an upload's `as_of` and date. */
 export const DETAILS_PROTOCOL = 6;
@@ -47,19 +47,19 @@ const remoteHolderSchema = v.strictObject({ user_id: idSchema, online: v.boolean
 export type RemoteHolderRow = v.InferOutput<typeof remoteHolderSchema>;
 
 /** `path` '' is the top. `revision` null is the newest, which the result then names. */
-const ofPath = { session: tokenSchema, group_id: idSchema, path: pathTextSchema, revision: v.nullable(countSchema) };
+const pathFields = { session: tokenSchema, group_id: idSchema, path: pathTextSchema, revision: v.nullable(countSchema) };
 
 export const detailedEntry = { detailed: v.optional(v.boolean()) };
 
 export const pathReads = {
   /** The entry at `path`, or else the file, bundle or symlink among its ancestors. Null if there is neither, and for the top. */
   find_entry: {
-    params: v.strictObject({ ...ofPath, ...detailedEntry }),
+    params: v.strictObject({ ...pathFields, ...detailedEntry }),
     result: v.strictObject({ revision: countSchema, entry: v.nullable(pathRowSchema) }),
   },
   /** A directory's children, sorted by path. Pass `next` as `from`, with the first page's revision, until it is null. */
   list_directory: {
-    params: v.strictObject({ ...ofPath, ...detailedEntry, from: v.nullable(pathTextSchema) }),
+    params: v.strictObject({ ...pathFields, ...detailedEntry, from: v.nullable(pathTextSchema) }),
     result: v.strictObject({
       revision: countSchema,
       entries: v.array(pathRowSchema),
@@ -71,7 +71,7 @@ export const pathReads = {
    * whose name differs only in case from the file's, or from that of a directory that it would create.
    */
   follow_path: {
-    params: v.strictObject(ofPath),
+    params: v.strictObject(pathFields),
     result: v.strictObject({ revision: countSchema, path: pathTextSchema, similar: v.optional(pathTextSchema) }),
   },
   /** The users with a complete copy of a content, online or not. */

@@ -14,7 +14,7 @@ import {
   tokenSchema,
 } from '../ids.ts';
 import { OTHER_ADDRESSES_MAX } from '../limits.ts';
-import { ofFile } from './logged-commands.ts';
+import { fileFields } from './logged-commands.ts';
 import { isStoreSchema } from './store-api.ts';
 
 /** The protocol that brought the relay on a tracker's port, and the tunnel. */
@@ -67,7 +67,7 @@ export type Meeting = v.InferOutput<typeof meetingSchema>;
 export const callSchema = v.strictObject({
   /** Chosen by the caller. It is sent back in the first frame, so that the caller can match the connection. */
   call: tokenSchema,
-  ...ofFile,
+  ...fileFields,
   /** The fingerprint of the caller's key. */
   fingerprint: fingerprintSchema,
   ticket: v.pipe(

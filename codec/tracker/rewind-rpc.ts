@@ -83,14 +83,14 @@ const snapshotEntrySchema = v.strictObject({
 });
 export type SnapshotEntry = v.InferOutput<typeof snapshotEntrySchema>;
 
-const ofGroup = { session: tokenSchema, group_id: idSchema };
+const groupFields = { session: tokenSchema, group_id: idSchema };
 /** Pass `next` as `after` until it is null. */
 const cursor = v.nullable(groupPathSchema);
 
 export const rewindReads = {
   /** `revision` is the moment's, `current` the tree's. */
   resolve_moment: {
-    params: v.strictObject({ ...ofGroup, moment: momentSchema }),
+    params: v.strictObject({ ...groupFields, moment: momentSchema }),
     result: v.strictObject({
       revision: countSchema,
       current: countSchema,
@@ -105,7 +105,7 @@ export const rewindReads = {
    */
   list_differences: {
     params: v.strictObject({
-      ...ofGroup,
+      ...groupFields,
       path: v.nullable(groupPathSchema),
       revision: countSchema,
       until: countSchema,
@@ -117,15 +117,15 @@ export const rewindReads = {
     result: v.strictObject({ differences: v.array(differenceSchema), next: cursor }),
   },
   /** Oldest first. */
-  list_snapshot_names: { params: v.strictObject(ofGroup), result: v.strictObject({ names: v.array(idSchema) }) },
+  list_snapshot_names: { params: v.strictObject(groupFields), result: v.strictObject({ names: v.array(idSchema) }) },
   /** Null: the tracker is still reading the snapshot; ask again. */
   describe_snapshot: {
-    params: v.strictObject({ ...ofGroup, name: idSchema }),
+    params: v.strictObject({ ...groupFields, name: idSchema }),
     result: v.strictObject({ snapshot: v.nullable(snapshotRowSchema) }),
   },
   /** Sorted by path. */
   list_snapshot_entries: {
-    params: v.strictObject({ ...ofGroup, name: idSchema, after: cursor }),
+    params: v.strictObject({ ...groupFields, name: idSchema, after: cursor }),
     result: v.strictObject({ revision: countSchema, entries: v.array(snapshotEntrySchema), next: cursor }),
   },
 } as const satisfies Api;

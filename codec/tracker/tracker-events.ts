@@ -3,12 +3,12 @@ import * as v from 'valibot';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { fileNamesSchema } from './file-reads.ts';
-import { nothing, ofFile } from './logged-commands.ts';
+import { nothing, fileFields } from './logged-commands.ts';
 import { callSchema, peerSchema } from './reach.ts';
 
 /** Selects a content: by `manifest_hash`, which works for removed files too, else by `version`, else the newest. */
 export const ofVersion = {
-  ...ofFile,
+  ...fileFields,
   version: v.optional(countSchema),
   manifest_hash: v.optional(sha256Schema),
 };
@@ -48,10 +48,10 @@ export const eventMethods = {
         }),
       ),
       /** Files that left a group of the user: stop serving them. */
-      removed_files: v.array(v.strictObject(ofFile)),
+      removed_files: v.array(v.strictObject(fileFields)),
       /** Files that have a newer version or were restored. This daemon's copies may be outdated. */
       changed_files: v.optional(
-        v.array(v.strictObject({ ...ofFile, version: countSchema, manifest_hash: sha256Schema })),
+        v.array(v.strictObject({ ...fileFields, version: countSchema, manifest_hash: sha256Schema })),
       ),
       /**
        * Kept groups in which files were added, changed or removed, or lost copies. `file_names` is null if any file may

@@ -34,7 +34,7 @@ import { factorMethods, hashedCodeSchema, withOtp } from './factor-rpc.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import { gatewayMethods } from './gateway-rpc.ts';
 import { lockRowSchema } from './lock-api.ts';
-import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
+import { loggedCommands, methodsOf, nothing, fileFields, groupFields } from './logged-commands.ts';
 import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
 import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from './people-api.ts';
@@ -102,7 +102,7 @@ export type DialVerdict = v.InferOutput<typeof dialVerdictSchema>;
 
 const standing = v.picklist(['owner', 'member', 'requested', 'none']);
 const admin = v.optional(v.boolean());
-const piecesOfFile = { ...ofFile, pieces: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)) };
+const piecesOfFile = { ...fileFields, pieces: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)) };
 
 /** The secret itself: the tracker hashes it and keeps nothing else. */
 const ofInvitation = { invitation_id: invitationIdSchema, secret: secretSchema };
@@ -213,7 +213,7 @@ export const trackerApi = {
   share_file: {
     params: v.strictObject({
       ...ofSession,
-      ...ofFile,
+      ...fileFields,
       manifest: manifestSchema,
     }),
     result: v.strictObject({ new_file: v.boolean() }),
@@ -226,7 +226,7 @@ export const trackerApi = {
   replace_file: {
     params: v.strictObject({
       ...ofSession,
-      ...ofFile,
+      ...fileFields,
       manifest: manifestSchema,
       replaces: v.nullable(sha256Schema),
     }),
@@ -264,7 +264,7 @@ export const trackerApi = {
       ),
     },
   ),
-  list_members: listing(ofGroup, {
+  list_members: listing(groupFields, {
     members: v.array(
       v.strictObject({
         user_id: idSchema,
@@ -285,8 +285,8 @@ export const trackerApi = {
     /** The store no longer has a seat, but its directory of the group may remain. */
     was_stored: v.optional(v.literal(true)),
   }),
-  list_locks: listing(ofGroup, { locks: v.array(lockRowSchema) }),
-  list_requests: listing(ofGroup, {
+  list_locks: listing(groupFields, { locks: v.array(lockRowSchema) }),
+  list_requests: listing(groupFields, {
     requests: v.array(v.strictObject({ user_id: idSchema, at: countSchema, display_name: optionalName })),
   }),
   /** Over all groups of which the user is the owner or an admin. */
@@ -306,7 +306,7 @@ export const trackerApi = {
   list_files: fileListing,
   ...versionReads,
   ...copyReads,
-  list_seeders: listing(ofFile, {
+  list_seeders: listing(fileFields, {
     seeders: v.array(seederSchema),
   }),
   list_sessions: listing(
@@ -324,7 +324,7 @@ export const trackerApi = {
     },
   ),
 
-  /** Everything that a download needs except the manifest: up to PEERS_TOLD_MAX sources, and a ticket for them. */
+  /** Everything that a download needs except the manifest: up to PEERS_REPORTED_MAX sources, and a ticket for them. */
   locate_file: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),
     result: locatedSchema,
@@ -356,7 +356,7 @@ export const trackerApi = {
   report_peer: {
     params: v.strictObject({
       session: tokenSchema,
-      ...ofFile,
+      ...fileFields,
       user_id: idSchema,
       fingerprint: fingerprintSchema,
       /** `corrupt`: pieces that did not match their hash; `protocol`: impossible messages; `stalls`: accepted and never sent. */

@@ -316,7 +316,7 @@ const pastPageSchema = v.strictObject({
 });
 export type PastPage = v.InferOutput<typeof pastPageSchema>;
 
-const ofGroup = { session: tokenSchema, group_id: idSchema };
+const groupFields = { session: tokenSchema, group_id: idSchema };
 
 export const treeReads = {
   /**
@@ -325,7 +325,7 @@ export const treeReads = {
    */
   changes: {
     params: v.strictObject({
-      ...ofGroup,
+      ...groupFields,
       since: countSchema,
       after: v.nullable(v.string()),
       /** Since protocol 5: the reader has exactly the tree at `since`, so it can take a `move` in place of rows for a directory's entries. */
@@ -360,7 +360,7 @@ export const treeReads = {
   /** Whether each path once had that content, before an edit, a move or a removal. `hash` null: a directory or symlink there was removed or moved. */
   check_past: {
     params: v.strictObject({
-      ...ofGroup,
+      ...groupFields,
       items: batchOf(
         v.strictObject({
           path: groupPathSchema,
@@ -375,10 +375,10 @@ export const treeReads = {
     result: v.strictObject({ past: v.array(v.boolean()) }),
   },
   /** What `check_past` answers from, for a daemon that must not name its files yet. Pass `next` as `after` until it is null. */
-  list_past: { params: v.strictObject({ ...ofGroup, after: v.nullable(pastPositionSchema) }), result: pastPageSchema },
+  list_past: { params: v.strictObject({ ...groupFields, after: v.nullable(pastPositionSchema) }), result: pastPageSchema },
   /** What the group knows of each content: 0 if nothing, null if it is a current version, else when it was last replaced or removed (Unix ms). */
   check_contents: {
-    params: v.strictObject({ ...ofGroup, hashes: batchOf(sha256Schema) }),
+    params: v.strictObject({ ...groupFields, hashes: batchOf(sha256Schema) }),
     result: v.strictObject({
       retired_at: v.array(v.nullable(countSchema)),
       /** No daemon holds it, online or offline. */
@@ -391,7 +391,7 @@ export const treeReads = {
   },
   /** The report and token of the last commit of one of the caller's folders; null if only a commit can tell. Since protocol 6. */
   check_folder: {
-    params: v.strictObject({ ...ofGroup, id: tokenSchema }),
+    params: v.strictObject({ ...groupFields, id: tokenSchema }),
     result: v.strictObject({
       folder: v.nullable(
         v.strictObject({ token: countSchema, ...v.omit(folderReportSchema, ['id', 'previous', 'next']).entries }),
@@ -400,7 +400,7 @@ export const treeReads = {
   },
   /** The computers that sync or keep the group. A daemon of an older release has `applied` null. */
   list_devices: {
-    params: v.strictObject(ofGroup),
+    params: v.strictObject(groupFields),
     result: v.strictObject({
       revision: countSchema,
       history_since: historySinceSchema,
@@ -424,7 +424,7 @@ export const treeReads = {
    * of some content or a folder record changed. A large group hears of that less often.
    */
   watch_tree: {
-    params: v.strictObject(ofGroup),
+    params: v.strictObject(groupFields),
     event: v.strictObject({ revision: countSchema, sources: v.boolean() }),
     result: v.strictObject({}),
   },

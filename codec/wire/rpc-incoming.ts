@@ -1,7 +1,7 @@
 // The server half of an RPC connection: scheduling, deadlines, cancellation and event streams of incoming calls. It
 // sends through one function and never touches the socket. The connection's owner polls its load.
 
-import { worded } from '../causes/causes.ts';
+import { withCause } from '../causes/causes.ts';
 import { MtError, toMtError } from '../errors.ts';
 import {
   RPC_AT_WORK_MAX,
@@ -129,7 +129,7 @@ export class IncomingCalls {
     const { serves } = this.#options;
     const method = serves && Object.hasOwn(serves, name) ? serves[name] : undefined;
     if (!method) {
-      this.#refuse(id, new MtError('PROTOCOL', worded('There is no method of that name here', 'unknown_method')));
+      this.#refuse(id, new MtError('PROTOCOL', withCause('There is no method of that name here', 'unknown_method')));
       return false;
     }
     if (this.#serving.has(id)) throw new MtError('PROTOCOL', 'a call id was used twice');

@@ -2,7 +2,7 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 import { requestsFor } from './status.ts';
 
 type Methods =
@@ -25,14 +25,14 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
   const { client, session } = context;
   return {
     create_user: async ({ user_id, password, ...rest }) => {
-      await client.command('create_user', { user_id, password }, waitOf(rest));
+      await client.command('create_user', { user_id, password }, callOptions(rest));
       // The account exists now, even if this lookup fails, as it does with older trackers.
       const found = await client
         .read('find_user', { user_id }, { signal: AbortSignal.timeout(SIMILAR_MS_MAX) })
         .catch(() => null);
       return found?.similar ? { similar: found.similar } : {};
     },
-    find_user: ({ user_id, ...rest }, { signal }) => client.read('find_user', { user_id }, waitOf(rest, signal)),
+    find_user: ({ user_id, ...rest }, { signal }) => client.read('find_user', { user_id }, callOptions(rest, signal)),
     login: async ({ user_id, password, otp, timeout_ms }, { signal }) => {
       await session.login(user_id, password, { otp, timeoutMs: timeout_ms });
       return { requests: await requestsFor(context, signal) };
@@ -42,11 +42,11 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
       return {};
     },
     change_password: ({ old_password, new_password, ...rest }) =>
-      client.command('change_password', { old_password, new_password }, waitOf(rest)),
-    password_status: (params, { signal }) => client.read('password_status', {}, waitOf(params, signal)),
+      client.command('change_password', { old_password, new_password }, callOptions(rest)),
+    password_status: (params, { signal }) => client.read('password_status', {}, callOptions(params, signal)),
     whoami: () => ({ user_id: session.userId }),
     list_sessions: async (params, { signal }) => {
-      const rows = await client.listAll('list_sessions', {}, waitOf(params, signal));
+      const rows = await client.listAll('list_sessions', {}, callOptions(params, signal));
       return {
         sessions: rows.map(({ session: token, fingerprint, address, online, since }) => ({
           session: token,

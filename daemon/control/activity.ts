@@ -5,25 +5,25 @@ import { searchGroups } from '../browse/search.ts';
 import { trackersOfGroup } from '../rewind/trackers.ts';
 import { undo } from '../rewind/undo.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { waitOf } from './context.ts';
+import { callOptions } from './context.ts';
 
 export function activityHandlers(
   client: TrackerClient,
 ): Pick<Handlers<ControlApi>, 'list_recent' | 'search_groups' | 'list_activity' | 'undo_change'> {
   return {
-    list_recent: (params, { signal }) => client.read('list_recent', {}, waitOf(params, signal)),
+    list_recent: (params, { signal }) => client.read('list_recent', {}, callOptions(params, signal)),
     search_groups: async ({ text, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const groupIds = (await client.listAll('list_groups', {}, wait))
         .filter(({ standing }) => standing === 'owner' || standing === 'member')
         .map(({ group_id }) => group_id);
       return searchGroups((params) => client.read('browse', params, wait), groupIds, text);
     },
     list_activity: ({ timeout_ms, ...query }, { signal }) =>
-      client.read('list_activity', query, waitOf({ timeout_ms }, signal)),
+      client.read('list_activity', query, callOptions({ timeout_ms }, signal)),
     undo_change: async ({ group_id, key, at, dry_run, ...rest }, { signal }) => {
-      const plan = await client.read('plan_undo', { group_id, key, at }, waitOf(rest, signal));
-      if (!dry_run) await undo(trackersOfGroup(client, group_id, waitOf(rest)), plan);
+      const plan = await client.read('plan_undo', { group_id, key, at }, callOptions(rest, signal));
+      if (!dry_run) await undo(trackersOfGroup(client, group_id, callOptions(rest)), plan);
       return { effect: plan.effect, path: plan.revert.path };
     },
   };

@@ -7,7 +7,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { computerIdOf } from './computers.ts';
-import { waitOf } from './context.ts';
+import { callOptions } from './context.ts';
 
 const NAME_DEFAULT = 'WebDAV app';
 
@@ -23,13 +23,13 @@ export function appPasswordHandlers({
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint };
       const request = { ...terms, ...derived, name: name.trim().toWellFormed() || NAME_DEFAULT };
       const made = await client
-        .command('create_app_password', request, waitOf({ timeout_ms }))
+        .command('create_app_password', request, callOptions({ timeout_ms }))
         .catch((error: unknown) => {
           throw isMtError(error, 'PROTOCOL_VERSION') ? needsNewerTrackers(terms) : error;
         });
       const { user_id, expires_at, gateway_url, add } = made;
       if (terms.add && !add) {
-        await client.command('retire_computer', { group_id: null, user_id, fingerprint }, waitOf({ timeout_ms }));
+        await client.command('retire_computer', { group_id: null, user_id, fingerprint }, callOptions({ timeout_ms }));
         throw needsNewerTrackers(terms);
       }
       return {

@@ -11,7 +11,7 @@ import { listDeleted } from '../rewind/restore.ts';
 import { trackersOfGroup } from '../rewind/trackers.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
 import { activityHandlers } from './activity.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 /** The trackers commit concurrent commands together. */
 const REMOVALS_AT_ONCE = 32;
@@ -28,7 +28,7 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
   };
   return {
     list_entries: ({ group_id, timeout_ms, ...query }, { signal }) =>
-      listEntries(context, group_id, query, waitOf({ timeout_ms }, signal)),
+      listEntries(context, group_id, query, callOptions({ timeout_ms }, signal)),
     make_directory: async ({ group_id, path }) => {
       await (await requireEdits(group_id)).makeDirectory(path);
       return {};
@@ -51,7 +51,7 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const edits = await findEdits(group_id);
       const { kept, others } = edits ? await edits.delete(path) : { kept: 0, others: [path] };
       await forEachConcurrently(others, REMOVALS_AT_ONCE, async (other) => {
-        await client.command('remove_file', { group_id, file_name: fileNameOfPath(other) }, waitOf(rest));
+        await client.command('remove_file', { group_id, file_name: fileNameOfPath(other) }, callOptions(rest));
       });
       return { kept };
     },
@@ -65,11 +65,11 @@ export function trashHandlers(
 ): Pick<Handlers<ControlApi>, 'list_trash' | 'restore_deleted'> {
   return {
     list_trash: async ({ group_id, limit, ...rest }, { signal }) => {
-      const rows = groupDeletions(await listDeleted(trackersOfGroup(client, group_id, waitOf(rest, signal)), ''));
+      const rows = groupDeletions(await listDeleted(trackersOfGroup(client, group_id, callOptions(rest, signal)), ''));
       return { rows: rows.slice(0, limit), total: rows.length };
     },
     restore_deleted: async ({ group_id, path, since, at, ...rest }) => ({
-      restored: await restoreRow(trackersOfGroup(client, group_id, waitOf(rest)), { path, since, at }),
+      restored: await restoreRow(trackersOfGroup(client, group_id, callOptions(rest)), { path, since, at }),
     }),
   };
 }

@@ -3,7 +3,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { userCommands } from '../../codec/tracker/logged-commands.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { CommandParams } from '../trackers/client.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 type PassedOn = keyof typeof userCommands;
 
@@ -12,7 +12,7 @@ export function commandHandlers({ client }: Pick<ControlContext, 'client'>): Pic
   const handlers = names.map((name) => [
     name,
     ({ timeout_ms, ...payload }: { timeout_ms?: number }) =>
-      client.command(name, payload as CommandParams<PassedOn>, waitOf({ timeout_ms })),
+      client.command(name, payload as CommandParams<PassedOn>, callOptions({ timeout_ms })),
   ]);
   return Object.fromEntries(handlers) as Pick<Handlers<ControlApi>, PassedOn>;
 }

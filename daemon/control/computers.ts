@@ -6,11 +6,11 @@ import { MtError, nullOn, withCommand } from '../../codec/errors.ts';
 import type { TrackedComputer } from '../../codec/tracker/computer-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { waitOf } from './context.ts';
+import { callOptions } from './context.ts';
 import { withLinkPaths } from './links.ts';
 import { addCopies } from './only-copies.ts';
 
-type Wait = ReturnType<typeof waitOf>;
+type Wait = ReturnType<typeof callOptions>;
 
 interface Parts {
   readonly client: TrackerClient;
@@ -36,17 +36,17 @@ export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof
   };
   return {
     list_computers: async ({ group_id, ...rest }, { signal }) => {
-      const rows = (await listComputers(client, group_id, waitOf(rest, signal))).map((computer) =>
+      const rows = (await listComputers(client, group_id, callOptions(rest, signal))).map((computer) =>
         computerRowOf(parts, computer),
       );
       return { computers: rows.sort((a, b) => a.user_id.localeCompare(b.user_id) || b.last_seen - a.last_seen) };
     },
     list_only_copies: async (params, { signal }) => {
-      const wait = waitOf(params, signal);
+      const wait = callOptions(params, signal);
       return await addCopies(client.pages('list_only_copies', await find(params, wait), wait), namedMax);
     },
     forget_computer: async (params) => {
-      const wait = waitOf(params);
+      const wait = callOptions(params);
       const computer = await find(params, wait);
       const copies = await addCopies(client.pages('list_only_copies', computer, wait), namedMax);
       const retired = await client.command('retire_computer', computer, wait);
@@ -58,7 +58,7 @@ export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof
       };
     },
     revoke_session: async ({ session: target, ...rest }) => {
-      const wait = waitOf(rest);
+      const wait = callOptions(rest);
       const { fingerprint } =
         (await client.listAll('list_sessions', {}, wait)).find((row) => row.session === target) ?? {};
       const computer = fingerprint && { group_id: null, user_id: session.userId!, fingerprint };

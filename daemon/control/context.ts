@@ -45,7 +45,7 @@ export interface ControlContext {
 }
 
 /** The caller's timeout for tracker calls, if it gave one, and its abort signal. */
-export function waitOf(params: { timeout_ms?: number | undefined }, signal?: AbortSignal) {
+export function callOptions(params: { timeout_ms?: number | undefined }, signal?: AbortSignal) {
   return {
     ...(params.timeout_ms === undefined ? {} : { timeoutMs: params.timeout_ms }),
     ...(signal ? { signal } : {}),

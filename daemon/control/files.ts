@@ -8,7 +8,7 @@ import type { Handlers, Result } from '../../codec/wire/rpc.ts';
 import { uploadFile } from '../folder/service/upload.ts';
 import { hexOf } from '../system/hex.ts';
 import { columnsIn } from '../trackers/listing.ts';
-import { type ControlContext, fileOf, waitOf } from './context.ts';
+import { type ControlContext, fileOf, callOptions } from './context.ts';
 import { isCopyOutdated, pathOfCopy } from './local-copy.ts';
 
 const HISTORY_EVENTS_AT_ONCE = 2 * HISTORY_LATEST_EVENTS;
@@ -28,7 +28,7 @@ export function fileHandlers({
       const files: ReturnType<typeof filesIn> = [];
       const method = removed ? 'list_removed' : 'list_files';
       // There may be 100,000 files, so each page is converted and dropped before the next is read.
-      for await (const page of client.pages(method, { group_id }, waitOf(rest, signal))) {
+      for await (const page of client.pages(method, { group_id }, callOptions(rest, signal))) {
         const told = columnsIn(listedFile, page);
         const table = tableOf(told, isOutdated);
         const listed = brief ? table : { ...table, ...extraColumns(told, pathOf) };
@@ -39,12 +39,12 @@ export function fileHandlers({
       return { files };
     },
     list_versions: async ({ group_id, file_name, ...rest }, { signal }) => {
-      const { versions } = await client.read('list_versions', { group_id, file_name }, waitOf(rest, signal));
+      const { versions } = await client.read('list_versions', { group_id, file_name }, callOptions(rest, signal));
       return { versions: versions.map((version) => ({ ...version, sha1: hexOf(version.sha1) })) };
     },
     history: async ({ group_id, file_name, after, revisions, ...rest }, { signal }) => {
       const answer: Result<ControlApi, 'history'> = { events: [], cursor: after };
-      for await (const page of client.pages('history', { group_id, file_name }, waitOf(rest, signal), after)) {
+      for await (const page of client.pages('history', { group_id, file_name }, callOptions(rest, signal), after)) {
         if (answer.events.length >= HISTORY_EVENTS_AT_ONCE) return { ...answer, more: true };
         // A key begins with the index of the log entry.
         for (const { key, ...event } of page.events)
@@ -55,7 +55,7 @@ export function fileHandlers({
       return answer;
     },
     list_seeders: async ({ group_id, file_name, ...rest }, { signal }) => ({
-      seeders: await client.listAll('list_seeders', { group_id, file_name }, waitOf(rest, signal)),
+      seeders: await client.listAll('list_seeders', { group_id, file_name }, callOptions(rest, signal)),
     }),
     upload_file: async ({ path, group_id, replace, force, or_known = false, timeout_ms }, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });

@@ -12,7 +12,7 @@ import type { Folder } from '../folder/service/folder.ts';
 import { ENTRIES_MAX, syncedFiles, type WalkRules } from '../folder/service/preview-walk.ts';
 import type { DirectoryIdentity } from '../system/directory-handle.ts';
 import type { CallSettings } from '../trackers/client.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 export function firstSyncHandlers({
   client,
@@ -48,7 +48,7 @@ export function firstSyncHandlers({
   return {
     preview_sync: async ({ group_id, path, anyway, ...rest }, { signal }) => {
       await folders.active();
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const group = await modes.settingsOf(group_id, wait);
       const synced = foldersOf(group_id, group).find(
         ({ record }) => record.isActive && record.mode === 'two-way',
@@ -76,7 +76,7 @@ export function firstSyncHandlers({
     compare_directory: async ({ group_id: groupId, path, whole, ...rest }, { signal, emit }) => {
       await folders.active();
       const userId = folders.userId!;
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const group = await modes.settingsOf(groupId, wait);
       const directory = await requireDirectory(path).catch((error: unknown) => {
         if (isMtError(error) && error.code === 'PATH_NOT_FOUND') return null;

@@ -13,7 +13,7 @@ import type { Folder } from '../folder/service/folder.ts';
 import { stateOfDevice, waitForFolders } from '../folder/service/wait.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { noTracker } from '../trackers/errors.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 type Methods = 'sync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
 
@@ -40,7 +40,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
         group_id,
         path,
         { selection, isPaused: paused },
-        waitOf(rest, signal),
+        callOptions(rest, signal),
       );
       await untilAnnounced(folder, signal);
       return { group_id, path: folder.record.path, new_sync: isNew, ...(ended && { ended }) };

@@ -4,7 +4,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { peopleControl } from '../../codec/control/people-control.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { Result } from '../../codec/wire/rpc-types.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 /** In the order of the listing. */
 const STANDINGS = ['owner', 'member', 'requested', 'none'];
@@ -14,7 +14,7 @@ type Listings = 'list_groups' | 'list_members' | 'list_requests' | keyof typeof 
 export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<Handlers<ControlApi>, Listings> {
   return {
     list_groups: async ({ part = '', ...rest }, { signal }) => {
-      const groups = await client.listAll('list_groups', {}, waitOf(rest, signal));
+      const groups = await client.listAll('list_groups', {}, callOptions(rest, signal));
       const wanted = groups.filter(({ group_id, display_name = '' }) =>
         [group_id, display_name].some((name) => name.toLowerCase().includes(part.normalize().toLowerCase())),
       );
@@ -22,7 +22,7 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
       return { groups: wanted.sort((a, b) => STANDINGS.indexOf(a.standing) - STANDINGS.indexOf(b.standing)) };
     },
     list_members: async ({ group_id, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const members = [];
       let about: Omit<Result<ControlApi, 'list_members'>, 'members'> = {};
       for await (const page of client.pages('list_members', { group_id }, wait)) {
@@ -43,18 +43,18 @@ export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<
       return { members, ...about };
     },
     list_own_groups: async (params, { signal }) => ({
-      groups: await client.listAll('list_own_groups', {}, waitOf(params, signal)),
+      groups: await client.listAll('list_own_groups', {}, callOptions(params, signal)),
     }),
     list_colleagues: async (params, { signal }) => {
-      const { value } = await client.pages('list_colleagues', {}, waitOf(params, signal)).next();
+      const { value } = await client.pages('list_colleagues', {}, callOptions(params, signal)).next();
       return { colleagues: value.colleagues };
     },
     find_display_name: ({ of, ...rest }, { signal }) =>
       of.kind === 'server'
-        ? client.read('read_server_name', {}, waitOf(rest, signal))
-        : client.read('find_display_name', { of }, waitOf(rest, signal)),
+        ? client.read('read_server_name', {}, callOptions(rest, signal))
+        : client.read('find_display_name', { of }, callOptions(rest, signal)),
     list_requests: async ({ group_id, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       if (group_id === undefined) return { requests: await client.listAll('list_own_requests', {}, wait) };
       return { requests: await client.listAll('list_requests', { group_id }, wait) };
     },

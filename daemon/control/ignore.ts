@@ -19,7 +19,7 @@ import { isTemporary } from '../folder/rules/failures.ts';
 import { IgnoreRules, type Rules } from '../folder/rules/ignore.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { CallSettings } from '../trackers/client.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 export function ignoreHandlers({
   client,
@@ -34,7 +34,7 @@ export function ignoreHandlers({
   };
   /** Ended folders too, since the next folder inherits from them. */
   const changeLocalRules = (groupId: string, change: RuleChange): Promise<void> =>
-    folders.inTurn(async () => {
+    folders.serialized(async () => {
       for (const folder of folders.of(groupId)) {
         const localRules = applyChange(folder.record.localRules, change);
         if (!isDeepStrictEqual(localRules, folder.record.localRules)) await folders.update(folder, { localRules });
@@ -64,7 +64,7 @@ export function ignoreHandlers({
   };
   return {
     ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const own = await foldersOf(group_id);
       if (local && own.length === 0) modes.requireReceiver(group_id);
       if (add.length + remove.length > 0) {
@@ -84,7 +84,7 @@ export function ignoreHandlers({
       return listingOf(await rulesFor(group_id, own[0], wait));
     },
     use_gitignore: async ({ group_id, on, local, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const [add, remove] = on ? [[GITIGNORE_DIRECTIVE], []] : [[], [GITIGNORE_DIRECTIVE]];
       if (local && on) throw new MtError('INVALID_ARGUMENT', '--gitignore on is a setting of the whole group');
       if (!local) await client.command('change_ignore_rules', { group_id, add, remove }, wait);
@@ -96,7 +96,7 @@ export function ignoreHandlers({
     },
     explain_ignore: async ({ group_id, path: typed, ...rest }, { signal }) => {
       const { folder, path } = await locate(await foldersOf(group_id), typed, group_id);
-      const rules = await rulesFor(group_id, folder, waitOf(rest, signal));
+      const rules = await rulesFor(group_id, folder, callOptions(rest, signal));
       const stats = folder && (await lstat(join(folder.record.path, path)).catch(() => null));
       const row = folder?.view.rows.get(path);
       const isDirectory = stats ? stats.isDirectory() : row?.remote?.kind === 'directory';

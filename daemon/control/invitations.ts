@@ -13,7 +13,7 @@ import {
   refuseServerCode,
 } from '../../codec/auth/invitation.ts';
 import { isLoopback } from '../../codec/auth/tracker-info.ts';
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
@@ -22,7 +22,7 @@ import type { Handlers, Params, Result } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { probeTracker } from '../trackers/dial-tracker.ts';
 import { readGatewayUrl } from '../trackers/gateway-url.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 /** Enough for TLS and hello with a tracker on another continent. */
 const PROBE_MS_MAX = 2_500;
@@ -36,13 +36,13 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
   return {
     ...invitingHandlers(client, () => findGateway(client)),
     open_invitation: ({ code, ...rest }, { signal }) =>
-      client.read('open_invitation', secretOf(context, code), waitOf(rest, signal)),
-    join_as_store: ({ code, ...rest }) => joinAsStore(context, code, waitOf(rest)),
+      client.read('open_invitation', secretOf(context, code), callOptions(rest, signal)),
+    join_as_store: ({ code, ...rest }) => joinAsStore(context, code, callOptions(rest)),
     join: async ({ code, user, ...rest }) => {
       const invitation = secretOf(context, code);
       const here = session.userId;
       if (here !== null && (user === null || user.user_id === here)) {
-        return { user_id: here, ...(await client.command('accept_invitation', invitation, waitOf(rest))) };
+        return { user_id: here, ...(await client.command('accept_invitation', invitation, callOptions(rest))) };
       }
       if (user === null)
         throw new MtError('NOT_LOGGED_IN', 'Nobody is logged in at this daemon, so a user name is needed');
@@ -51,7 +51,7 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
         const { group_id, group_ids, ...made } = await client.command(
           'join',
           { ...invitation, ...user, address },
-          waitOf(rest),
+          callOptions(rest),
         );
         groups = { group_id, ...(group_ids && { group_ids }) };
         return made;
@@ -65,7 +65,7 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
 export async function joinAsStore(
   context: ControlContext,
   code: string,
-  wait: ReturnType<typeof waitOf>,
+  wait: ReturnType<typeof callOptions>,
 ): Promise<{ user_id: string }> {
   const { client, session } = context;
   const secret = secretOf(context, code);
@@ -88,7 +88,7 @@ export function invitingHandlers(
     list_invitations: async ({ group_id, ...rest }, { signal }) => {
       const invitations = [];
       let removals_hold = false;
-      for await (const page of client.pages('list_invitations', { group_id }, waitOf(rest, signal))) {
+      for await (const page of client.pages('list_invitations', { group_id }, callOptions(rest, signal))) {
         invitations.push(...page.invitations);
         removals_hold = page.removals_hold ?? false;
       }
@@ -107,9 +107,9 @@ export async function makeInvitation(
   const isSeveral = group_ids.length > 1;
   // An older tracker would drop the unknown field and invite a member, and it refuses this read.
   if (role === 'reader' && group_id !== null && method === 'invite')
-    await client.read('list_devices', { group_id }, waitOf(rest));
-  const drawn = drawCode(client);
-  const { id, secret_hash } = drawn.hashed;
+    await client.read('list_devices', { group_id }, callOptions(rest));
+  const generated = generateCode(client);
+  const { id, secret_hash } = generated.hashed;
   const payload = {
     invitation_id: id,
     secret_hash,
@@ -119,11 +119,11 @@ export async function makeInvitation(
     life_ms,
     ...(role === 'reader' && { reader: true as const }),
   };
-  const { expires_at } = await client.command(method, payload, waitOf(rest));
+  const { expires_at } = await client.command(method, payload, callOptions(rest));
   const outer = ownCluster(client).trackers.filter(({ host }) => !isLoopback(host));
   const [gateway, isAnswering] = await Promise.all([gatewayUrl(), isAnyAnswering(client, outer)]);
   const made = {
-    ...drawn.written(gateway),
+    ...generated.written(gateway),
     invitation_id: id,
     group_id: payload.group_id,
     ...(isSeveral && { group_ids }),
@@ -135,12 +135,12 @@ export async function makeInvitation(
 }
 
 /** A new invitation or login code: its form for the trackers, and its forms for people. */
-export function drawCode(client: TrackerClient) {
-  const drawn = generateInvitation();
+export function generateCode(client: TrackerClient) {
+  const generated = generateInvitation();
   return {
-    hashed: { id: drawn.id, secret_hash: hashSecret(drawn) },
+    hashed: { id: generated.id, secret_hash: hashSecret(generated) },
     written: (gatewayUrl: string | null) => {
-      const code = encodeInvitation({ ...ownCluster(client), ...drawn });
+      const code = encodeInvitation({ ...ownCluster(client), ...generated });
       return { code, url: gatewayUrl && invitationUrlOf(gatewayUrl, code) };
     },
   };
@@ -184,7 +184,7 @@ function secretOf(
     const places = `--data-dir ${shellWord(other)} --socket ${shellWord(join(other, 'peerd.sock'))}`;
     throw new MtError(
       'UNTRUSTED_CLUSTER',
-      worded('This invitation belongs to a different network than this daemon', 'other_network'),
+      withCause('This invitation belongs to a different network than this daemon', 'other_network'),
       withCommand('A second daemon can belong to it: ', `mt join <code> ${places}`),
     );
   }

@@ -4,7 +4,7 @@ import { causeIn } from '../../codec/causes/causes.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 import { currentStatus, untilAnnounced } from './folders.ts';
 
 type Methods = 'keep' | 'show_kept';
@@ -19,7 +19,7 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
         group_id,
         path,
         { roomBytes: room, copies, versions },
-        waitOf(rest, signal),
+        callOptions(rest, signal),
       );
       const deadline = AbortSignal.any([signal, folder.signal, AbortSignal.timeout(MOVE_MS_MAX)]);
       while (folder.engine.isMoving && !folder.view.failure && !deadline.aborted) await sleep(20);

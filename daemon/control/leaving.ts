@@ -6,7 +6,7 @@ import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
 import { type LastCopies, lastCopiesCondition } from '../../codec/tracker/last-copies.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 import { addCopies, type OnlyCopies } from './only-copies.ts';
 
 /** For a million files from a busy tracker. */
@@ -14,7 +14,7 @@ const LISTING_MS_MAX = 300_000;
 /** Then the command is sent without its condition, so that no member can stay in a group by publishing files all the time. */
 const CONDITIONAL_ATTEMPTS_MAX = 3;
 
-type Wait = ReturnType<typeof waitOf>;
+type Wait = ReturnType<typeof callOptions>;
 
 interface Leavers {
   readonly group_id: string;
@@ -46,15 +46,15 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
     ...membership,
     list_last_copies: async (params, call) =>
       params.user_id === null
-        ? { only_copies: await ofThisComputer(params.group_id, waitOf(params, call.signal)) }
+        ? { only_copies: await ofThisComputer(params.group_id, callOptions(params, call.signal)) }
         : membership.list_last_copies(params, call),
     unsync: async ({ group_id, ...rest }) => {
       const { path } = (await modes.unsync(group_id)).record;
-      return { group_id, path, only_copies: await ofThisComputer(group_id, waitOf(rest)) };
+      return { group_id, path, only_copies: await ofThisComputer(group_id, callOptions(rest)) };
     },
     unkeep: async ({ group_id, ...rest }) => {
       const { path } = (await modes.unkeep(group_id)).record;
-      return { group_id, directory: path, only_copies: await ofThisComputer(group_id, waitOf(rest)) };
+      return { group_id, directory: path, only_copies: await ofThisComputer(group_id, callOptions(rest)) };
     },
   };
 }
@@ -66,16 +66,16 @@ export function membershipHandlers(
   const { client, session } = context;
   return {
     list_last_copies: async ({ group_id, user_id, ...rest }, { signal }) =>
-      (await lastCopies(context, { group_id, user_id }, waitOf(rest, signal))) ?? UNKNOWN,
+      (await lastCopies(context, { group_id, user_id }, callOptions(rest, signal))) ?? UNKNOWN,
     remove_member: ({ group_id, user_id, ...rest }) =>
       endMembership(
-        () => lastCopies(context, { group_id, user_id }, waitOf(rest)),
-        (condition) => client.command('remove_member', { group_id, user_id, ...condition }, waitOf(rest)),
+        () => lastCopies(context, { group_id, user_id }, callOptions(rest)),
+        (condition) => client.command('remove_member', { group_id, user_id, ...condition }, callOptions(rest)),
       ),
     leave_group: ({ group_id, ...rest }) =>
       endMembership(
-        () => lastCopies(context, { group_id, user_id: session.userId }, waitOf(rest)),
-        (condition) => client.command('leave_group', { group_id, ...condition }, waitOf(rest)),
+        () => lastCopies(context, { group_id, user_id: session.userId }, callOptions(rest)),
+        (condition) => client.command('leave_group', { group_id, ...condition }, callOptions(rest)),
       ),
   };
 }

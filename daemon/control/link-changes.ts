@@ -8,7 +8,7 @@ import { unlessAborted } from '../reader/read-ahead.ts';
 /** A file is published 2 s after its last change. One that takes longer is named in the answer. */
 const PUBLISH_MS_MAX = 10_000;
 const RECHECK_MS = 1_000;
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 /** Most rows that may have a change do have one. */
 const ROWS_READ_MAX = 1_000;
 
@@ -23,7 +23,7 @@ export async function publishChangesAt(
   const rows = await Promise.all(publishing.map((engine) => publish(engine, path, limit)));
   return rows
     .flat()
-    .slice(0, NAMED_MAX)
+    .slice(0, LISTED_MAX)
     .map((row) => row.path);
 }
 

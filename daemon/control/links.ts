@@ -11,7 +11,7 @@ import { versionUrlOf } from '../../codec/http/version-address.ts';
 import { LIVE_LINKS_PROTOCOL, type SuspendedLinks } from '../../codec/tracker/link-api.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
-import { waitOf } from './context.ts';
+import { callOptions } from './context.ts';
 import { publishChangesAt } from './link-changes.ts';
 import { checkWhole, ignoredUploadsOf, type LinkParts, surveyLink } from './link-survey.ts';
 
@@ -26,12 +26,12 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
       const secret = generateLinkSecret();
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint: fingerprintOf(linkKeyOf(secret)) };
       const request = { ...terms, ...derived };
-      const { link_id, expires_at, gateway_url } = await client.command('create_link', request, waitOf({ timeout_ms }));
+      const { link_id, expires_at, gateway_url } = await client.command('create_link', request, callOptions({ timeout_ms }));
       const made: MadeLink = { link_id, ...linkUrlsOf(gateway_url, secret), expires_at, reach: reachOf(gateway_url) };
       if (unpublished.length > 0 && mode !== 'upload') made.unpublished = unpublished;
       try {
         const link = { group_id, link_id, path, isFixed: mode === 'fixed' };
-        const { disclosure, version } = await surveyLink(parts, link, waitOf({ timeout_ms }, signal));
+        const { disclosure, version } = await surveyLink(parts, link, callOptions({ timeout_ms }, signal));
         const file_url =
           mode === 'upload' ? null : versionUrlOf(made.download_url, lastName(path) || group_id, version);
         return { ...made, file_url, ...disclosure };
@@ -42,17 +42,17 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
       }
     },
     list_links: async ({ group_id, check, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const listed = await listLinks(client, { group_id, check: check && true }, wait);
       return check === 'thorough'
         ? { ...listed, links: await checkWhole(client, group_id, listed.links, wait) }
         : listed;
     },
     list_ignored_uploads: async ({ group_id, ...rest }, { signal }) => ({
-      uploads: await ignoredUploadsOf(parts, group_id, waitOf(rest, signal)),
+      uploads: await ignoredUploadsOf(parts, group_id, callOptions(rest, signal)),
     }),
     preview_link: async ({ group_id, link_id, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const row = (await listLinks(client, { group_id }, wait)).links.find((link) => link.link_id === link_id);
       if (!row)
         throw new MtError(
@@ -68,7 +68,7 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
       return { entry: entry?.id ?? null, is_directory: entry?.is_directory ?? false, ...disclosure };
     },
     revoke_link: async ({ timeout_ms, ...link }) => {
-      await client.command('revoke_link', link, waitOf({ timeout_ms }));
+      await client.command('revoke_link', link, callOptions({ timeout_ms }));
       folders?.receiver(link.group_id)?.engine.onLinkEnded();
       return {};
     },

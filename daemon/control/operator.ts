@@ -1,6 +1,6 @@
 // Control methods of an operator, which a gateway offers too. The trackers check the role at every call. Passwords and
 // login codes are drawn here, so that no reply of the trackers contains one.
-import { drawPassword } from '../../codec/auth/drawn-password.ts';
+import { generatePassword } from '../../codec/auth/generated-password.ts';
 import type { AuditEvent } from '../../codec/control/audit-api.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { operatorApi } from '../../codec/control/operator-api.ts';
@@ -10,8 +10,8 @@ import type { AuditRow } from '../../codec/tracker/audit-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { computerIdOf, computerRowOf } from './computers.ts';
-import { waitOf } from './context.ts';
-import { drawCode, findGateway, makeInvitation } from './invitations.ts';
+import { callOptions } from './context.ts';
+import { generateCode, findGateway, makeInvitation } from './invitations.ts';
 
 interface Parts {
   readonly client: TrackerClient;
@@ -34,76 +34,76 @@ export function operatorHandlers(
   const { client } = parts;
   /** Call it last before the command, so that a refusal for another reason uses no code up. */
   const confirm = async ({ otp, ...rest }: Asked): Promise<void> => {
-    if (otp !== undefined) await client.command('operator_confirm', { otp }, waitOf(rest));
+    if (otp !== undefined) await client.command('operator_confirm', { otp }, callOptions(rest));
   };
   /** A reset logs out the same computers as a suspension. */
   const confirmReset = async (user_id: string, asked: Asked): Promise<void> => {
-    requireAccepted(asked, await client.read('plan_suspension', { user_id }, waitOf(asked)));
+    requireAccepted(asked, await client.read('plan_suspension', { user_id }, callOptions(asked)));
     await confirm(asked);
   };
-  const written = async (drawn: ReturnType<typeof drawCode>) => {
-    const { code, url } = drawn.written(await gatewayUrl());
+  const written = async (generated: ReturnType<typeof generateCode>) => {
+    const { code, url } = generated.written(await gatewayUrl());
     return { login_code: code, url };
   };
   return {
-    operator_role: (params, { signal }) => client.read('operator_role', {}, waitOf(params, signal)),
+    operator_role: (params, { signal }) => client.read('operator_role', {}, callOptions(params, signal)),
     operator_status: async (params, { signal }) => {
-      const wait = waitOf(params, signal);
+      const wait = callOptions(params, signal);
       const { server } = await client.read('operator_health', {}, wait);
       return { ...(await client.read('tracker_status', {}, wait)), server };
     },
     operator_people: ({ after, part, ...rest }, { signal }) =>
-      client.readPage('operator_people', { after, limit, part }, waitOf(rest, signal)),
+      client.readPage('operator_people', { after, limit, part }, callOptions(rest, signal)),
     operator_groups: ({ after, part, ...rest }, { signal }) =>
-      client.readPage('operator_groups', { after, limit, part }, waitOf(rest, signal)),
+      client.readPage('operator_groups', { after, limit, part }, callOptions(rest, signal)),
     operator_links: ({ after, user_id, ...rest }, { signal }) =>
-      client.readPage('operator_links', { after, limit, user_id }, waitOf(rest, signal)),
+      client.readPage('operator_links', { after, limit, user_id }, callOptions(rest, signal)),
     operator_audit: async ({ timeout_ms, ...params }, { signal }) => {
-      const page = await client.readPage('operator_audit', { ...params, limit }, waitOf({ timeout_ms }, signal));
+      const page = await client.readPage('operator_audit', { ...params, limit }, callOptions({ timeout_ms }, signal));
       return { ...page, events: page.events.map(auditEventOf) };
     },
     operator_computers: async ({ after, user_id, ...rest }, { signal }) => {
       const { computers, next } = await client.readPage(
         'operator_computers',
         { after, limit, user_id },
-        waitOf(rest, signal),
+        callOptions(rest, signal),
       );
       return { computers: computers.map((computer) => computerRowOf(parts, computer)), next };
     },
 
     operator_suspend: async ({ user_id, dry_run, ...asked }) => {
-      const plan = await client.read('plan_suspension', { user_id }, waitOf(asked));
+      const plan = await client.read('plan_suspension', { user_id }, callOptions(asked));
       if (dry_run) return plan;
       requireAccepted(asked, plan);
-      await client.command('operator_suspend', { user_id }, waitOf(asked));
+      await client.command('operator_suspend', { user_id }, callOptions(asked));
       return plan;
     },
     operator_forget: async ({ user_id, computer_id, stolen, dry_run, ...asked }) => {
-      const all = await client.listAll('operator_computers', { user_id }, waitOf(asked));
+      const all = await client.listAll('operator_computers', { user_id }, callOptions(asked));
       const { fingerprint } = all.find((computer) => computerIdOf(computer) === computer_id) ?? {};
       if (fingerprint === undefined) {
         const advice = withCommand('List them with: ', `mt operator computers ${user_id}`);
         throw new MtError('NO_SUCH_COMPUTER', `${user_id} has no computer ${computer_id}`, advice);
       }
-      const plan = await client.read('plan_forgetting', { user_id, fingerprint, stolen }, waitOf(asked));
+      const plan = await client.read('plan_forgetting', { user_id, fingerprint, stolen }, callOptions(asked));
       if (dry_run) return plan;
       requireAccepted(asked, plan);
-      await client.command('operator_forget', { user_id, fingerprint, stolen }, waitOf(asked));
+      await client.command('operator_forget', { user_id, fingerprint, stolen }, callOptions(asked));
       return plan;
     },
-    operator_revoke_link: ({ link_id, ...rest }) => client.command('operator_revoke_link', { link_id }, waitOf(rest)),
+    operator_revoke_link: ({ link_id, ...rest }) => client.command('operator_revoke_link', { link_id }, callOptions(rest)),
     operator_remove_member: async ({ group_id, user_id, dry_run, ...asked }) => {
-      const plan = await client.read('plan_leaving', { group_id, user_id }, waitOf(asked));
+      const plan = await client.read('plan_leaving', { group_id, user_id }, callOptions(asked));
       if (dry_run) return plan;
       requireAccepted(asked, { groups: [{ group_id, ends: false, ...plan }] });
       await confirm(asked);
-      await client.command('operator_remove_member', { group_id, user_id, yes: asked.yes === true }, waitOf(asked));
+      await client.command('operator_remove_member', { group_id, user_id, yes: asked.yes === true }, callOptions(asked));
       return plan;
     },
 
     operator_add_member: async ({ group_id, user_id, role, ...asked }) => {
       await confirm(asked);
-      await client.command('operator_add_member', { group_id, user_id, role: role ?? null }, waitOf(asked));
+      await client.command('operator_add_member', { group_id, user_id, role: role ?? null }, callOptions(asked));
       return { group_id, user_id, role: role ?? 'member' };
     },
     operator_invite: async ({ otp, ...params }) => {
@@ -112,40 +112,40 @@ export function operatorHandlers(
     },
     operator_store: async ({ group_id, ...asked }) => {
       await confirm(asked);
-      return { group_id, ...(await client.command('operator_store', { group_id }, waitOf(asked))) };
+      return { group_id, ...(await client.command('operator_store', { group_id }, callOptions(asked))) };
     },
     operator_resume: async ({ user_id, ...asked }) => {
       await confirm(asked);
-      const drawn = drawCode(client);
+      const generated = generateCode(client);
       const { has_code } = await client.command(
         'operator_resume',
-        { user_id, login_code: drawn.hashed },
-        waitOf(asked),
+        { user_id, login_code: generated.hashed },
+        callOptions(asked),
       );
-      return { user_id, ...(has_code && (await written(drawn))) };
+      return { user_id, ...(has_code && (await written(generated))) };
     },
     operator_remove: async ({ user_id, successor, dry_run, ...asked }) => {
-      const plan = await client.read('plan_removal', { user_id, successor }, waitOf(asked));
+      const plan = await client.read('plan_removal', { user_id, successor }, callOptions(asked));
       if (dry_run) return plan;
       requireAccepted(asked, plan);
       await confirm(asked);
-      await client.command('operator_remove', { user_id, successor, yes: asked.yes === true }, waitOf(asked));
+      await client.command('operator_remove', { user_id, successor, yes: asked.yes === true }, callOptions(asked));
       return plan;
     },
     operator_reset_password: async ({ user_id, password: given, ...asked }) => {
       await confirmReset(user_id, asked);
-      const drawn = drawCode(client);
-      const password = given ?? drawPassword();
+      const generated = generateCode(client);
+      const password = given ?? generatePassword();
       const is_drawn = given === undefined;
-      const params = { user_id, password, is_drawn, login_code: drawn.hashed };
-      const { has_code, ...ended } = await client.command('operator_reset_password', params, waitOf(asked));
-      return { user_id, ...(is_drawn && { password }), ...(has_code && (await written(drawn))), ...ended };
+      const params = { user_id, password, is_drawn, login_code: generated.hashed };
+      const { has_code, ...ended } = await client.command('operator_reset_password', params, callOptions(asked));
+      return { user_id, ...(is_drawn && { password }), ...(has_code && (await written(generated))), ...ended };
     },
     operator_reset_second_factor: async ({ user_id, ...asked }) => {
       await confirmReset(user_id, asked);
-      const drawn = drawCode(client);
-      await client.command('operator_reset_second_factor', { user_id, login_code: drawn.hashed }, waitOf(asked));
-      return { user_id, ...(await written(drawn)) };
+      const generated = generateCode(client);
+      await client.command('operator_reset_second_factor', { user_id, login_code: generated.hashed }, callOptions(asked));
+      return { user_id, ...(await written(generated)) };
     },
   };
 }
@@ -161,12 +161,12 @@ interface Consequences {
 }
 
 /** A message has a limit on its length. */
-const GROUPS_NAMED_MAX = 10;
+const GROUPS_LISTED_MAX = 10;
 
 /** @throws MtError NEEDS_ATTENTION without `yes`, if a group would end, files be lost, or the server's folders stop. */
 function requireAccepted({ yes }: Asked, { logs_out_server, groups = [] }: Consequences): void {
   const named = (what: string, some: typeof groups): string[] => {
-    const ids = some.slice(0, GROUPS_NAMED_MAX).map(({ group_id }) => group_id);
+    const ids = some.slice(0, GROUPS_LISTED_MAX).map(({ group_id }) => group_id);
     return ids.length === 0 ? [] : [`${what} ${ids.join(', ')}${some.length > ids.length ? ' and others' : ''}`];
   };
   const effects = [

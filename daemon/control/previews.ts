@@ -7,7 +7,7 @@ import { fixedRuleOf, IgnoreRules } from '../folder/rules/ignore.ts';
 import { patternMatcher } from '../folder/rules/matcher.ts';
 import { diskEntries, ENTRIES_MAX, type Entry, readGitignore, syncedEntries } from '../folder/service/preview-walk.ts';
 import type { CallSettings } from '../trackers/client.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 import { firstSyncHandlers } from './first-sync.ts';
 import { findOuterGitignore } from './outer-gitignore.ts';
 
@@ -35,7 +35,7 @@ export function previewHandlers(context: ControlContext): Pick<Handlers<ControlA
         const folder = own.find(({ record }) => record.path === root);
         const files = async function* (): AsyncGenerator<string> {
           const known = client.tracker ? null : folder?.view.progress.settings;
-          const group = known ?? (await modes.settingsOf(group_id, waitOf(rest, signal)));
+          const group = known ?? (await modes.settingsOf(group_id, callOptions(rest, signal)));
           const sources = {
             isTeam: group.team,
             group: group.rules,
@@ -82,7 +82,7 @@ export function previewHandlers(context: ControlContext): Pick<Handlers<ControlA
       }
       // A folder lacks what is deselected. Without a tracker, the folder's answer stands.
       const canAsk = records.length === 0 || client.tracker !== null;
-      if (canAsk && !(await count(groupEntries(group_id, waitOf(rest, signal))))) isComplete = false;
+      if (canAsk && !(await count(groupEntries(group_id, callOptions(rest, signal))))) isComplete = false;
       return { counts: counts.map((found) => (found > 0 || isComplete ? found : null)) };
     },
   };

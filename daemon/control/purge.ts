@@ -7,7 +7,7 @@ import { MtError, toMtError } from '../../codec/errors.ts';
 import { pagesOf } from '../../codec/pages.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
-import { waitOf } from './context.ts';
+import { callOptions } from './context.ts';
 
 interface Target {
   readonly group_id: string;
@@ -23,14 +23,14 @@ export function purgeHandlers({
     remove_directory: async ({ group_id, path, ...rest }) => {
       let files = 0;
       for (let isFirst = true; ; isFirst = false) {
-        const step = await client.command('remove_directory', { group_id, path }, waitOf(rest)).catch(partWay(isFirst));
+        const step = await client.command('remove_directory', { group_id, path }, callOptions(rest)).catch(partWay(isFirst));
         files += step.files;
         if (step.done) return { files };
       }
     },
     preview_purge: ({ group_id, path, ...rest }, { signal }) =>
-      preview(client, { group_id, path }, waitOf(rest, signal)),
-    purge: ({ group_id, path, ...rest }) => purgePath(client, { group_id, path }, waitOf(rest)),
+      preview(client, { group_id, path }, callOptions(rest, signal)),
+    purge: ({ group_id, path, ...rest }) => purgePath(client, { group_id, path }, callOptions(rest)),
   };
 }
 

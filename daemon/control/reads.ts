@@ -7,7 +7,7 @@ import { encodeFrameHeader } from '../../codec/wire/frames.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { thumbnailAnswerOf } from '../reader/thumbnails.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 export type ReadMethod = keyof typeof readApi;
 
@@ -24,7 +24,7 @@ export function readHandlers(
     });
   return {
     resolve_moment: async ({ group_id, moment, ...rest }, { signal }) => {
-      const { revision } = await client.read('resolve_moment', { group_id, moment }, waitOf(rest, signal));
+      const { revision } = await client.read('resolve_moment', { group_id, moment }, callOptions(rest, signal));
       return { revision };
     },
     find_path: ({ path, version, ...rest }, { signal }) =>

@@ -13,7 +13,7 @@ import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../subtree/dow
 import { fileError, isErrno } from '../system/disk-error.ts';
 import { hexOf } from '../system/hex.ts';
 import type { CallSettings } from '../trackers/client.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 export function rewindHandlers({
   client,
@@ -36,10 +36,10 @@ export function rewindHandlers({
   };
   return {
     rewind: ({ group_id, ...request }, { signal }) =>
-      rewind(trackersOfGroup(client, group_id, waitOf(request, signal)), request),
+      rewind(trackersOfGroup(client, group_id, callOptions(request, signal)), request),
     restore_directory: async ({ group_id, path, ...rest }, { signal }) => {
       const { restored, refusals, movedTo } = await restoreDirectory(
-        trackersOfGroup(client, group_id, waitOf(rest, signal)),
+        trackersOfGroup(client, group_id, callOptions(rest, signal)),
         path,
       );
       const [first] = refusals;
@@ -56,7 +56,7 @@ export function rewindHandlers({
     },
     ...snapshotHandlers(client),
     tracker_time: async (params, { signal }) => {
-      const wait = waitOf(params, signal);
+      const wait = callOptions(params, signal);
       const askedAtMs = performance.now();
       const { leader } = await client.read('tracker_status', {}, wait);
       const { now, others } = await client.read('read_clocks', {}, wait);
@@ -64,9 +64,9 @@ export function rewindHandlers({
       return { now: Math.round(now + aheadMs - (performance.now() - askedAtMs)) };
     },
     list_snapshot_names: ({ group_id, ...rest }, { signal }) =>
-      client.read('list_snapshot_names', { group_id }, waitOf(rest, signal)),
+      client.read('list_snapshot_names', { group_id }, callOptions(rest, signal)),
     download_snapshot: async ({ group_id, name, directory, check, ...rest }, { signal }) => {
-      const entries = await entriesOf(group_id, name, waitOf(rest, signal));
+      const entries = await entriesOf(group_id, name, callOptions(rest, signal));
       const ports: SnapshotPorts = {
         groupId: group_id,
         transfers: dataPlane,
@@ -104,11 +104,11 @@ export function snapshotHandlers(
   };
   return {
     snapshot: async ({ group_id, name, ...rest }, { signal }) => {
-      await client.command('create_snapshot', { group_id, name }, waitOf(rest));
-      return describe(group_id, name, waitOf(rest, signal));
+      await client.command('create_snapshot', { group_id, name }, callOptions(rest));
+      return describe(group_id, name, callOptions(rest, signal));
     },
     list_snapshots: async ({ group_id, ...rest }, { signal }) => {
-      const wait = waitOf(rest, signal);
+      const wait = callOptions(rest, signal);
       const snapshots: SnapshotRow[] = [];
       for (const name of (await client.read('list_snapshot_names', { group_id }, wait)).names) {
         const snapshot = await describe(group_id, name, wait).catch(nullOn('NO_SUCH_SNAPSHOT'));

@@ -12,8 +12,8 @@ import { MtError, notLoggedIn, withCommand } from '../../codec/errors.ts';
 import { APP_SECRET_SIZE, RECOVERY_CODE_COUNT } from '../../codec/tracker/factor-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { waitOf } from './context.ts';
-import { drawCode, findGateway } from './invitations.ts';
+import { callOptions } from './context.ts';
+import { generateCode, findGateway } from './invitations.ts';
 
 interface Parts {
   readonly client: TrackerClient;
@@ -26,7 +26,7 @@ export function secondFactorHandlers(
   gatewayUrl: () => Promise<string | null> = () => findGateway(client),
 ): Pick<Handlers<ControlApi>, keyof typeof factorApi> {
   return {
-    second_factor_status: (params, { signal }) => client.read('second_factor_status', {}, waitOf(params, signal)),
+    second_factor_status: (params, { signal }) => client.read('second_factor_status', {}, callOptions(params, signal)),
     new_second_factor: async () => {
       const { userId } = session;
       if (userId === null) throw notLoggedIn();
@@ -38,15 +38,15 @@ export function secondFactorHandlers(
       const recovery_codes = Array.from({ length: RECOVERY_CODE_COUNT }, generateRecoveryCode);
       const recovery_hashes = recovery_codes.map(hashRecoveryCode);
       const params = { password, secret: requireAppSecret(secret), code, otp, recovery_hashes };
-      await client.command('second_factor_on', params, waitOf(rest));
+      await client.command('second_factor_on', params, callOptions(rest));
       return { recovery_codes };
     },
     second_factor_off: ({ password, otp, ...rest }) =>
-      client.command('second_factor_off', { password, otp }, waitOf(rest)),
+      client.command('second_factor_off', { password, otp }, callOptions(rest)),
     login_code: async (params) => {
-      const drawn = drawCode(client);
-      const { expires_at } = await client.command('create_login_code', drawn.hashed, waitOf(params));
-      return { ...drawn.written(await gatewayUrl()), expires_at };
+      const generated = generateCode(client);
+      const { expires_at } = await client.command('create_login_code', generated.hashed, callOptions(params));
+      return { ...generated.written(await gatewayUrl()), expires_at };
     },
   };
 }

@@ -9,7 +9,7 @@ import { waitForCopies } from '../shares/copies.ts';
 import { notSharedHere } from '../shares/errors.ts';
 import { listShares } from '../shares/listing.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
-import { type ControlContext, fileOf, waitOf } from './context.ts';
+import { type ControlContext, fileOf, callOptions } from './context.ts';
 
 const COUNT_MS_MIN = 1_000;
 
@@ -24,7 +24,7 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
       const listed = new Set(singles.map(keyOf));
       const rows = [...singles, ...(await folders.listShares()).filter((row) => !listed.has(keyOf(row)))];
       if (!only_here) return { shares: rows };
-      const files = await client.listAll('list_only_here', {}, waitOf(params, signal));
+      const files = await client.listAll('list_only_here', {}, callOptions(params, signal));
       const names = new Set(files.map(keyOf));
       return { shares: rows.filter((row) => names.has(keyOf(row))) };
     },

@@ -15,9 +15,9 @@ import { requireRunning, type Waiting } from '../space/progress.ts';
 import { listSizes, noSuchPath } from '../space/sizes.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import { noTracker } from '../trackers/errors.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
-interface OfPaths {
+interface PathsParams {
   readonly group_id: string;
   readonly paths: readonly string[];
   readonly timeout_ms?: number | undefined;
@@ -27,7 +27,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
   const { client, folders, modes, reads } = context;
 
   /** Brings the folder's rows at these paths up to date, and checks the paths. Nothing has changed if it throws. */
-  const prepare = async ({ group_id, paths: given, timeout_ms }: OfPaths, signal: AbortSignal) => {
+  const prepare = async ({ group_id, paths: given, timeout_ms }: PathsParams, signal: AbortSignal) => {
     await folders.active();
     const { engine } = modes.requireReceiver(group_id);
     const timeoutMs = timeout_ms ?? COMMAND_MS_DEFAULT;
@@ -91,11 +91,11 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       return listSizes({ ...context, tree }, request, { timeoutMs, signal });
     },
     count_copies: ({ group_id, ...rest }, { signal }) =>
-      client.read('directory_totals', { group_id, path: '' }, waitOf(rest, signal)),
+      client.read('directory_totals', { group_id, path: '' }, callOptions(rest, signal)),
     preview_fetch: async ({ group_id, path, selection, ...rest }, { signal }) => {
       await folders.active();
       const wanted = selection ?? shownSelection(folders.receiver(group_id)?.record.selection ?? EVERYTHING);
-      return await previewFetch(client, { group_id, path, selection: wanted }, waitOf(rest, signal));
+      return await previewFetch(client, { group_id, path, selection: wanted }, callOptions(rest, signal));
     },
   };
 }

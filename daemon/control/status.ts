@@ -13,7 +13,7 @@ import { OnlyHere } from '../shares/copies.ts';
 import { type CallSettings, COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import { readGatewayUrl } from '../trackers/gateway-url.ts';
 import { checkTunnel } from '../trackers/tunnel-check.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 
 /** `status` is about this daemon, so it waits only briefly for the leader and the join requests. */
 const LEADER_MS_MAX = 500;
@@ -83,9 +83,9 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
       return { unconfined: program && reason ? { program, reason, has_remedy: MAY_CONFINE } : null };
     },
     check_clocks: async (params, { signal }) => {
-      await client.read('read_clocks', {}, waitOf(params, signal)); // connects first, so that the handshake is not measured
+      await client.read('read_clocks', {}, callOptions(params, signal)); // connects first, so that the handshake is not measured
       const askedAtMs = performance.now();
-      const { now, others } = await client.read('read_clocks', {}, waitOf(params, signal));
+      const { now, others } = await client.read('read_clocks', {}, callOptions(params, signal));
       const ahead_ms = now - Date.now();
       const number = client.tracker?.number ?? 0;
       return {
@@ -101,7 +101,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
     }),
     check_port: async (params, { signal }) => {
       const [{ address, ...found }, tunnel] = await Promise.all([
-        about.portCheck.ask(waitOf(params, signal)),
+        about.portCheck.ask(callOptions(params, signal)),
         checkTunnel(client),
       ]);
       const tracker = client.tracker;

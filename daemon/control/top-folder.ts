@@ -16,7 +16,7 @@ import { pathWithin } from '../folder/disk/root.ts';
 import { rowOf } from '../folder/engine/engine.ts';
 import { bytesAt } from '../space/fit.ts';
 import { looseNames } from '../top/directories.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 import { currentStatus } from './folders.ts';
 
 type TopFolderHandlers = Pick<Handlers<ControlApi>, keyof typeof topFolderApi>;
@@ -61,15 +61,15 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
 
   return {
     show_top_folder: async ({ is_current, ...rest }, { signal }) => {
-      if (is_current) await top.check(waitOf(rest, signal));
+      if (is_current) await top.check(callOptions(rest, signal));
       return await status();
     },
     set_top_folder: async ({ path, ask_above, unless_set, ...rest }) => {
-      await top.change({ path, askAboveBytes: ask_above, isUnlessSet: unless_set }, waitOf(rest));
+      await top.change({ path, askAboveBytes: ask_above, isUnlessSet: unless_set }, callOptions(rest));
       return await status();
     },
     accept_group: async ({ group_id, ...rest }) => {
-      await top.check(waitOf(rest), group_id);
+      await top.check(callOptions(rest), group_id);
       const folder = hasFolder(group_id) && folders.receiver(group_id);
       if (folder) return { group_id, path: folder.record.path };
       const error = top.outcome?.waiting.find((row) => row.group_id === group_id)?.error;

@@ -8,7 +8,7 @@ import { downloadSubdirectory, type SubdirectoryPorts } from '../subtree/downloa
 import { listTree } from '../subtree/list-tree.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
 import { browseHandlers } from './browse.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 import { isCopyOutdated, pathOfCopy } from './local-copy.ts';
 
 export function treeHandlers(
@@ -24,12 +24,12 @@ export function treeHandlers(
       return { folders: records.map(({ groupId, path, mode }) => ({ group_id: groupId, path, mode })) };
     },
     list_tree: async (params, { signal }) => ({
-      entries: await listTree(context.client, params, waitOf(params, signal)),
+      entries: await listTree(context.client, params, callOptions(params, signal)),
     }),
     download_subdirectory: async (request, { signal, emit }) => {
       const { group_id: groupId, path } = request;
       const query = { group_id: groupId, paths: [path], descendants: true };
-      const [top, ...below] = await listTree(context.client, query, waitOf(request, signal)).catch((error: unknown) => {
+      const [top, ...below] = await listTree(context.client, query, callOptions(request, signal)).catch((error: unknown) => {
         // Trackers of earlier releases know no tree.
         if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return [];
         throw error;

@@ -2,7 +2,7 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import { sentenceOf } from '../folder/rules/failures.ts';
-import { type ControlContext, waitOf } from './context.ts';
+import { type ControlContext, callOptions } from './context.ts';
 import { currentStatus } from './folders.ts';
 
 type Methods = 'watch' | 'unwatch' | 'list_watches';
@@ -10,7 +10,7 @@ type Methods = 'watch' | 'unwatch' | 'list_watches';
 export function watchHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     watch: async ({ path, group_id, subdirectories: isDeep = null, ...rest }, { signal }) => {
-      const { folder, isNew, subdirectories } = await modes.watch(group_id, path, isDeep, waitOf(rest, signal));
+      const { folder, isNew, subdirectories } = await modes.watch(group_id, path, isDeep, callOptions(rest, signal));
       return { path: folder.record.path, group_id, new_watch: isNew, subdirectories };
     },
     unwatch: async ({ path, group_id }) => ({

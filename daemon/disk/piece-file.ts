@@ -3,7 +3,7 @@
 import assert from 'node:assert';
 import { type BigIntStats, constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { type Manifest, pieceSha256 } from '../../codec/content/manifest.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { isFailedFlush } from '../../codec/system/files/durable.ts';
@@ -371,7 +371,7 @@ function ownerOf({ ino, mtimeNs }: BigIntStats): Owner {
 export function partIsGone(path: string): MtError {
   return new MtError(
     'PATH_NOT_FOUND',
-    worded(
+    withCause(
       `The unfinished file is gone; is its disk mounted? The download goes on when "${path}" is back. To begin anew: mt resume_download`,
       'part_missing',
     ),

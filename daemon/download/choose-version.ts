@@ -3,7 +3,7 @@
 import { decodeManifest } from '../../codec/content/manifest.ts';
 import { nullOn } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import { type Found, locate, waitOf } from '../fetch/locating.ts';
+import { type Found, locate, callOptions } from '../fetch/locating.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStanding } from '../transfer/ports.ts';
 import type { EarlierCopy } from './destination.ts';
@@ -29,7 +29,7 @@ export async function chooseVersion(
   const copy = shares.copyOf(file);
   const asked = version ?? null;
   // Requested in parallel even if it turns out unneeded, to save a round trip.
-  const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), waitOf(timeout_ms));
+  const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), callOptions(timeout_ms));
   wasVersion?.catch(() => {});
   // The local copy may be an earlier version. Only the trackers know.
   const locating = copy || asked !== null ? locate(trackers, file, timeout_ms) : null;

@@ -16,7 +16,7 @@ export async function locate(
   timeoutMs: number | undefined,
   signal?: AbortSignal,
 ): Promise<Found> {
-  const options = { ...waitOf(timeoutMs), ...(signal && { signal }) };
+  const options = { ...callOptions(timeoutMs), ...(signal && { signal }) };
   // In parallel, since a small file transfers faster than a round trip to a distant tracker.
   const [located, manifest] = await Promise.all([
     trackers.locateFile(file, options),
@@ -37,6 +37,6 @@ export function hasPeers({ peers }: LocatedFile, own: { readonly fingerprint: st
   return peers.some(({ fingerprint }) => fingerprint !== own.fingerprint);
 }
 
-export function waitOf(timeoutMs: number | undefined): { timeoutMs?: number } {
+export function callOptions(timeoutMs: number | undefined): { timeoutMs?: number } {
   return timeoutMs === undefined ? {} : { timeoutMs };
 }

@@ -1,7 +1,7 @@
 // Opens a download's part file and establishes its verified pieces. Those are served to peers, so it first checks the
 // file's identity: an unmounted disk or a restored backup can put another file at the path.
 import { constants, type FileHandle, lstat, rm } from 'node:fs/promises';
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { PieceDisk } from '../disk/piece-disk.ts';
 import { PieceFile, type PieceFileContent } from '../disk/piece-file.ts';
@@ -173,7 +173,7 @@ async function makeIfGone(path: string): Promise<void> {
 function notThatFile(path: string): MtError {
   return new MtError(
     'PATH_NOT_FOUND',
-    worded(
+    withCause(
       `The unfinished download at "${path}" was replaced by another file or an older copy. Is its disk mounted? ` +
         'The download continues when the right file is back. To continue with the file that is there: mt resume_download',
       'part_missing',

@@ -1,6 +1,6 @@
 // Explains why a download is stalled, with a message for people and a code for programs.
 
-import { causeIn, hasCause, worded } from '../../codec/causes/causes.ts';
+import { causeIn, hasCause, withCause } from '../../codec/causes/causes.ts';
 import { unreached } from '../../codec/causes/unreached.ts';
 import { MtError, type Reason, withCommand } from '../../codec/errors.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../codec/service/large-packets.ts';
@@ -62,48 +62,48 @@ function reasonOf(stall: Stall): StallReason {
   if (limit !== null) {
     return {
       code: 'LIMITED',
-      ...worded(`The download limit of this daemon is ${count(limit, 'byte')} per second (mt limits)`, 'limited'),
+      ...withCause(`The download limit of this daemon is ${count(limit, 'byte')} per second (mt limits)`, 'limited'),
     };
   }
   if (useful > 0) {
     const who =
       useful === 1 ? 'a peer that limits its uploads or serves' : `${useful} peers that limit their uploads or serve`;
-    return { code: 'WAITING', ...worded(`Waiting for ${who} others first`, 'queued') };
+    return { code: 'WAITING', ...withCause(`Waiting for ${who} others first`, 'queued') };
   }
   if (linked > 0) {
     const who = linked === 1 ? 'The only peer online has' : `The ${linked} peers online have`;
-    return { code: 'NO_SEEDERS', ...worded(`${who} none of the missing pieces`, 'no_source') };
+    return { code: 'NO_SEEDERS', ...withCause(`${who} none of the missing pieces`, 'no_source') };
   }
   if (trackers && known === 0) {
-    return { code: trackers.code, ...worded(`No tracker can say who has this file: ${trackers.message}`, 'offline') };
+    return { code: trackers.code, ...withCause(`No tracker can say who has this file: ${trackers.message}`, 'offline') };
   }
   if (known === 0 && !isAsked)
-    return { code: 'CONNECTING', ...worded('Asking the trackers who has this file', 'connecting') };
+    return { code: 'CONNECTING', ...withCause('Asking the trackers who has this file', 'connecting') };
   if (known === 0 && banned > 0) {
     const sent = `${count(banned, 'peer')} sent wrong pieces and ${banned === 1 ? 'is' : 'are'} no longer asked`;
-    return { code: 'NO_SEEDERS', ...worded(`Nobody else who has this file is online: ${sent}`, 'no_source') };
+    return { code: 'NO_SEEDERS', ...withCause(`Nobody else who has this file is online: ${sent}`, 'no_source') };
   }
   if (known === 0) {
     const who = onlyUser === null ? 'Nobody who has this file is online' : `${onlyUser} is not online with this file`;
-    return { code: 'NO_SEEDERS', ...worded(who, 'no_source') };
+    return { code: 'NO_SEEDERS', ...withCause(who, 'no_source') };
   }
   const refused = failures.find(({ error }) => REFUSALS.has(error.code));
   if (refused) {
     const { userId, error } = refused;
     const message = `${userId} has this file, but refuses to send it: ${error.message}`;
-    return { code: error.code, ...worded(message, 'not_sent', { user: userId }) };
+    return { code: error.code, ...withCause(message, 'not_sent', { user: userId }) };
   }
   const lossy = failures.find(({ error }) => hasCause(error.reason, 'large_packets'));
   if (lossy) {
     const text = `${lossy.userId} has this file, but ${LARGE_LOST} to their computer. ${LARGE_LOST_ADVICE}`;
-    return { code: 'PEER_UNREACHABLE', ...worded(text, 'large_packets') };
+    return { code: 'PEER_UNREACHABLE', ...withCause(text, 'large_packets') };
   }
   if (failures.length > 0) {
     const advice = failures.some(({ error }) => hasCause(error.reason, 'no_relay')) ? `. ${RELAY_ADVICE}` : '';
     const reason = unreached(failures.map(({ userId }) => userId));
     return { code: 'PEER_UNREACHABLE', ...reason, message: reason.message + advice };
   }
-  return { code: 'CONNECTING', ...worded(`Connecting to ${count(known, 'peer')}`, 'connecting') };
+  return { code: 'CONNECTING', ...withCause(`Connecting to ${count(known, 'peer')}`, 'connecting') };
 }
 
 function count(number: number, noun: string): string {
@@ -114,7 +114,7 @@ function count(number: number, noun: string): string {
 export function noSourceError(fileName: string, reason: StallReason | null): MtError {
   return new MtError(
     'NO_SEEDERS',
-    cannotFetch(fileName, reason ?? worded('Nobody online has the missing pieces', 'no_source')),
+    cannotFetch(fileName, reason ?? withCause('Nobody online has the missing pieces', 'no_source')),
     withCommand(
       'The download continues by itself when somebody who has the file can be reached. Watch it with: ',
       'mt show_downloads --watch',
@@ -127,7 +127,7 @@ export class NoSeeders extends MtError {
   /** Without the file's name. */
   readonly why: Reason;
 
-  constructor(fileName: string, why = worded('Nobody who has this file is online', 'no_source')) {
+  constructor(fileName: string, why = withCause('Nobody who has this file is online', 'no_source')) {
     super('NO_SEEDERS', cannotFetch(fileName, why));
     this.why = why;
   }

@@ -3,7 +3,7 @@
 
 import type { Manifest } from '../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { TICKET_LIFE_MS } from '../../codec/limits.ts';
+import { TICKET_TTL_MS } from '../../codec/limits.ts';
 import { openCopy } from '../copies/copies.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import { isRetryable } from '../trackers/errors.ts';
@@ -119,7 +119,7 @@ export class OpenContent {
     try {
       this.renew(await trackers.locateFile(versionRefOf(this.ref), { signal: this.signal, timeoutMs: RECHECK_MS }));
     } catch (error) {
-      if (isRetryable(error) && performance.now() - this.#locatedAtMs < TICKET_LIFE_MS) return;
+      if (isRetryable(error) && performance.now() - this.#locatedAtMs < TICKET_TTL_MS) return;
       this.end(
         isMtError(error)
           ? error

@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache';
 import { pieceSha256 } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
-import { inOwnTurn } from '../../codec/turns.ts';
+import { timeSliced } from '../../codec/time-slices.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { OpenContent } from './open-content.ts';
 import type { Demand, ReadAhead } from './read-ahead.ts';
@@ -69,7 +69,7 @@ export class SliceLoader {
     plan: ReadPlan,
   ): Promise<void> {
     const matches = () =>
-      (plan.isLong && this.#matchInThread(slice, into)) || inOwnTurn(() => proof.matches(slice, into));
+      (plan.isLong && this.#matchInThread(slice, into)) || timeSliced(() => proof.matches(slice, into));
     for await (const place of this.#placesOf(plan)) {
       if ((await place(slice, into, demand)) && (await matches())) return;
     }
@@ -144,7 +144,7 @@ export class SliceLoader {
     };
     const stream = { ...slicesOfPiece(manifest, piece), sliceSize: sliceSizeOf(manifest), signal, load };
     return await PieceProof.of(manifest, piece, (add) =>
-      this.#memory.run({ ...stream, consume: (_index, bytes) => inOwnTurn(() => add(bytes)) }),
+      this.#memory.run({ ...stream, consume: (_index, bytes) => timeSliced(() => add(bytes)) }),
     ).catch((error: unknown) => (error instanceof NotThere ? null : Promise.reject(error)));
   }
 

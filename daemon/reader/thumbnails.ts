@@ -8,7 +8,7 @@ import type { ThumbnailAnswer } from '../../codec/control/read-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { mayHaveThumbnail } from '../../codec/http/pictures.ts';
 import { upTo } from '../../codec/maps.ts';
-import { FairTurns } from './fair-turns.ts';
+import { FairSemaphore } from './fair-semaphore.ts';
 import { findHeicDecoder } from './heic.ts';
 import type { ContentRef, ReadAccess, Wait } from './ports.ts';
 import type { Reader } from './reader.ts';
@@ -31,7 +31,7 @@ export interface ThumbnailRequest extends Wait {
 export class Thumbnails {
   readonly #reader: Reader;
   readonly #decoder: Decoder;
-  readonly #turns = new FairTurns(TURNS);
+  readonly #turns = new FairSemaphore(TURNS);
   /** By `tagOf`, as is `#making`. */
   readonly #failed = new LRUCache<string, true>({ ...upTo(FAILURES_MAX), ttl: FAILURE_MS });
   readonly #making = new Map<string, Promise<unknown>>();

@@ -4,7 +4,7 @@ import { pathOfFileName } from '../../codec/group-path.ts';
 import type { RemoteHolderRow } from '../../codec/tracker/path-rpc.ts';
 import type { Unavailable } from './seeders.ts';
 
-const NAMED_MAX = 5;
+const LISTED_MAX = 5;
 const NO_COPY = 'the copy there is changed, damaged or missing';
 
 export interface SourceFacts {
@@ -28,8 +28,8 @@ export function unavailableError(fileName: string, facts: SourceFacts): MtError 
       withCommand('See which versions have a copy with: ', 'mt list_versions'),
     );
   }
-  const named = userIds.slice(0, NAMED_MAX).map((userId) => `${userId} (${stateOf(userId, facts)})`);
-  const more = userIds.length > NAMED_MAX ? ` and ${userIds.length - NAMED_MAX} more` : '';
+  const named = userIds.slice(0, LISTED_MAX).map((userId) => `${userId} (${stateOf(userId, facts)})`);
+  const more = userIds.length > LISTED_MAX ? ` and ${userIds.length - LISTED_MAX} more` : '';
   return new MtError(
     'NO_SEEDERS',
     `${start}. Who has it: ${named.join(', ')}${more}`,

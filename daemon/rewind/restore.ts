@@ -1,7 +1,7 @@
 // Restores what was deleted at or below a path, for `mt restore_file` of a directory and for the page's Trash. The trackers know by entry id
 // what was deleted and what only moved, and each entry comes back through the same reverts as in a rewind.
 
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import type { DeletedEntry, DeletedFile } from '../../codec/tracker/browse-rpc.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
@@ -95,7 +95,7 @@ export function refusalOf(reason: string, path: string): MtError {
     case 'limit':
       return new MtError(
         'FORBIDDEN',
-        worded(`Restoring "${path}" would exceed a limit of the trackers`, 'server_limit'),
+        withCause(`Restoring "${path}" would exceed a limit of the trackers`, 'server_limit'),
         withCommand('Their operator can raise it with: ', 'mt trackerd limits'),
       );
     default:

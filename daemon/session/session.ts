@@ -9,7 +9,7 @@
 // is logged out while it talks to that cluster, and keeps the token.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { isMtError, MtError, notLoggedIn, toMtError, withCommand } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
@@ -168,7 +168,7 @@ export class Session {
       if (error.code === 'NOT_LOGGED_IN') return;
       throw new MtError(
         error.code,
-        worded(`You are logged out, but the trackers do not know it yet: ${error.message}`, 'logout_pending'),
+        withCause(`You are logged out, but the trackers do not know it yet: ${error.message}`, 'logout_pending'),
         'The daemon will tell them as soon as they answer.',
       );
     }

@@ -1,6 +1,6 @@
 // Errors about shares that do not exist, or that the trackers do not know about yet.
 
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { MtError, toMtError, withCommand } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 
@@ -20,7 +20,7 @@ export function unreportedStopError(caught: unknown): MtError {
   const error = toMtError(caught);
   return new MtError(
     error.code,
-    worded(`You no longer share it, but the trackers do not know it yet: ${error.message}`, 'unshare_pending'),
+    withCause(`You no longer share it, but the trackers do not know it yet: ${error.message}`, 'unshare_pending'),
     'The daemon will tell them as soon as they answer.',
   );
 }

@@ -120,7 +120,7 @@ export class ShareFiles {
   }
 
   /** How many pieces this daemon can serve; null if all. */
-  shortfallOf(record: ShareRecord): number | null {
+  missingPiecesOf(record: ShareRecord): number | null {
     if (this.#problems.has(userFileKey(record.userId, record))) return 0;
     const corrupt = this.corruptPiecesOf(record);
     return corrupt && corrupt.count > 0 ? corrupt.size - corrupt.count : null;
@@ -135,7 +135,7 @@ export class ShareFiles {
       if (!record.corrupt && !suspects.has(record.fileName)) continue;
       const goneAtMs = this.#goneAtMs.get(userFileKey(record.userId, record)) ?? 0;
       if (goneAtMs > 0 && performance.now() - goneAtMs < REPORT_DELAY_MS) continue;
-      const pieces = this.shortfallOf(record);
+      const pieces = this.missingPiecesOf(record);
       if (pieces !== null) rows.push({ group_id: record.groupId, file_name: record.fileName, pieces });
       if (rows.length === SHORTFALLS_MAX) break;
     }

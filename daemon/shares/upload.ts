@@ -79,7 +79,7 @@ export class Uploads {
   async upload(request: UploadRequest): Promise<Uploaded> {
     if (!this.#shares.session) throw notLoggedIn();
     const fileName = request.fileName ?? requireFileName(basename(request.path));
-    return this.#inTurn({ groupId: request.groupId, fileName }, () => this.#upload(request, fileName));
+    return this.#serialized({ groupId: request.groupId, fileName }, () => this.#upload(request, fileName));
   }
 
   /** The manifest that `upload` would publish. @throws MtError as `upload` for the path. */
@@ -89,7 +89,7 @@ export class Uploads {
   }
 
   /** Serialises work on one file name. */
-  async #inTurn<T>({ groupId, fileName }: FileRef, work: () => Promise<T>): Promise<T> {
+  async #serialized<T>({ groupId, fileName }: FileRef, work: () => Promise<T>): Promise<T> {
     const key = `${groupId}/${fileName}`;
     const before = this.#underWay.get(key);
     const turn = (before ?? Promise.resolve()).catch(() => {}).then(work);

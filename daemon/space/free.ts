@@ -13,10 +13,10 @@ import type { Engine } from '../folder/engine/engine.ts';
 import { hashBytesOf } from '../folder/ports/trackers.ts';
 import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { nextCheck, rowsAt, Standstill, type Waiting } from './progress.ts';
+import { nextCheck, rowsAt, Stall, type Waiting } from './progress.ts';
 
 /** As many as a folder's status names. */
-const KEPT_NAMED_MAX = 100_000;
+const KEPT_LISTED_MAX = 100_000;
 
 const REASONS = {
   paused: because('free_paused'),
@@ -58,13 +58,13 @@ export class Freeing {
   /** @throws MtError CANCELLED, NEEDS_ATTENTION */
   async untilDecided(): Promise<void> {
     const [engine, waiting] = [this.#engine, this.#waiting];
-    const standstill = new Standstill(waiting);
+    const stall = new Stall(waiting);
     for (;;) {
       await nextCheck(engine, waiting);
       if (engine.record.isPaused) return;
       const archived = this.#hasRowInProgress() ? null : engine.view.evictions((path) => this.#before.has(path));
       if (archived === 'none') return;
-      if (standstill.hasLasted(waiting.trackerError() !== null || archived === 'waiting')) return;
+      if (stall.hasLasted(waiting.trackerError() !== null || archived === 'waiting')) return;
     }
   }
 
@@ -87,10 +87,10 @@ export class Freeing {
       gone.push(remote);
       freed += size;
     }
-    const more = kept.length - KEPT_NAMED_MAX;
+    const more = kept.length - KEPT_LISTED_MAX;
     const single_copy = await this.#withOneCopy(gone, client);
     return {
-      ...{ freed, files: gone.length, kept: kept.slice(0, KEPT_NAMED_MAX) },
+      ...{ freed, files: gone.length, kept: kept.slice(0, KEPT_LISTED_MAX) },
       ...(more > 0 && { kept_more: more }),
       ...(single_copy && { single_copy }),
     };

@@ -5,7 +5,7 @@ import { MtError, withCommand } from '../../codec/errors.ts';
 import { hasContent, isSame, needsPerson, type Row } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
 import type { Engine } from '../folder/engine/engine.ts';
-import { nextCheck, rowsAt, Standstill, type Waiting } from './progress.ts';
+import { nextCheck, rowsAt, Stall, type Waiting } from './progress.ts';
 
 /** The group's files at these paths, and the bytes of those that the folder lacks. */
 export function totalsAt(engine: Engine, paths: readonly string[]): { files: number; size: number; missing: number } {
@@ -23,7 +23,7 @@ export function totalsAt(engine: Engine, paths: readonly string[]): { files: num
 export async function untilFetched(engine: Engine, paths: readonly string[], waiting: Waiting): Promise<void> {
   const { groupId } = engine.record;
   const advice = withCommand("It arrives by itself when it can. See the folder's status: ", `mt sync ${groupId}`);
-  const standstill = new Standstill(waiting);
+  const stall = new Stall(waiting);
   for (;;) {
     await nextCheck(engine, waiting);
     const dropped = paths.find((path) => path !== '' && !isSelected(path, engine.record.selection));
@@ -43,7 +43,7 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
       const why = problem ?? { message: "There is no room for it within the folder's quota" };
       throw new MtError('NEEDS_ATTENTION', prefixed(`${path}: `, why), advice);
     }
-    if (!standstill.hasLasted(problem !== null || trackerError !== null)) continue;
+    if (!stall.hasLasted(problem !== null || trackerError !== null)) continue;
     if (trackerError) throw new MtError(trackerError.code, trackerError.reason, advice);
     throw new MtError(isBlocked ? 'NEEDS_ATTENTION' : 'NO_SEEDERS', prefixed(`${path}: `, problem!), advice);
   }

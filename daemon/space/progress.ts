@@ -41,7 +41,7 @@ export function requireRunning({ view, record, signal: closing }: Engine, signal
 }
 
 /** Bounds a wait for something that this computer cannot bring about. It decides when to answer, and nothing else. */
-export class Standstill {
+export class Stall {
   readonly #timeoutMs: number;
   #sinceMs: number | null = null;
 

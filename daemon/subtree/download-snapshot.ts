@@ -14,7 +14,7 @@ import type { FolderTransfers, WantedContent } from '../transfer/folder-ports.ts
 import { hasTarget, screen, writeSubtree } from './write-subtree.ts';
 
 const BATCH_FILES_MAX = 500;
-const NAMED_MAX = 20;
+const LISTED_MAX = 20;
 /** A fixed ignore rule matches it, so no snapshot of a folder has it. */
 const STAGING = '.mt-tmp-snapshot';
 
@@ -170,6 +170,6 @@ async function matches(entry: SnapshotEntry, diskPath: string, { hashOf }: Snaps
 }
 
 function named(items: readonly string[]): string {
-  const more = items.length > NAMED_MAX ? `, and ${items.length - NAMED_MAX} more` : '';
-  return items.slice(0, NAMED_MAX).join(', ') + more;
+  const more = items.length > LISTED_MAX ? `, and ${items.length - LISTED_MAX} more` : '';
+  return items.slice(0, LISTED_MAX).join(', ') + more;
 }

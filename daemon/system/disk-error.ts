@@ -1,6 +1,6 @@
 // Converts file system errors into messages, for users' files and for the daemon's own data.
 
-import { because, worded } from '../../codec/causes/causes.ts';
+import { because, withCause } from '../../codec/causes/causes.ts';
 import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { errnoOf, isOutOfSpace, isPrivacyRefusal } from '../../codec/system/base/errno.ts';
 import { CAN_UNLINK_OPEN } from '../../codec/system/files/open-files.ts';
@@ -19,7 +19,7 @@ export function fileError(cause: unknown, path: string): MtError {
     case 'EDQUOT':
       return new MtError(
         'DISK_FULL',
-        worded(`The disk is full, so "${path}" cannot be written`, 'disk_full'),
+        withCause(`The disk is full, so "${path}" cannot be written`, 'disk_full'),
         'Free some space. The daemon then continues by itself.',
       );
     case 'EACCES':
@@ -27,7 +27,7 @@ export function fileError(cause: unknown, path: string): MtError {
       if (isPrivacyRefusal(cause)) return new MtError('PERMISSION', because('macos_privacy'), undefined, { cause });
       return new MtError(
         'PERMISSION',
-        worded(`The daemon is not allowed to write "${path}"`, 'not_writable', { path }),
+        withCause(`The daemon is not allowed to write "${path}"`, 'not_writable', { path }),
         HOW_TO_FREE,
         { cause },
       );
@@ -75,7 +75,7 @@ export function transientError(cause: unknown, path: string): MtError | null {
   if (!DISK_IS_AWAY.has(code)) return null;
   return new MtError(
     'DISK_FAILED',
-    worded(`The disk of "${path}" does not answer (${code})`, 'disk_away', { path }),
+    withCause(`The disk of "${path}" does not answer (${code})`, 'disk_away', { path }),
     'Is it still mounted?',
     {
       cause,

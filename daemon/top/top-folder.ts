@@ -3,7 +3,7 @@
 
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { ASK_ABOVE_DEFAULT, type TopFolderStatus } from '../../codec/control/top-folder-api.ts';
 import { MtError, toMtError, withCommand } from '../../codec/errors.ts';
 import { homeDir } from '../../codec/system/base/places.ts';
@@ -13,12 +13,12 @@ import type { SettingsStore } from '../store/settings-store.ts';
 import { fileError } from '../system/disk-error.ts';
 import { every, type Ticker } from '../system/ticks.ts';
 import type { CallSettings } from '../trackers/client.ts';
-import { type Account, type ArrivalParts, Arrivals, type Outcome, type TopSetting } from './arrivals.ts';
+import { type Account, type ProvisionerParts, Provisioner, type Outcome, type TopSetting } from './provisioner.ts';
 
 /** Nothing reports that a disk was mounted again, or that space was freed. */
 const RETRY_MS = 10_000;
 
-interface TopFolderParts extends ArrivalParts {
+interface TopFolderParts extends ProvisionerParts {
   readonly settings: SettingsStore;
   readonly isStore: () => boolean;
   readonly log: Logger;
@@ -35,17 +35,17 @@ export interface TopChange {
 export class TopFolder {
   readonly #parts: TopFolderParts;
   /** Checks and changes run one at a time. */
-  readonly #turns = fastq.promise((work: () => Promise<unknown>) => work(), 1);
+  readonly #tasks = fastq.promise((work: () => Promise<unknown>) => work(), 1);
   readonly #closing = new AbortController();
   readonly #tick: Ticker;
   #outcome: Outcome | null = null;
   #isQueued = false;
   /** The last check has left something undone that may work later. */
-  #isOwed = false;
+  #isPending = false;
 
   constructor(parts: TopFolderParts) {
     this.#parts = parts;
-    this.#tick = every(RETRY_MS, () => this.#isOwed && this.onMemberships());
+    this.#tick = every(RETRY_MS, () => this.#isPending && this.onMemberships());
   }
 
   get setting(): TopSetting | null {
@@ -66,24 +66,24 @@ export class TopFolder {
   onMemberships(): void {
     if (this.#isQueued) return;
     this.#isQueued = true;
-    this.#inTurn(() => {
+    this.#serialized(() => {
       this.#isQueued = false;
       return this.#check({ signal: this.#closing.signal }, null);
     }).catch((error: unknown) => {
       const { code } = toMtError(error);
-      if (code === 'NOT_LOGGED_IN') this.#isOwed = false;
+      if (code === 'NOT_LOGGED_IN') this.#isPending = false;
       if (code === 'INTERNAL') this.#parts.log.error({ err: error }, 'the top folder could not be checked');
     });
   }
 
   /** @param acceptedId a waiting group that is to arrive. @throws MtError */
   check(wait: CallSettings, acceptedId: string | null = null): Promise<void> {
-    return this.#inTurn(() => this.#check(wait, acceptedId));
+    return this.#serialized(() => this.#check(wait, acceptedId));
   }
 
   /** @throws MtError */
   change({ path, askAboveBytes, isUnlessSet }: TopChange, wait: CallSettings): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       await this.#parts.folders.active();
       const before = this.setting;
       if (path === null) return this.#store(null);
@@ -108,32 +108,32 @@ export class TopFolder {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#tick.stop();
-    await this.#turns.drained();
+    await this.#tasks.drained();
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    return this.#turns.push(work) as Promise<void>;
+  #serialized(work: () => Promise<void>): Promise<void> {
+    return this.#tasks.push(work) as Promise<void>;
   }
 
   async #check(wait: CallSettings, acceptedId: string | null): Promise<void> {
     await this.#parts.folders.active();
-    this.#isOwed = this.setting !== null;
-    if (this.#isOwed) await this.#arrive(await this.#readAccount(wait), wait, acceptedId);
+    this.#isPending = this.setting !== null;
+    if (this.#isPending) await this.#arrive(await this.#readAccount(wait), wait, acceptedId);
   }
 
   async #arrive(account: Account, wait: CallSettings, acceptedId: string | null): Promise<void> {
     const { setting } = this;
     if (setting === null) return;
-    this.#isOwed = true;
+    this.#isPending = true;
     const wasThere = hasTopMarker(setting.path);
     const before = this.outcome?.waiting ?? [];
-    const outcome = await new Arrivals(this.#parts, account, setting, wait).run(acceptedId);
+    const outcome = await new Provisioner(this.#parts, account, setting, wait).run(acceptedId);
     for (const { group_id, error } of outcome.waiting) {
       if (error && !before.some((was) => was.group_id === group_id && was.error?.code === error.code))
         this.#parts.log.warn({ group: group_id, code: error.code }, error.message);
     }
     this.#outcome = outcome;
-    this.#isOwed = !wasThere || outcome.waiting.some(({ cause }) => cause === 'error' || cause === 'room');
+    this.#isPending = !wasThere || outcome.waiting.some(({ cause }) => cause === 'error' || cause === 'room');
   }
 
   async #readAccount(wait: CallSettings): Promise<Account> {
@@ -158,7 +158,7 @@ export class TopFolder {
     if (folders.dataIn(path).includes(''))
       throw new MtError(
         'INVALID_ARGUMENT',
-        worded(`${path} holds the daemon's private data`, 'own_data', { path }),
+        withCause(`${path} holds the daemon's private data`, 'own_data', { path }),
         'Name another directory.',
       );
     try {

@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress, plainHost } from '../../codec/ids.ts';
 import { HEARTBEAT_MS, PROTOCOL_VERSION_MAX, TEAMS_SINCE } from '../../codec/limits.ts';
@@ -173,7 +173,7 @@ function unreachable(address: Address, cause: Error): MtError {
   const failures = cause instanceof AggregateError ? cause.errors : [cause];
   if (!failures.some(mayBeRefusedLocally)) return new MtError('TRACKER_UNREACHABLE', message);
   const advice = 'If that computer is on, allow node in System Settings, Privacy & Security, Local Network.';
-  return new MtError('TRACKER_UNREACHABLE', worded(message, 'local_network'), advice);
+  return new MtError('TRACKER_UNREACHABLE', withCause(message, 'local_network'), advice);
 }
 
 /** Explains that a tracker of an earlier release does not support the call. */

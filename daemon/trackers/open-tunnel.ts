@@ -6,7 +6,7 @@ import { isIP, type Socket } from 'node:net';
 import { unescape as percentDecode } from 'node:querystring';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { type Advice, MtError, type Reason, withCommand } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { connectTcp } from '../system/connect.ts';
@@ -31,14 +31,14 @@ export async function openTunnel(
 ): Promise<{ stream: Duplex; tcp: Socket }> {
   if (proxy !== null && 'why' in proxy)
     throw new TunnelRefused(
-      worded(`The proxy setting ${proxy.why}, so it cannot be used`, 'proxy_unusable', { why: proxy.why }),
+      withCause(`The proxy setting ${proxy.why}, so it cannot be used`, 'proxy_unusable', { why: proxy.why }),
       PROXY_ADVICE,
     );
   const gateway = new URL(url);
   const tcp = await connectTcp(addressOf(proxy ?? gateway), signal).catch((error: NodeJS.ErrnoException) => {
     if (!proxy || signal.aborted) throw error;
     const message = `The proxy at ${proxy.host} cannot be reached (${error.code})`;
-    throw new TunnelRefused(worded(message, 'proxy_unreachable', { proxy: proxy.host }), PROXY_ADVICE);
+    throw new TunnelRefused(withCause(message, 'proxy_unreachable', { proxy: proxy.host }), PROXY_ADVICE);
   });
   tcp.on('error', () => {});
   try {
@@ -67,7 +67,7 @@ async function askProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSigna
   const what = statusCode === 407 ? 'needs a valid user name and password' : `does not connect to ${path}`;
   const cause = statusCode === 407 ? 'proxy_login' : 'proxy_refuses';
   throw new TunnelRefused(
-    worded(`The proxy at ${proxy.host} ${what} (HTTP ${statusCode})`, cause, { proxy: proxy.host }),
+    withCause(`The proxy at ${proxy.host} ${what} (HTTP ${statusCode})`, cause, { proxy: proxy.host }),
     PROXY_ADVICE,
   );
 }

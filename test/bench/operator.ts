@@ -10,7 +10,7 @@ import {
   listAllLinks,
   listPeople,
 } from '../../cluster/state/queries/console-queries.ts';
-import { planRemoval, planSuspension } from '../../cluster/state/queries/departures.ts';
+import { planRemoval, planSuspension } from '../../cluster/state/queries/offboarding.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import { TestFolder } from '../cluster/state/folder.ts';
 import { fingerprintOf, ok, START_MS, secretHashOf, World } from '../cluster/state/world.ts';

@@ -156,9 +156,9 @@ async function list(): Promise<void> {
   const address = { host: world.trackerAddress(1).host, port: 9 };
   const carl = await Member.join({ tracker: world.trackerAddress(1), address, user: 'carl', isNew: true });
   const group_id = 'many';
-  await carl.rpc.call('create_group', { ...carl.speaker, group_id });
+  await carl.rpc.call('create_group', { ...carl.requester, group_id });
   await bob.ok('join_group', group_id);
-  await carl.rpc.call('accept_request', { ...carl.speaker, group_id, user_id: 'bob' });
+  await carl.rpc.call('accept_request', { ...carl.requester, group_id, user_id: 'bob' });
   const { epoch, settings } = await carl.rpc.call('changes', {
     session: carl.session,
     group_id,
@@ -183,7 +183,7 @@ async function list(): Promise<void> {
       release: [],
       evict: [],
     };
-    const result = await carl.rpc.call('commit', { ...carl.speaker, ...commit });
+    const result = await carl.rpc.call('commit', { ...carl.requester, ...commit });
     if (result.outcome !== 'applied') throw new Error(JSON.stringify(result));
   }
   const times = { dav: [], mount: [], cpu: [] };

@@ -10,7 +10,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMAND_NAMES, commandNamed } from '../../cli/help/command-table.ts';
 import { LIKELY_WORDS } from '../../cli/help/likely-words.ts';
-import { worded } from '../../codec/causes/causes.ts';
+import { withCause } from '../../codec/causes/causes.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { ownServerDir } from '../../codec/system/base/places.ts';
 import { noteStart } from '../../daemon/process/last-start.ts';
@@ -253,7 +253,7 @@ test('a first command names mt join, and a later one how to start the daemon aga
 test('at a terminal, mt ls lists all files of a daemon that cannot list a directory', () =>
   withServer(
     {
-      list_sizes: refuses('PROTOCOL', worded('There is no such method', 'unknown_method')),
+      list_sizes: refuses('PROTOCOL', withCause('There is no such method', 'unknown_method')),
       list_files: () => ({ files: [] }),
     },
     async (server) => {

@@ -1,7 +1,7 @@
 // Slow reads that go on at the same moment: whatever else the tracker has to do comes in between.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inOwnTurn } from '../../codec/turns.ts';
+import { timeSliced } from '../../codec/time-slices.ts';
 
 const test = suite('turns of reads');
 const SLOW_MS = 10;
@@ -15,7 +15,7 @@ test('reads that take long have a turn of the event loop each', async () => {
   };
   setImmediate(others);
   const read = (name: string) =>
-    inOwnTurn(() => {
+    timeSliced(() => {
       const endMs = performance.now() + SLOW_MS;
       while (performance.now() < endMs);
       events.push(name);

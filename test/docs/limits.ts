@@ -78,7 +78,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
   ],
   'Links and the gateway': [
-    ['life of a link', time(codec.LINK_LIFE_MS_MAX), `${codec.LINK_DAYS_DEFAULT} days by default`],
+    ['life of a link', time(codec.LINK_TTL_MS_MAX), `${codec.LINK_DAYS_DEFAULT} days by default`],
     [
       'files that a folder [preserves for a plain link](links.md#a-plain-link-keeps-its-content)',
       size(codec.LINK_KEPT_BYTES_MAX),
@@ -96,7 +96,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       count(codec.BROWSERS_PER_USER_MAX),
       'a new one ends the oldest idle one',
     ],
-    ["life of a browser's session", time(codec.BROWSER_LIFE_MS), `${time(codec.WEBDAV_LIFE_MS)} for WebDAV`],
+    ["life of a browser's session", time(codec.BROWSER_TTL_MS), `${time(codec.WEBDAV_TTL_MS)} for WebDAV`],
     [
       'connections of a gateway',
       count(gateway.CONNECTIONS.total),
@@ -205,7 +205,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ['open invitations of one user', count(state.INVITATIONS_PER_USER_MAX), ''],
     [
       'one invitation',
-      `${count(codec.INVITATION_GROUPS_MAX)} groups, ${count(codec.INVITATION_USES_MAX)} uses, ${time(codec.INVITATION_LIFE_MS_MAX)}`,
+      `${count(codec.INVITATION_GROUPS_MAX)} groups, ${count(codec.INVITATION_USES_MAX)} uses, ${time(codec.INVITATION_TTL_MS_MAX)}`,
       '',
     ],
     [
@@ -227,6 +227,6 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
     ['wait for a quorum', time(tracker.COMMAND_MS_DEFAULT), '`--timeout`'],
     ['silence after which a daemon counts as offline', time(codec.LEASE_MS), ''],
-    ['life of a ticket', time(codec.TICKET_LIFE_MS), 'without trackers, a running transfer ends when its ticket does'],
+    ['life of a ticket', time(codec.TICKET_TTL_MS), 'without trackers, a running transfer ends when its ticket does'],
   ],
 };

@@ -109,7 +109,7 @@ export class Member {
   }
 
   /** Request id and session, for a command. */
-  get speaker() {
+  get requester() {
     return {
       request: { client_id: this.#clientId, seq: ++this.#seq, acked: this.#seq },
       session: this.session,
@@ -117,11 +117,11 @@ export class Member {
   }
 
   joinGroup(group_id: string) {
-    return this.rpc.call('join_group', { ...this.speaker, group_id });
+    return this.rpc.call('join_group', { ...this.requester, group_id });
   }
 
   leaveGroup(group_id: string) {
-    return this.rpc.call('leave_group', { ...this.speaker, group_id });
+    return this.rpc.call('leave_group', { ...this.requester, group_id });
   }
 
   locate(group_id: string, file_name: string) {
@@ -131,7 +131,7 @@ export class Member {
   /** Says that it has the file, true or not. */
   share(group_id: string, file_name: string, manifest: Manifest): Promise<{ new_file: boolean }> {
     const encoded = new Uint8Array(encodeManifest(manifest));
-    return this.rpc.call('share_file', { ...this.speaker, group_id, file_name, manifest: encoded });
+    return this.rpc.call('share_file', { ...this.requester, group_id, file_name, manifest: encoded });
   }
 
   close(): void {

@@ -184,7 +184,7 @@ async function writer(index: number, localAddress: string, mode: 'writes' | 'man
   const user = `writer-${process.pid}-${index}`;
   const address = { host: localAddress, port: 1 };
   const member = await Member.join({ tracker: options.to, address, user, isNew: true, localAddress });
-  await member.rpc.call('create_group', { ...member.speaker, group_id: user });
+  await member.rpc.call('create_group', { ...member.requester, group_id: user });
   open++;
   member.rpc.closed.then(() => {
     open--;
@@ -196,7 +196,7 @@ async function writer(index: number, localAddress: string, mode: 'writes' | 'man
   const write = () => {
     made++;
     if (mode === 'writes') {
-      return member.rpc.call('create_group', { ...member.speaker, group_id: `${user}-${made}` }, { timeoutMs: 20_000 });
+      return member.rpc.call('create_group', { ...member.requester, group_id: `${user}-${made}` }, { timeoutMs: 20_000 });
     }
     const rows = Buffer.from(row);
     rows.writeUInt32BE(made);

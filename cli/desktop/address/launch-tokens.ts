@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { isFromOwnUser } from '../../../codec/system/network/connections.ts';
 
-const LIFE_MS = 60_000;
+const TTL_MS = 60_000;
 
 export class LaunchTokens {
   /** The expiry of each, on the clock of performance.now(). */
@@ -12,7 +12,7 @@ export class LaunchTokens {
 
   make(): string {
     const word = randomBytes(24).toString('base64url');
-    this.#ends.set(word, performance.now() + LIFE_MS);
+    this.#ends.set(word, performance.now() + TTL_MS);
     return word;
   }
 

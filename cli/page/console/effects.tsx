@@ -3,7 +3,7 @@ import type { LeavingPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { groupName } from '../state/names.ts';
 
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 
 type Copies = Pick<LeavingPlan, 'only_copies' | 'unnamed'>;
 
@@ -32,7 +32,7 @@ export function countCopies({ only_copies, unnamed = 0 }: Copies): number {
 export function OnlyCopies({ copies, fate }: { copies: Copies; fate: string }) {
   const count = countCopies(copies);
   if (count === 0) return null;
-  const named = copies.only_copies.slice(0, NAMED_MAX);
+  const named = copies.only_copies.slice(0, LISTED_MAX);
   return (
     <div class="loss">
       <p>

@@ -5,7 +5,7 @@ import type { Person } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
 import { ask } from '../api/server.ts';
-import { INVITATION_LIFE_MS, MadeInvitation } from '../people/invite.tsx';
+import { INVITATION_TTL_MS, MadeInvitation } from '../people/invite.tsx';
 import { groupLabel } from '../state/names.ts';
 import { hrefTo } from '../state/store.ts';
 import { formatWhen } from '../widgets/when.ts';
@@ -72,7 +72,7 @@ function InviteDialog() {
   const run = async (code: { otp?: string }) => {
     const [group_id = null, ...further_groups] = chosen;
     const groups = { group_id, ...(further_groups.length > 0 && { further_groups }) };
-    const made = await ask('operator_invite', { ...groups, uses: 1, life_ms: INVITATION_LIFE_MS, ...code });
+    const made = await ask('operator_invite', { ...groups, uses: 1, life_ms: INVITATION_TTL_MS, ...code });
     return { shown: <MadeInvitation made={made} /> };
   };
   const ticks = (

@@ -5,7 +5,7 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { MadeLink } from '../../../codec/control/link-control.ts';
 import {
   LINK_DAYS_DEFAULT,
-  LINK_LIFE_MS_MAX,
+  LINK_TTL_MS_MAX,
   LINK_UPLOAD_BYTES_DEFAULT,
   LINK_UPLOAD_FILES_DEFAULT,
 } from '../../../codec/limits.ts';
@@ -36,7 +36,7 @@ const REFRESH_MS = 5_000;
 /** The trackers read the files of each fixed link for this. */
 const CHECK_MS = 15_000;
 const DAY_MS = 24 * 60 * 60_000;
-const DAYS_MAX = LINK_LIFE_MS_MAX / DAY_MS;
+const DAYS_MAX = LINK_TTL_MS_MAX / DAY_MS;
 const KEPT_FOR_30_DAYS = 'If a file is changed or deleted, this link offers the old version for only 30 more days.';
 const MODES: Readonly<Record<LinkMode, string>> = {
   fixed: 'Download it as it is now',

@@ -7,7 +7,7 @@ import { ConfirmButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
 /** The default of `mt lock`. */
-const LIFE_MS = 8 * 3_600_000;
+const TTL_MS = 8 * 3_600_000;
 
 export function lockedBy({ user_id }: LockRow): string {
   return `Locked by ${user_id === userId.value ? 'you' : personName(user_id)}`;
@@ -23,7 +23,7 @@ interface LockProps {
 export function LockButton({ groupId: group_id, path, lock, onChanged }: LockProps) {
   const take = () =>
     attempt(
-      () => ask('lock', { group_id, path, life_ms: LIFE_MS }),
+      () => ask('lock', { group_id, path, life_ms: TTL_MS }),
       `For the next 8 hours, only you can change ${path}.`,
     ).then(onChanged);
   const end = (force: boolean) =>

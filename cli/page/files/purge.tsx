@@ -12,7 +12,7 @@ import { attempt, tell } from '../widgets/notices.tsx';
 import { PasswordField } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
-const NAMED_MAX = 5;
+const LISTED_MAX = 5;
 
 interface Plan extends Purged {
   /** The ignore rule that keeps the files in members' folders. */
@@ -145,6 +145,6 @@ function computersOf(computers: Purged['waiting']): string {
 
 function someOf(all: readonly string[]): string {
   const names = [...new Set(all)];
-  const shown = names.slice(0, NAMED_MAX).join(', ');
-  return names.length > NAMED_MAX ? `${shown} and ${names.length - NAMED_MAX} more` : shown;
+  const shown = names.slice(0, LISTED_MAX).join(', ');
+  return names.length > LISTED_MAX ? `${shown} and ${names.length - LISTED_MAX} more` : shown;
 }

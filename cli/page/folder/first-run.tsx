@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { directoryName } from '../../../codec/text/directory-name.ts';
 import type { AtLogin } from '../../desktop/web/answers.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
-import { checkDrawnPassword } from '../state/drawn-password.ts';
+import { checkGeneratedPassword } from '../state/generated-password.ts';
 import { Loading } from '../state/live.tsx';
 import { groupLabel, groupName } from '../state/names.ts';
 import { computer, go, groups, groupsProblem, refreshDaemon, refreshGroups } from '../state/store.ts';
@@ -49,7 +49,7 @@ export async function logInAndSetUp(
   firstRun.value = { step: 'entering' };
   try {
     const groupId = await logIn();
-    await checkDrawnPassword({ userId: user.user_id, given: user.password });
+    await checkGeneratedPassword({ userId: user.user_id, given: user.password });
     const roots = await ask('list_folder_roots', {}).catch(() => null);
     if (!roots?.folders.length) next = { step: 'folder', groupId };
     await refreshDaemon();

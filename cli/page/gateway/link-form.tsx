@@ -4,9 +4,9 @@ import { AnswerError } from '../api/server.ts';
 import {
   type DroppedItem,
   hasFiles,
-  isLitter,
+  isOsMetadata,
   keepPageOnDrop,
-  LITTER,
+  OS_METADATA,
   readDropped,
   readPicked,
   UNREADABLE,
@@ -26,7 +26,7 @@ const form = document.querySelector('form')!;
 
 async function planOf(item: DroppedItem): Promise<Task | Skip> {
   const { path, content } = item;
-  if (await isLitter(item)) return LITTER;
+  if (await isOsMetadata(item)) return OS_METADATA;
   if (content instanceof File) return new TusTask(form.dataset.endpoint!, content, { filename: path });
   return { send: () => Promise.reject(new AnswerError(content === 'directory' ? NO_DIRECTORY : UNREADABLE)) };
 }

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { groupIdsOf, invitationSentence, listOfNames } from '../../render/people.ts';
 import { ask, request } from '../api/server.ts';
-import { checkDrawnPassword } from '../state/drawn-password.ts';
+import { checkGeneratedPassword } from '../state/generated-password.ts';
 import { groupLabel, personLabel, serverName } from '../state/names.ts';
 import { go, groups, isOutside, refreshGroups, userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
@@ -51,7 +51,7 @@ export function Login() {
     if (!(await attempt(() => withProof(logIn)))) return;
     invitation.value = null;
     if (opened && host?.group_id) go('group', host.group_id);
-    await checkDrawnPassword({ userId: name, given: password });
+    await checkGeneratedPassword({ userId: name, given: password });
     await refreshSession();
   });
   const toggle = () => {

@@ -43,29 +43,29 @@ function SetUpDialog() {
 }
 
 function SetUpForm({ onDone }: { onDone: (recoveryCodes: readonly string[]) => void }) {
-  const [drawn, setDrawn] = useState<{ secret: string; uri: string } | null>(null);
+  const [generated, setGenerated] = useState<{ secret: string; uri: string } | null>(null);
   const [code, setCode] = useState('');
   const [otp, setOtp] = useState('');
   const [password, setPassword] = useState('');
-  useEffect(() => void attempt(async () => setDrawn(await ask('new_second_factor', {}))), []);
+  useEffect(() => void attempt(async () => setGenerated(await ask('new_second_factor', {}))), []);
   const hasApp = factorStatus.value?.app === true;
   const { isBusy, submit } = useSubmit(async () => {
-    const params = { password, secret: drawn!.secret, code, ...(hasApp && { otp }) };
+    const params = { password, secret: generated!.secret, code, ...(hasApp && { otp }) };
     await attempt(async () => onDone((await ask('second_factor_on', params)).recovery_codes));
     // Also after a failure: another computer may have set an app up, whose code is then needed.
     await refreshFactor();
   });
-  if (drawn === null) return null;
+  if (generated === null) return null;
   return (
     <form onSubmit={submit}>
       <div class="pairing">
-        <QrCode text={drawn.uri} label="The key, for the app’s camera" />
+        <QrCode text={generated.uri} label="The key, for the app’s camera" />
         <div>
           <p>Scan this with an authenticator app on your phone, such as Aegis or Google Authenticator.</p>
           <p class="quiet">
-            Are you on that phone now? <a href={drawn.uri}>Open the app</a>, or enter this key in it:
+            Are you on that phone now? <a href={generated.uri}>Open the app</a>, or enter this key in it:
           </p>
-          <code>{drawn.secret.replaceAll(/(.{4})(?!$)/g, '$1 ')}</code>
+          <code>{generated.secret.replaceAll(/(.{4})(?!$)/g, '$1 ')}</code>
         </div>
       </div>
       <CodeField text={`Code that the ${hasApp ? 'new ' : ''}app shows`} value={code} onInput={setCode} isNumeric />

@@ -12,7 +12,7 @@ import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 
-export const INVITATION_LIFE_MS = 7 * 24 * 60 * 60_000;
+export const INVITATION_TTL_MS = 7 * 24 * 60 * 60_000;
 
 export function InviteButton({ groupId }: { groupId: string }) {
   return (
@@ -70,7 +70,7 @@ function InviteDialog({ groupId, further, onClose }: InviteProps) {
   useEffect(() => {
     void attempt(async () => {
       const more = further.length > 0 && { further_groups: [...further] };
-      setMade(await ask('invite', { group_id: groupId, ...more, uses: 1, life_ms: INVITATION_LIFE_MS }));
+      setMade(await ask('invite', { group_id: groupId, ...more, uses: 1, life_ms: INVITATION_TTL_MS }));
     }).then((isMade) => setIsRefused(!isMade)); // the dialog shows the reason
   }, []);
   return (

@@ -4,7 +4,7 @@ import { describeOnlyCopy, lastCopiesSentence } from '../../render/computers.ts'
 import { Loading, useAnswer } from './live.tsx';
 
 const REFRESH_MS = 5_000;
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 
 /** @param userId the member whose computers leave; null: this computer, which stays in the group. */
 export function LastCopies({ groupId, userId }: { groupId: string; userId: string | null }) {
@@ -30,10 +30,10 @@ export function CopyList({ copies, unnamed = 0, sentence }: CopyListProps) {
     <>
       <p>{sentence(count)}</p>
       <ul>
-        {copies.slice(0, NAMED_MAX).map((copy) => (
+        {copies.slice(0, LISTED_MAX).map((copy) => (
           <li key={`${copy.group_id}/${copy.path}`}>{describeOnlyCopy(copy)}</li>
         ))}
-        {count > NAMED_MAX && <li>and {count - NAMED_MAX} more</li>}
+        {count > LISTED_MAX && <li>and {count - LISTED_MAX} more</li>}
       </ul>
     </>
   );

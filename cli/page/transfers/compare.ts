@@ -8,12 +8,12 @@ import { childrenOf, type Query } from '../state/listing.ts';
 import { personName } from '../state/names.ts';
 import { choose } from '../widgets/question.tsx';
 import { formatWhen } from '../widgets/when.ts';
-import { type DroppedItem, isLitter, LITTER, UNREADABLE } from './dropped.ts';
+import { type DroppedItem, isOsMetadata, OS_METADATA, UNREADABLE } from './dropped.ts';
 import { groupBy } from './group-by.ts';
 import type { Persist, Skip, Task } from './queue.ts';
 import { sha1Of } from './sha1.ts';
 
-const NAMED_MAX = 5;
+const LISTED_MAX = 5;
 const EQUAL = { skipped: 'The group already has this file.' };
 const EQUAL_OFFLINE = { skipped: 'The group already has this file, on computers that are offline.' };
 /** In these states, the listed SHA-1 is not known to be that of the file in this computer's folder. */
@@ -74,7 +74,7 @@ export async function planDrop(
     const isFile = entry?.kind === 'file' && entry.path === path;
     if (content === 'unreadable') plans[at] = { send: () => Promise.reject(new AnswerError(UNREADABLE)) };
     else if (content === 'directory') plans[at] = entry?.kind === 'directory' ? EQUAL : destination.makeDirectory(path);
-    else if (await isLitter(items[at]!)) plans[at] = LITTER;
+    else if (await isOsMetadata(items[at]!)) plans[at] = OS_METADATA;
     else if (isFile && (await isEqual(content, entry, signal)))
       plans[at] = skipOfEqual(entry) ?? (await persist(() => destination.replace(entry, content)));
     // Phones give several photos of one choice the same name.
@@ -114,7 +114,7 @@ function skipOfEqual({ state, file }: EntryRow): Skip | null {
 /** @throws AnswerError STOPPED if the dialog is closed. */
 async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | 'keep'> {
   const them = taken.length === 1 ? 'it' : 'them';
-  const lines = taken.slice(0, NAMED_MAX).map(({ entry: { path, editor, changed_at } }) => {
+  const lines = taken.slice(0, LISTED_MAX).map(({ entry: { path, editor, changed_at } }) => {
     const change =
       editor && changed_at ? ` It was last changed by ${personName(editor)}, ${formatWhen(changed_at)}.` : '';
     return `${path} already exists.${change}`;

@@ -13,15 +13,15 @@ export const UNREADABLE = {
   suggestion: 'Choose it again.',
 };
 
-export const LITTER: Skip = { skipped: 'This is a file manager’s system file.' };
-const LITTER_NAME = /(^|\/)(\.DS_Store|Icon\r|(eht|T)humbs\.db|[dD]esktop\.ini)$/;
+export const OS_METADATA: Skip = { skipped: 'This is a file manager’s system file.' };
+const OS_METADATA_NAME = /(^|\/)(\.DS_Store|Icon\r|(eht|T)humbs\.db|[dD]esktop\.ini)$/;
 /** RFC 1740, appendix B. A user may call a file `._notes.txt` too, and must then be told that it was not sent. */
 const APPLE_DOUBLE = { name: /(^|\/)\._[^/]*$/, magic: '0,5,22,7' };
 
 /** Whether a file manager left it in a directory about that directory. Folders ignore such files by default. */
-export async function isLitter({ path, content }: DroppedItem): Promise<boolean> {
+export async function isOsMetadata({ path, content }: DroppedItem): Promise<boolean> {
   if (!(content instanceof File)) return false;
-  if (!APPLE_DOUBLE.name.test(path)) return LITTER_NAME.test(path);
+  if (!APPLE_DOUBLE.name.test(path)) return OS_METADATA_NAME.test(path);
   const head = await content
     .slice(0, 4)
     .arrayBuffer()
@@ -84,7 +84,7 @@ async function itemsIn(entry: FileSystemEntry, path: string): Promise<DroppedIte
       found.push(...(await Promise.all(some.map((child) => itemsIn(child, `${path}/${child.name}`)))));
     }
     const items = found.flat().sort((a, b) => (a.path < b.path ? -1 : 1));
-    for (const item of items) if (!(await isLitter(item))) return items;
+    for (const item of items) if (!(await isOsMetadata(item))) return items;
     return [itemOf(path, 'directory'), ...items];
   } catch {
     return [itemOf(path, 'unreadable')];

@@ -8,7 +8,7 @@ import { canRetry, clear, isActive, type Row, retry, shownRows, stop } from './q
 
 /** Rows that wait or are done come in pages, so that a large directory does not slow the page down. */
 const ROWS_PER_PAGE = 100;
-const NAMED_MAX = 5;
+const LISTED_MAX = 5;
 
 /** `mt web` adds a file on this computer. A folder publishes it later, unless a rule ignores it, so that page does not say "sent". */
 type Verb = 'sent' | 'added';
@@ -115,6 +115,6 @@ function Action({ text, name, onClick }: { text: string; name?: string; onClick:
 }
 
 function namesOf(rows: readonly Row[]): string {
-  const named = rows.slice(0, NAMED_MAX).map(({ item }) => item.path);
+  const named = rows.slice(0, LISTED_MAX).map(({ item }) => item.path);
   return named.join(', ') + (rows.length > named.length ? ` and ${rows.length - named.length} more` : '');
 }

@@ -1,7 +1,7 @@
 // Sends one file to a gateway with tus. Each `send` is one attempt, and the queue repeats it: tus-js-client's own retries give up during a
 // gap, and start from the first byte when a HEAD is answered with 503.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { AnswerError, STOPPED } from '../api/server.ts';
 import { randomWord, requireReadable } from './dropped.ts';
 import { type Progress, SMALL_BYTES_MAX, type Task, TEMPORARY } from './queue.ts';
@@ -12,7 +12,7 @@ const CHUNK_BYTES = 8 * 2 ** 20;
 const SILENCE_MS_MAX = 45_000;
 /** Two visitors whose files do not fit a link together would displace each other for ever. */
 const RESTARTS_MAX = 3;
-const NO_ANSWER = { code: TEMPORARY, ...worded('The server does not answer', 'upload_cut') };
+const NO_ANSWER = { code: TEMPORARY, ...withCause('The server does not answer', 'upload_cut') };
 
 type Library = typeof import('tus-js-client');
 type Response = import('tus-js-client').HttpResponse;
@@ -132,6 +132,6 @@ export class TusTask implements Task {
       this.#url = null;
       if (++this.#restartCount <= RESTARTS_MAX) return again;
     }
-    return new AnswerError({ code: code ?? 'REFUSED', ...worded(message, 'other') });
+    return new AnswerError({ code: code ?? 'REFUSED', ...withCause(message, 'other') });
   }
 }

@@ -12,7 +12,7 @@ import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
 
 const READ_SIZE = 2 ** 20;
 /** What file managers add to a directory. */
-const LITTER = /(^|\/)(\.DS_Store|Thumbs\.db|desktop\.ini)$/;
+const OS_METADATA = /(^|\/)(\.DS_Store|Thumbs\.db|desktop\.ini)$/;
 
 export interface Member extends TreeEntry {
   /** Its whole path, as the disk spells it. */
@@ -32,7 +32,7 @@ export async function membersOfBundle(
   signal: AbortSignal,
 ): Promise<Member[] | null> {
   const all = orNull(() => membersBelow(root, '')) ?? [];
-  const document = [all, all.filter(({ path }) => !LITTER.test(path))]
+  const document = [all, all.filter(({ path }) => !OS_METADATA.test(path))]
     .map((some) => orNull(() => encodeTree(some)))
     .find((one) => one?.length === entry.tree_size);
   if (!document) return null;

@@ -20,7 +20,7 @@ const SCHEMA = `CREATE TABLE IF NOT EXISTS nodes (path TEXT PRIMARY KEY, spellin
 const BUNDLE_SIZES = `SELECT total(size) AS files, total(octet_length(path) - octet_length(:top) - 1 + iif(type = 'dir', 3, 11)) AS tree
   FROM nodes WHERE path > :top || '/' AND path < :top || '0'`;
 
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 
 interface Source {
   readonly group_id: string;
@@ -86,11 +86,11 @@ export async function measureCoverage(
       coverage.missing++;
       coverage.skipped += Number(wasHeld(entry, source));
       const named = wasHeld(entry, source) ? held : absent;
-      if (named.length < NAMED_MAX) named.push(entry.path);
+      if (named.length < LISTED_MAX) named.push(entry.path);
     }
   }
   // Whoever runs the server need not be a member of a stored group, and sees only the names that are on its disk anyway.
-  const named = [...held, ...(source.isStore ? [] : absent)].slice(0, NAMED_MAX);
+  const named = [...held, ...(source.isStore ? [] : absent)].slice(0, LISTED_MAX);
   return {
     ...coverage,
     missing_files: named.map((path) => ({ path, unreadable: isUnreadable(join(source.path, path)) })),

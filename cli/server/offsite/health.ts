@@ -8,7 +8,7 @@ import type { FullStatus } from '../status.ts';
 import { readRecord } from './record.ts';
 import { isOverdue, OVERDUE, offsiteStatus } from './status.ts';
 
-const NAMED_MAX = 20;
+const LISTED_MAX = 20;
 const FAILURES: Partial<Record<ErrorCode, string>> = {
   TIMEOUT: 'its storage cannot be reached',
   BAD_CREDENTIALS: 'its storage refuses the key or the password',
@@ -35,7 +35,7 @@ export function offsiteHealth(): Pick<FullStatus, 'offsite' | 'warnings'> {
     damaged && 'A check has found damage in the off-site copies.',
     (error || (state === 'failed' && !damaged)) && `The last off-site copy has failed${why ? `: ${why}` : ''}.`,
     last_at !== last_complete_at &&
-      `The last off-site copy ${lacking.length > 0 ? `lacks files of ${lacking.slice(0, NAMED_MAX).join(', ')}` : 'has no files'}.`,
+      `The last off-site copy ${lacking.length > 0 ? `lacks files of ${lacking.slice(0, LISTED_MAX).join(', ')}` : 'has no files'}.`,
     isOverdue(status) && !isFirstUnderWay && `The off-site copies are late. ${OVERDUE}`,
     problem && 'The off-site copies need attention.',
   ].find(Boolean);

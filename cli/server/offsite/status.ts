@@ -13,7 +13,7 @@ import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
 /** One daily copy may fail. */
 const COMPLETE_AGE_MS_MAX = 2 * DAY_MS;
 /** Each group has a line of its own too. */
-const GAPS_TOLD_MAX = 3;
+const GAPS_REPORTED_MAX = 3;
 export const OVERDUE = 'There is no complete copy of the last 48 hours.';
 
 export interface OffsiteStatus
@@ -38,7 +38,7 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
   const wasKilled = is_running && !isHeld && record.attempts > 0;
   const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && sentenceOf(error);
   const all = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
-  const gaps = all.length > GAPS_TOLD_MAX ? [...all.slice(0, GAPS_TOLD_MAX), 'Further groups lack files too.'] : all;
+  const gaps = all.length > GAPS_REPORTED_MAX ? [...all.slice(0, GAPS_REPORTED_MAX), 'Further groups lack files too.'] : all;
   const unused = settings && unusedKeysOf(settings.variables);
   const misplaced =
     unused &&

@@ -64,7 +64,7 @@ export class Checkpointer {
 
   /** Called at every tick. */
   poll(): void {
-    if (this.#dueWork()) this.#driver.inOwnTurn(() => this.#dueWork()?.());
+    if (this.#dueWork()) this.#driver.timeSliced(() => this.#dueWork()?.());
   }
 
   stop(): void {

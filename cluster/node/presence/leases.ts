@@ -30,7 +30,7 @@ interface Heard {
   isAssumed: boolean;
   pace: number;
 }
-interface OfFile {
+interface FileParams {
   readonly group_id: string;
   readonly file_name: string;
   readonly pieces: number;
@@ -68,13 +68,13 @@ export class Leases {
   heartbeat(
     session: string,
     epoch: number,
-    told: { readonly downloads: readonly OfFile[]; readonly shortfalls: readonly OfFile[] },
+    told: { readonly downloads: readonly FileParams[]; readonly shortfalls: readonly FileParams[] },
     nowMs: number,
     pace = 1,
   ): void {
     this.#note(session, epoch, nowMs, pace);
     this.#unreported.set(session, epoch);
-    const byFile = (rows: readonly OfFile[]) =>
+    const byFile = (rows: readonly FileParams[]) =>
       new Map(rows.map((row) => [keyOf(row.group_id, row.file_name), row.pieces]));
     this.#setProgress(session, byFile(told.downloads));
     this.#setShortfalls(session, byFile(told.shortfalls));
@@ -146,8 +146,8 @@ export class Leases {
       [...files.keys()].map(partsOf).flatMap(([id, name]) => (id === group ? name : [])),
     );
 
-  /** The servable pieces of a daemon's share; null if all. See `ShortfallOf` in the queries. */
-  readonly shortfallOf = (session: string, group: string, file: string): number | null => {
+  /** The servable pieces of a daemon's share; null if all. See `MissingPiecesOf` in the queries. */
+  readonly missingPiecesOf = (session: string, group: string, file: string): number | null => {
     return this.#shortfalls.get(session)?.get(keyOf(group, file)) ?? null;
   };
 

@@ -1,7 +1,7 @@
 // The relays that have registered with this tracker (cluster/relay/), and their passes. A registration expires unless
 // it is renewed.
 import type { KeyObject } from 'node:crypto';
-import { PASS_LIFE_MS, type Pass, signPass } from '../../../codec/auth/relay.ts';
+import { PASS_TTL_MS, type Pass, signPass } from '../../../codec/auth/relay.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import type { Meeting } from '../../../codec/tracker/reach.ts';
 
@@ -34,6 +34,6 @@ export class Relays {
     const offer =
       this.#offered.get(preferred ?? '')?.offer ?? registered[Math.floor(Math.random() * registered.length)];
     if (!offer) return null;
-    return { ...offer, pass: signPass({ ...between, expires_at: nowMs + PASS_LIFE_MS }, clusterKey) };
+    return { ...offer, pass: signPass({ ...between, expires_at: nowMs + PASS_TTL_MS }, clusterKey) };
   }
 }

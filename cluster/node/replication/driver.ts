@@ -211,7 +211,7 @@ export class Driver {
   }
 
   /** Runs slow work instead of the next turn's step, so that its stall is not added to that of a large command. It replaces any that waits. */
-  inOwnTurn(chore: () => void): void {
+  timeSliced(chore: () => void): void {
     this.#chore = chore;
     this.wake();
   }

@@ -2,7 +2,7 @@
 // with the same request id, until their deadline. Commands that other trackers forwarded to this leader are answered once. This file
 // owns refs, deadlines and answers, and knows neither channels nor the core: `takeWaiting` returns the commands that should leave now.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import type { Outcome } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError, noQuorum } from '../../../codec/errors.ts';
 import type { Ref, RefusalReason } from '../../raft/types.ts';
@@ -70,7 +70,7 @@ export class PendingCommands {
       return Promise.reject(
         new MtError(
           'OVERLOADED',
-          worded('This tracker has too many commands waiting', 'overloaded'),
+          withCause('This tracker has too many commands waiting', 'overloaded'),
           'Try again soon.',
         ),
       );
@@ -250,13 +250,13 @@ function deadlineError(own: Own, diskFull: boolean): MtError {
   if (diskFull || own.refusal === 'disk_full') {
     return new MtError(
       'DISK_FULL',
-      worded('The disk of a tracker is full', 'tracker_full'),
+      withCause('The disk of a tracker is full', 'tracker_full'),
       'Free some space there. The tracker then continues by itself.',
     );
   }
   if (own.refusal === 'old_rules') return needsNewerTrackers('This command');
   if (own.refusal === 'overloaded')
-    return new MtError('OVERLOADED', worded('The trackers are overloaded', 'overloaded'), 'Try again soon.');
+    return new MtError('OVERLOADED', withCause('The trackers are overloaded', 'overloaded'), 'Try again soon.');
   return noQuorum();
 }
 

@@ -10,7 +10,7 @@ import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAtt
 import type { State } from '../../state/model/state.ts';
 import { randomToken } from '../base/tokens.ts';
 import type { ClusterKey } from '../transport/tls.ts';
-import { proposeAs, requireRules, type Speaker } from './commands.ts';
+import { proposeAs, requireRules, type Requester } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
 
@@ -18,11 +18,11 @@ import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
 const NAME_DIGEST_LENGTH = 8;
 
 const createUser: Handler<'create_user'> = async (context, caller, { request, user_id, password }, { timeoutMs }) => {
-  const speaker = { request, session: null, fingerprint: caller.fingerprint };
+  const requester = { request, session: null, fingerprint: caller.fingerprint };
   context.budgets.accounts.take(caller.remote, Date.now());
   if (isTunnelled(caller)) throw refusedInTunnel(context.state(), user_id);
   const stored = await context.passwords.hash(password, { asker: caller.remote, subject: user_id });
-  return proposeAs(context.engine, speaker, 'create_user', { user_id, password: stored }, { timeoutMs });
+  return proposeAs(context.engine, requester, 'create_user', { user_id, password: stored }, { timeoutMs });
 };
 
 /** The operator may have closed the tracker's port to keep strangers out. `mt join` without a code logs in after USER_EXISTS. */
@@ -56,8 +56,8 @@ export function similarUser({ users }: State, userId: string): string | null {
 const login: Handler<'login' | 'browser_login'> = async (context, caller, params, { timeoutMs }) => {
   const { request, user_id, password, address } = params;
   const { browser, visitor } = await throughGateway(context, params, timeoutMs);
-  const speaker = { request, session: null, fingerprint: caller.fingerprint };
-  const passwordVersion = await verify(context, caller, speaker, user_id, password, timeoutMs, visitor);
+  const requester = { request, session: null, fingerprint: caller.fingerprint };
+  const passwordVersion = await verify(context, caller, requester, user_id, password, timeoutMs, visitor);
   const payload = {
     user_id,
     password_version: passwordVersion,
@@ -67,7 +67,7 @@ const login: Handler<'login' | 'browser_login'> = async (context, caller, params
     ...browser,
     ...verdictOn(context, user_id, params.otp),
   };
-  return proposeAs(context.engine, speaker, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
+  return proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
 };
 
 /** The fields that a login through a gateway adds to the log's entries for its success and its failure. */
@@ -83,13 +83,13 @@ export async function throughGateway(
 
 const changePassword: Handler<'change_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, old_password, new_password, login_code } = params;
-  const speaker = { request, session, fingerprint: caller.fingerprint };
-  const { userId, password_version } = await verifyOwn(context, caller, speaker, old_password, timeoutMs);
+  const requester = { request, session, fingerprint: caller.fingerprint };
+  const { userId, password_version } = await verifyOwn(context, caller, requester, old_password, timeoutMs);
   const password = await context.passwords.hash(new_password, { asker: caller.remote, subject: userId });
   const renewal = login_code && context.state().version >= FACTOR_SINCE && { login_code };
   return proposeAs(
     context.engine,
-    speaker,
+    requester,
     'change_password',
     { password_version, password, ...renewal },
     { timeoutMs },
@@ -106,17 +106,17 @@ const checkPassword: Handler<'check_password'> = async (context, caller, params,
 export async function verifyOwn(
   context: ServerContext,
   caller: Caller,
-  speaker: Speaker & { readonly session: string },
+  requester: Requester & { readonly session: string },
   password: string,
   timeoutMs: number,
 ): Promise<{ userId: string; password_version: number }> {
   await context.engine.readBarrier(timeoutMs);
-  const { user_id: userId } = requireSessionInfo(context.state(), speaker);
+  const { user_id: userId } = requireSessionInfo(context.state(), requester);
   // A browser counts as a gateway's visitor, by its key: its guesses delay no computer's login, and guesses at the trackers do not delay it.
-  const shown = context.state().sessions.get(speaker.session)?.gateway
+  const shown = context.state().sessions.get(requester.session)?.gateway
     ? { visitor: caller.fingerprint.slice(0, 32) }
     : {};
-  return { userId, password_version: await verify(context, caller, speaker, userId, password, timeoutMs, shown) };
+  return { userId, password_version: await verify(context, caller, requester, userId, password, timeoutMs, shown) };
 }
 
 /**
@@ -127,7 +127,7 @@ export async function verifyOwn(
 export async function verify(
   { engine, state, passwords, clock, key }: ServerContext,
   { remote, fingerprint }: Caller,
-  speaker: Speaker,
+  requester: Requester,
   userId: string,
   password: string,
   timeoutMs: number,
@@ -142,22 +142,22 @@ export async function verify(
     invitationId: shown.invitation_id,
     visitor: shown.visitor,
   };
-  const requireNoWait = (): void => {
+  const requireNotThrottled = (): void => {
     const waitMs = loginWaitMs(state(), attempt, clock.elapsedMs);
     if (waitMs > 0) throw tooManyAttempts(waitMs);
   };
   // Refused before any work, and before the log: a flood of guesses must cost us little.
-  requireNoWait();
+  requireNotThrottled();
   const stored = credentials(state(), userId);
   // A known device has its own lane, even if unknown ones share its address.
   const asker = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
   if (await passwords.verify(password, stored, { asker, subject: userId })) {
     // Guesses that were sent together have all passed the first check.
-    requireNoWait();
+    requireNotThrottled();
     return stored!.version;
   }
   // Logged, so that the count survives a failover; the state machine answers with the right error.
-  await proposeAs(engine, speaker, 'login_failed', { user_id: loggedName, remote, ...shown }, { timeoutMs });
+  await proposeAs(engine, requester, 'login_failed', { user_id: loggedName, remote, ...shown }, { timeoutMs });
   throw new MtError('INTERNAL', 'A failed login was accepted');
 }
 

@@ -2,7 +2,7 @@
 
 import type { activityReads } from '../../../codec/tracker/activity-rpc.ts';
 import { browseReads } from '../../../codec/tracker/browse-rpc.ts';
-import { inOwnTurn } from '../../../codec/turns.ts';
+import { timeSliced } from '../../../codec/time-slices.ts';
 import { checkSchema } from '../../../codec/wire/cbor.ts';
 import { TREE_SINCE } from '../../state/model/tree-records.ts';
 import { listActivity, listRecent } from '../../state/queries/activity-queries.ts';
@@ -17,7 +17,7 @@ import { reading } from './tree.ts';
 async function read<R>(context: ServerContext, timeoutMs: number, query: () => R): Promise<R> {
   await context.engine.readBarrier(timeoutMs);
   await requireRules(context, TREE_SINCE, 'Listing a directory', timeoutMs);
-  return inOwnTurn(query);
+  return timeSliced(query);
 }
 
 export const browseHandlers: HandlerTable<keyof typeof browseReads | keyof typeof activityReads> = {
@@ -28,13 +28,13 @@ export const browseHandlers: HandlerTable<keyof typeof browseReads | keyof typeo
     // A request may have a later release's order, and the order chooses a part of the SQL.
     const { session, ...params } = checkSchema(request, browseReads.browse.params, 'browse request');
     return read(context, timeoutMs, () =>
-      browse(context.state(), { fingerprint, session }, params, context.leases.shortfallOf),
+      browse(context.state(), { fingerprint, session }, params, context.leases.missingPiecesOf),
     );
   },
   directory_totals: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
     read(context, timeoutMs, () => directoryTotals(context.state(), { fingerprint, session }, params)),
   list_deleted: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
     read(context, timeoutMs, () =>
-      listDeleted(context.state(), { fingerprint, session }, params, context.leases.shortfallOf),
+      listDeleted(context.state(), { fingerprint, session }, params, context.leases.missingPiecesOf),
     ),
 };

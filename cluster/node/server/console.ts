@@ -22,7 +22,7 @@ import {
   planSuspension,
   requireSuccessor,
   type Viewer,
-} from '../../state/queries/departures.ts';
+} from '../../state/queries/offboarding.ts';
 import type { IsServer } from '../../state/queries/receivers.ts';
 import { requireReporter } from '../../state/rules/cluster/audit.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
@@ -64,21 +64,21 @@ const confirm: Handler<'operator_confirm'> = async (
 ) => {
   await requireRules(context, OPERATORS_SINCE, 'An operator', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
-  const speaker = { request, session, fingerprint };
-  const { user } = requireOperator(context.state(), speaker).daemon;
-  return proposeAs(context.engine, speaker, 'operator_confirm', verdictOn(context, user.id, otp), { timeoutMs });
+  const requester = { request, session, fingerprint };
+  const { user } = requireOperator(context.state(), requester).daemon;
+  return proposeAs(context.engine, requester, 'operator_confirm', verdictOn(context, user.id, otp), { timeoutMs });
 };
 
 const resetPassword: Handler<'operator_reset_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, user_id, login_code } = params;
   await requireRules(context, OPERATORS_SINCE, 'An operator', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
-  const speaker = { request, session, fingerprint: caller.fingerprint };
+  const requester = { request, session, fingerprint: caller.fingerprint };
   // Nobody else may make the tracker hash a password.
-  if (!isAnswered(context, request)) requireOperator(context.state(), speaker);
+  if (!isAnswered(context, request)) requireOperator(context.state(), requester);
   const password = await context.passwords.hash(params.password, { asker: caller.fingerprint, subject: user_id });
   const payload = { user_id, password, login_code, ...(params.is_drawn && { is_drawn: true as const }) };
-  return proposeAs(context.engine, speaker, 'operator_reset_password', payload, { timeoutMs });
+  return proposeAs(context.engine, requester, 'operator_reset_password', payload, { timeoutMs });
 };
 
 const reportDownloads: Handler<'report_downloads'> = async (
@@ -106,7 +106,7 @@ type Method =
   | `operator_${'role' | 'health' | 'people' | 'groups' | 'computers' | 'links' | 'confirm' | 'reset_password'}`
   | `plan_${'suspension' | 'forgetting' | 'leaving' | 'removal'}`;
 
-export const consoleHandlers: HandlerTable<Method> = {
+export const operatorHandlers: HandlerTable<Method> = {
   operator_role: reading(({ state }, actor) => roleOf(state(), actor)),
   operator_health: async (context, { fingerprint }, { session }, { timeoutMs }) => {
     await context.engine.readBarrier(timeoutMs);

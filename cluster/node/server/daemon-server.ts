@@ -17,7 +17,7 @@ import { accountHandlers } from './accounts.ts';
 import { appPasswordHandlers } from './app-passwords.ts';
 import { callPeer } from './call-peer.ts';
 import { commandHandlers } from './commands.ts';
-import { consoleHandlers } from './console.ts';
+import { operatorHandlers } from './console.ts';
 import type { Caller, HandlerTable, ServerContext } from './context.ts';
 import { invitationHandlers } from './invitations.ts';
 import { linkHandlers } from './links.ts';
@@ -39,7 +39,7 @@ const HANDLERS = {
   ...commandHandlers,
   ...accountHandlers,
   ...secondFactorHandlers,
-  ...consoleHandlers,
+  ...operatorHandlers,
   ...invitationHandlers,
   ...readHandlers,
   ...peerHandlers,

@@ -22,7 +22,7 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
   const { request, invitation_id, user_id, address } = params;
   await requireRules(context, 2, 'join', timeoutMs);
   const { browser, visitor } = await throughGateway(context, params, timeoutMs);
-  const speaker = { request, session: null, fingerprint: caller.fingerprint };
+  const requester = { request, session: null, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
   const loginCode = loginCodeIn(context, params);
   if (loginCode) return logInByCode(context, caller, loginCode, params, timeoutMs);
@@ -35,7 +35,7 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
   if (isAnswered(context.state(), params)) {
     // A retry after a lost answer. The state machine repeats the answer, so the password need not be checked.
     const payload = { ...ofInvitation, ...login, password: null, password_version: 0 };
-    return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs });
+    return proposeAs(context.engine, requester, 'join', payload, { timeoutMs });
   }
   if (user === undefined) {
     context.budgets.accounts.take(caller.remote, Date.now());
@@ -43,10 +43,10 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
     if (similar !== null) throw similarUserExists(user_id, similar);
     const password = await context.passwords.hash(params.password, { asker: caller.remote, subject: user_id });
     const payload = { ...ofInvitation, ...login, password, password_version: 0 };
-    return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs });
+    return proposeAs(context.engine, requester, 'join', payload, { timeoutMs });
   }
   const shown = { invitation_id, ...visitor };
-  const verifying = verify(context, caller, speaker, user_id, params.password, timeoutMs, shown);
+  const verifying = verify(context, caller, requester, user_id, params.password, timeoutMs, shown);
   const password_version = await verifying.catch(explain(user_id));
   const payload = {
     ...ofInvitation,
@@ -55,7 +55,7 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
     password_version,
     ...verdictOn(context, user_id, params.otp),
   };
-  return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs }).catch(adviseOldCaller(caller));
+  return proposeAs(context.engine, requester, 'join', payload, { timeoutMs }).catch(adviseOldCaller(caller));
 };
 
 function isAnswered({ clients }: State, { request }: { request: RequestId }): boolean {
@@ -77,18 +77,18 @@ function explain(userId: string): (error: unknown) => never {
 const accept: Handler<'accept_invitation'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, invitation_id } = params;
   await requireRules(context, 2, 'accept_invitation', timeoutMs);
-  const speaker = { request, session, fingerprint: caller.fingerprint };
+  const requester = { request, session, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
   const loginCode = loginCodeIn(context, params);
-  if (loginCode) return acceptLoginCode(context, speaker, loginCode);
+  if (loginCode) return acceptLoginCode(context, requester, loginCode);
   const state = context.state();
   if (!isAnswered(state, params)) {
-    const { user } = requireSession(state, speaker).daemon;
+    const { user } = requireSession(state, requester).daemon;
     const invitation = find(state, params);
     if (!isIn(invitation, user)) requireUsable(state, invitation, context.medianClock.nowMs());
   }
   const payload = { invitation_id, secret_hash: hashOf(params) };
-  return proposeAs(context.engine, speaker, 'accept_invitation', payload, { timeoutMs });
+  return proposeAs(context.engine, requester, 'accept_invitation', payload, { timeoutMs });
 };
 
 const open: Handler<'open_invitation'> = async (context, _caller, params, { timeoutMs }) => {

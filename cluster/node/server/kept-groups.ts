@@ -1,6 +1,6 @@
 // Notifies keepers of the groups and files that changed; they then list the details. A daemon is notified at most four
 // times a second.
-import { FILES_NAMED_MAX } from '../../../codec/limits.ts';
+import { FILES_LISTED_MAX } from '../../../codec/limits.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { EventOf } from '../../../codec/wire/rpc.ts';
 import type { StateEvent } from '../../state/log/types.ts';
@@ -72,7 +72,7 @@ export class KeptGroups {
 
   #note({ group_id, file_name }: { readonly group_id: string; readonly file_name?: string }): void {
     const names = this.#changed.get(group_id) ?? new Set();
-    const isNamed = file_name !== undefined && this.#changed.get(group_id) !== null && names.size < FILES_NAMED_MAX;
+    const isNamed = file_name !== undefined && this.#changed.get(group_id) !== null && names.size < FILES_LISTED_MAX;
     this.#changed.set(group_id, isNamed ? names.add(file_name) : null);
   }
 

@@ -2,14 +2,14 @@
 import { randomInt } from 'node:crypto';
 import { CLOCK_SKEW_MS, signBatchTicket } from '../../../codec/auth/ticket.ts';
 import { isMtError } from '../../../codec/errors.ts';
-import { PEERS_TOLD_MAX, SMALL_FILE_BYTES_MAX, TICKET_LIFE_MS } from '../../../codec/limits.ts';
+import { PEERS_REPORTED_MAX, SMALL_FILE_BYTES_MAX, TICKET_TTL_MS } from '../../../codec/limits.ts';
 import { BATCH_PEERS_MAX, contentsDigest } from '../../../codec/tracker/batch.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import { inOwnTurn } from '../../../codec/turns.ts';
+import { timeSliced } from '../../../codec/time-slices.ts';
 import { requireGroup, requireMember, requireSession } from '../../state/access/guards.ts';
 import { batchLocator } from '../../state/queries/batch-locator.ts';
 import type { Located } from '../../state/queries/locating.ts';
-import { noShortfall } from '../../state/queries/queries.ts';
+import { noMissingPieces } from '../../state/queries/queries.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 
@@ -20,7 +20,7 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
   await context.engine.readBarrier(timeoutMs);
   const { session, group_id, items } = params;
   const actor = { fingerprint: caller.fingerprint, session };
-  return inOwnTurn(() => {
+  return timeSliced(() => {
     const { daemon } = requireSession(context.state(), actor);
     const group = requireGroup(context.state(), group_id);
     requireMember(group, daemon);
@@ -30,7 +30,7 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
       context.state(),
       group,
       daemon,
-      leases.areSharesWhole ? noShortfall : leases.shortfallOf,
+      leases.areSharesWhole ? noMissingPieces : leases.missingPiecesOf,
     );
     return answerBatch(context, caller, { grantee, items, locate });
   });
@@ -65,7 +65,7 @@ export function answerBatch(context: ServerContext, caller: Caller, { grantee, i
     ...grantee,
     contents: contentsDigest(Buffer.concat(granted)),
     not_before: nowMs - CLOCK_SKEW_MS,
-    expires_at: nowMs + TICKET_LIFE_MS,
+    expires_at: nowMs + TICKET_TTL_MS,
   };
   const rows = [...sources.rows.values()];
   const peers = withReach(
@@ -99,7 +99,7 @@ class SourceTable {
   readonly #chosen = new Map<readonly PeerInfo[], Uint8Array[]>();
   readonly #itemCount: number;
   /** Each answer starts at another place in the lists of peers, which spreads the load. */
-  readonly #start = randomInt(PEERS_TOLD_MAX);
+  readonly #start = randomInt(PEERS_REPORTED_MAX);
 
   constructor(itemCount: number) {
     this.#itemCount = itemCount;

@@ -53,13 +53,13 @@ export async function logInByCode(
   const { request, user_id, password, address } = params;
   const { id, secretHash } = code.terms;
   const { browser, visitor } = await throughGateway(context, params, timeoutMs);
-  const speaker = { request, session: null, fingerprint: caller.fingerprint };
+  const requester = { request, session: null, fingerprint: caller.fingerprint };
   // A retry finds the code spent. The state machine repeats its first answer, so nothing needs to be checked.
   let password_version = 0;
   if (!isAnswered(context, request)) {
     requireLoginCode(context.state(), code, user_id, context.clock.elapsedMs, context.medianClock.nowMs());
     const shown = { invitation_id: id, ...visitor };
-    password_version = await verify(context, caller, speaker, user_id, password, timeoutMs, shown).catch(
+    password_version = await verify(context, caller, requester, user_id, password, timeoutMs, shown).catch(
       explainWrongPassword,
     );
   }
@@ -72,7 +72,7 @@ export async function logInByCode(
     ...browser,
     login_code: { id, secret_hash: fromHex(secretHash) },
   };
-  const made = await proposeAs(context.engine, speaker, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
+  const made = await proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
   return { ...made, group_id: null };
 }
 
@@ -89,15 +89,15 @@ export function acceptLoginCode({ state }: ServerContext, actor: Actor, code: Lo
 }
 
 /** A new code for an operator: the form for the log, and the form for its user. */
-export function drawLoginCode({ state, members, key }: ServerContext): { hashed: HashedCode; issued: IssuedCode } {
-  const drawn = generateInvitation();
+export function generateLoginCode({ state, members, key }: ServerContext): { hashed: HashedCode; issued: IssuedCode } {
+  const generated = generateInvitation();
   const rank = ({ host }: Address): number => (isLoopback(host) ? 1 : 0);
   const addresses = members().map(({ address }) => address);
   const trackers = addresses.sort((a, b) => rank(a) - rank(b));
-  const code = encodeInvitation({ ...drawn, trackers, fingerprint: fingerprintOf(key.signing) });
+  const code = encodeInvitation({ ...generated, trackers, fingerprint: fingerprintOf(key.signing) });
   const { url } = state().gateway;
   return {
-    hashed: { id: drawn.id, secret_hash: hashSecret(drawn) },
+    hashed: { id: generated.id, secret_hash: hashSecret(generated) },
     issued: { code, url: url && invitationUrlOf(url, code) },
   };
 }

@@ -14,7 +14,7 @@ export function verdictOn(
   typed: string | undefined,
 ): { code?: CodeVerdict } {
   const user = state().users.get(userId);
-  const app = user && state().factors.appOf(user);
+  const app = user && state().factors.authenticatorOf(user);
   if (app === undefined || typed === undefined || isBlankCode(typed)) return {};
   const { version } = app;
   if (!isRecoveryCode(typed)) {

@@ -7,12 +7,12 @@ import {
   CROWD_PROTOCOL,
   PARTIALS_MAX,
   SHORTFALLS_MAX,
-  TICKET_LIFE_MS,
+  TICKET_TTL_MS,
   TREE_PROTOCOL_MIN,
 } from '../../../codec/limits.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
 import type { peopleReads } from '../../../codec/tracker/people-rpc.ts';
-import { inOwnTurn } from '../../../codec/turns.ts';
+import { timeSliced } from '../../../codec/time-slices.ts';
 import { type Columns, PACKED_SINCE, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
@@ -33,8 +33,8 @@ import {
   listRequests,
   listSeeders,
   listSessions,
-  noShortfall,
-  type ShortfallOf,
+  noMissingPieces,
+  type MissingPiecesOf,
 } from '../../state/queries/queries.ts';
 import { listRemoved } from '../../state/queries/trash.ts';
 import { history, listVersions } from '../../state/queries/version-queries.ts';
@@ -56,7 +56,7 @@ function reading<P, R>(
 ): Read<P & { session: string }, R> {
   return async (context, caller, params, call) => {
     await context.engine.readBarrier(call.timeoutMs);
-    return inOwnTurn(() =>
+    return timeSliced(() =>
       query(context.state(), actorOf(caller, params), params, context.clock.elapsedMs, context.medianClock.nowMs()),
     );
   };
@@ -75,18 +75,18 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
   };
   const openOf = (session: string) =>
     caller.version() < REACH_VERSION_MIN ? {} : { open: context.reaches.of(session)?.open ?? null };
-  return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.shortfallOf, openOf);
+  return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.missingPiecesOf, openOf);
 };
 
 /** As `reading`, for queries that ask what daemons really have. */
 function counting<P, R>(
-  query: (state: State, actor: Actor, params: P, shortfallOf: ShortfallOf, damagedIn: DamagedIn) => R,
+  query: (state: State, actor: Actor, params: P, missingPiecesOf: MissingPiecesOf, damagedIn: DamagedIn) => R,
 ): Read<P & { session: string }, R> {
   return async (context, caller, params, call) => {
     await context.engine.readBarrier(call.timeoutMs);
     const { leases } = context;
-    const shortfallOf = leases.areSharesWhole ? noShortfall : leases.shortfallOf;
-    return inOwnTurn(() => query(context.state(), actorOf(caller, params), params, shortfallOf, leases.damagedIn));
+    const missingPiecesOf = leases.areSharesWhole ? noMissingPieces : leases.missingPiecesOf;
+    return timeSliced(() => query(context.state(), actorOf(caller, params), params, missingPiecesOf, leases.damagedIn));
   };
 }
 
@@ -116,7 +116,7 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
     state,
     actorOf(caller, params),
     params,
-    context.leases.shortfallOf,
+    context.leases.missingPiecesOf,
   );
   const { group_id, file_name } = params;
   const { manifest_hash } = file;
@@ -130,7 +130,7 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
 
 export function ticketFor({ medianClock, key }: ServerContext, grant: Omit<Ticket, 'not_before' | 'expires_at'>) {
   const nowMs = medianClock.nowMs();
-  const ticket = { ...grant, not_before: nowMs - CLOCK_SKEW_MS, expires_at: nowMs + TICKET_LIFE_MS };
+  const ticket = { ...grant, not_before: nowMs - CLOCK_SKEW_MS, expires_at: nowMs + TICKET_TTL_MS };
   return { ticket: Uint8Array.from(signTicket(ticket, key.signing)), ticket_expires_at: ticket.expires_at };
 }
 
@@ -209,7 +209,7 @@ export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers
   history: reading(history),
   list_seeders: seeders,
   list_sessions: reading(listSessions),
-  password_status: reading((state, actor) => ({ is_drawn: requireSession(state, actor).daemon.user.hasDrawnPassword })),
+  password_status: reading((state, actor) => ({ is_drawn: requireSession(state, actor).daemon.user.hasGeneratedPassword })),
   list_computers: (context, ...call) =>
     reading((state, actor, params: Parameters<typeof listComputers>[2]) =>
       listComputers(state, actor, params, context.medianClock.nowMs()),

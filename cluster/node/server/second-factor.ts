@@ -4,7 +4,7 @@ import { stepOfCode } from '../../../codec/auth/one-time-code.ts';
 import { FACTOR_SINCE } from '../../../codec/tracker/factor-rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { factorStatusOf } from '../../state/access/second-factor.ts';
-import { wrongAppCode } from '../../state/rules/accounts/proofs.ts';
+import { wrongAppCode } from '../../state/rules/accounts/factor-checks.ts';
 import { verifyOwn } from './accounts.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
@@ -19,23 +19,23 @@ const status: Handler<'second_factor_status'> = async (context, { fingerprint },
 const turnOn: Handler<'second_factor_on'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password, secret, recovery_hashes } = params;
   await requireRules(context, FACTOR_SINCE, 'A second factor', timeoutMs);
-  const speaker = { request, session, fingerprint: caller.fingerprint };
-  const { userId, password_version } = await verifyOwn(context, caller, speaker, password, timeoutMs);
+  const requester = { request, session, fingerprint: caller.fingerprint };
+  const { userId, password_version } = await verifyOwn(context, caller, requester, password, timeoutMs);
   // It shows that the app has the secret, and a usable clock. The code of a repeated request may have aged.
   const step = stepOfCode(secret, params.code, context.medianClock.nowMs());
   if (step === null && !isAnswered(context, request)) throw wrongAppCode("The new app's code");
   const ofOldApp = verdictOn(context, userId, params.otp);
   const payload = { password_version, secret, step: step ?? 0, recovery_hashes, ...ofOldApp };
-  return proposeAs(context.engine, speaker, 'second_factor_on', payload, { timeoutMs });
+  return proposeAs(context.engine, requester, 'second_factor_on', payload, { timeoutMs });
 };
 
 const turnOff: Handler<'second_factor_off'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password, otp } = params;
   await requireRules(context, FACTOR_SINCE, 'A second factor', timeoutMs);
-  const speaker = { request, session, fingerprint: caller.fingerprint };
-  const { userId, password_version } = await verifyOwn(context, caller, speaker, password, timeoutMs);
+  const requester = { request, session, fingerprint: caller.fingerprint };
+  const { userId, password_version } = await verifyOwn(context, caller, requester, password, timeoutMs);
   const payload = { password_version, ...verdictOn(context, userId, otp) };
-  return proposeAs(context.engine, speaker, 'second_factor_off', payload, { timeoutMs });
+  return proposeAs(context.engine, requester, 'second_factor_off', payload, { timeoutMs });
 };
 
 export const secondFactorHandlers = {

@@ -13,7 +13,7 @@ import {
   type spoolPayloads,
   UPLOAD_NAMES_SINCE,
 } from '../../../codec/tracker/gateway-rpc.ts';
-import { inOwnTurn } from '../../../codec/turns.ts';
+import { timeSliced } from '../../../codec/time-slices.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Payloads } from '../../state/log/types.ts';
 import { isMember, mayUse, standingOfBearer } from '../../state/lookups.ts';
@@ -35,10 +35,10 @@ const upload: Handler<'upload'> = async (context, caller, { request, session, ..
   await requireRules(context, GATEWAY_SINCE, 'An upload', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   if (!isAnswered(context, request)) await requireMember(context, caller, session, put.group_id, timeoutMs);
-  const speaker = { request, session, fingerprint: caller.fingerprint };
+  const requester = { request, session, fingerprint: caller.fingerprint };
   const seen = { ...(as_of !== undefined && { as_of }), ...(expect_sha1 !== undefined && { expect_sha1 }) };
   const payload = { ...put, ...content, ...(hasUploadNames(context) && seen) };
-  return proposeAs(context.engine, speaker, 'upload', payload, { timeoutMs, manifest });
+  return proposeAs(context.engine, requester, 'upload', payload, { timeoutMs, manifest });
 };
 
 const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, params, { timeoutMs }) => {
@@ -49,8 +49,8 @@ const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, para
   await requireRules(context, GATEWAY_SINCE, 'An upload', timeoutMs);
   const date = mtime_ms !== undefined && hasUploadNames(context) && { mtime_ms };
   const payload = { secret_hash: hashLinkSecret(pass.secret), name, address, ...content, ...date };
-  const speaker = { request, session: null, fingerprint };
-  return proposeAs(context.engine, speaker, 'link_upload', payload, { timeoutMs, manifest });
+  const requester = { request, session: null, fingerprint };
+  return proposeAs(context.engine, requester, 'link_upload', payload, { timeoutMs, manifest });
 };
 
 /** Until then, a tracker of the cluster may not know the fields. */
@@ -74,8 +74,8 @@ function logged<T extends keyof typeof spoolPayloads>(type: T): Handler<T> {
     if (context.state().gateway.spoolsOf(fingerprint).length === 0) {
       throw new MtError('NOT_LOGGED_IN', 'This gateway holds no uploads');
     }
-    const speaker = { request, session: null, fingerprint };
-    return proposeAs(context.engine, speaker, type, payload as Payloads[T], { timeoutMs });
+    const requester = { request, session: null, fingerprint };
+    return proposeAs(context.engine, requester, type, payload as Payloads[T], { timeoutMs });
   };
   return handler as unknown as Handler<T>;
 }
@@ -107,7 +107,7 @@ const heartbeat: Handler<'gateway_heartbeat'> = async (context, caller, { addres
 const check: Handler<'check_spooled'> = async (context, caller, params, { timeoutMs }) => {
   const { fingerprint } = caller;
   await context.engine.readBarrier(timeoutMs);
-  const { epoch, holders, ...checked } = await inOwnTurn(() => checkSpooled(context.state(), fingerprint, params));
+  const { epoch, holders, ...checked } = await timeSliced(() => checkSpooled(context.state(), fingerprint, params));
   if (holders.length === 0) return { ...checked, holders: [], ticket: new Uint8Array() };
   const peers = withReach(
     context,
@@ -121,7 +121,7 @@ const check: Handler<'check_spooled'> = async (context, caller, params, { timeou
 
 const list: Handler<'list_spool_claims'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
-  return await inOwnTurn(() => listSpoolClaims(context.state(), fingerprint, params));
+  return await timeSliced(() => listSpoolClaims(context.state(), fingerprint, params));
 };
 
 const callPeer: Handler<'spool_call_peer'> = async (context, { fingerprint, seen }, params, { timeoutMs }) => {

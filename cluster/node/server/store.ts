@@ -28,10 +28,10 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
   await requireRules(context, STORE_SINCE, 'The store', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
-  const speaker = { request, session, fingerprint };
-  const isEnding = !payload.on && mayUse(state, payload.group_id, speaker);
+  const requester = { request, session, fingerprint };
+  const isEnding = !payload.on && mayUse(state, payload.group_id, requester);
   const copies = isEnding ? storeCopiesIn(state, [state.groups.get(payload.group_id)!]) : {};
-  return { ...(await proposeAs(context.engine, speaker, 'store_group', payload, { timeoutMs })), ...copies };
+  return { ...(await proposeAs(context.engine, requester, 'store_group', payload, { timeoutMs })), ...copies };
 };
 
 export const storeHandlers = { store_login: storeLogin, store_group: storeGroup };

@@ -5,7 +5,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { LIVE_LINKS_SINCE } from '../../../codec/tracker/link-api.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import { type Commit, PUBLISHER_SINCE, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
-import { inOwnTurn } from '../../../codec/turns.ts';
+import { timeSliced } from '../../../codec/time-slices.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { needsProofRules, payloadOfCommit } from '../../state/log/commit-payload.ts';
@@ -46,8 +46,8 @@ const commit: Handler<'commit'> = async (
   const payload = payloadOfCommit({ ...params, ...told, steps, evict: withoutDamaged(context, caller, params) });
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
-  const speaker = { request, session, fingerprint: caller.fingerprint };
-  const result = await proposeAs(context.engine, speaker, 'commit', payload, { timeoutMs, ...attached });
+  const requester = { request, session, fingerprint: caller.fingerprint };
+  const result = await proposeAs(context.engine, requester, 'commit', payload, { timeoutMs, ...attached });
   if (result.outcome === 'applied' && !context.leases.areSharesWhole) {
     for (const { path } of puts) context.leases.noteWhole(session, params.group_id, fileNameOfPath(path));
   }
@@ -65,7 +65,7 @@ function withoutDamaged(
   return evict.map(({ hash, others }) => {
     const files = [...samplesWith(state(), group, toHex(hash))];
     const shares = files.flatMap((file) =>
-      file.sharers.values().filter((share) => leftOf(file, share, leases.shortfallOf) !== null),
+      file.sharers.values().filter((share) => leftOf(file, share, leases.missingPiecesOf) !== null),
     );
     const damaged = new Set(shares.map(({ daemon }) => daemon.fingerprint));
     damaged.delete(fingerprint);
@@ -83,7 +83,7 @@ export function reading<P, R>(query: (context: ServerContext, actor: Actor, para
   ): Promise<R> => {
     await context.engine.readBarrier(timeoutMs);
     await requireRules(context, TREE_SINCE, 'A synced folder', timeoutMs);
-    return inOwnTurn(() => query(context, { fingerprint, session: params.session }, params));
+    return timeSliced(() => query(context, { fingerprint, session: params.session }, params));
   };
 }
 
@@ -132,7 +132,7 @@ export const treeHandlers: HandlerTable<TreeMethod> = {
   check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
   list_past: reading(({ state }, actor, params) => listPast(state(), actor, params)),
   check_contents: reading(({ state, leases }, actor, params) =>
-    checkContents(state(), actor, params, leases.shortfallOf),
+    checkContents(state(), actor, params, leases.missingPiecesOf),
   ),
   list_devices: reading(({ state, medianClock }, actor, params) =>
     listDevices(state(), actor, params, medianClock.nowMs()),

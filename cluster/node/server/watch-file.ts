@@ -1,14 +1,14 @@
 // The watch_file stream: the daemons that have one file, first all of them, then each change. It ends when the file leaves the group, or
 // with an error when the watcher may no longer see it or reads too slowly.
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { PEERS_TOLD_MAX } from '../../../codec/limits.ts';
+import { PEERS_REPORTED_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
-import { requireNotBarred, requireSession } from '../../state/access/guards.ts';
+import { requireNotRetired, requireSession } from '../../state/access/guards.ts';
 import type { Actor } from '../../state/log/types.ts';
 import { isMember, peerOf, requireSessionInfo } from '../../state/lookups.ts';
-import { locateFile, type OfContent } from '../../state/queries/locating.ts';
+import { locateFile, type ContentParams } from '../../state/queries/locating.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import type { FileWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
@@ -36,7 +36,7 @@ class FileStream implements FileWatcher {
   constructor(
     context: ServerContext,
     caller: Caller,
-    { session, group_id, file_name, version, manifest_hash }: OfContent & { readonly session: string },
+    { session, group_id, file_name, version, manifest_hash }: ContentParams & { readonly session: string },
     call: CallContext<FileEvent>,
     end: EndStream,
   ) {
@@ -98,7 +98,7 @@ class FileStream implements FileWatcher {
     this.#fresh = false;
     this.#changed = new Map();
     const state = this.#context.state();
-    const { peers } = locateFile(state, this.#actor, this, this.#context.leases.shortfallOf);
+    const { peers } = locateFile(state, this.#actor, this, this.#context.leases.missingPiecesOf);
     this.#hasBegun = true;
     this.#known.clear();
     for (const peer of peers) this.#known.set(peer.fingerprint, peer.user_id);
@@ -119,10 +119,10 @@ class FileStream implements FileWatcher {
     if (!isMember(state, this.group_id, own.user_id)) {
       throw new MtError('NOT_MEMBER', `You are no longer a member of "${this.group_id}"`);
     }
-    requireNotBarred(state.groups.get(this.group_id)!, requireSession(state, this.#actor).daemon);
+    requireNotRetired(state.groups.get(this.group_id)!, requireSession(state, this.#actor).daemon);
     // Too many changes would not fit a frame, so the list is sent from scratch. The same applies to an earlier version,
     // which has few peers.
-    if (this.#changed.size > PEERS_TOLD_MAX || (!this.#isNewest && this.#changed.size > 0)) {
+    if (this.#changed.size > PEERS_REPORTED_MAX || (!this.#isNewest && this.#changed.size > 0)) {
       return this.#sendAll();
     }
     const up: PeerInfo[] = [];
@@ -130,7 +130,7 @@ class FileStream implements FileWatcher {
     for (const [fingerprint, user_id] of this.#changed) {
       const { group_id, file_name } = this;
       const key = { group_id, file_name, user_id, fingerprint };
-      const peer = peerOf(state, key, this.#context.leases.shortfallOf);
+      const peer = peerOf(state, key, this.#context.leases.missingPiecesOf);
       if (peer) {
         up.push(peer);
         this.#known.set(fingerprint, user_id);

@@ -50,7 +50,7 @@ export interface SessionWatcher extends Deliverable {
   membersChanged(): void;
 }
 
-interface OfDaemon {
+interface DaemonParams {
   readonly fingerprint: string;
   readonly user: { readonly id: string };
 }
@@ -92,12 +92,12 @@ export class WatchHub {
   }
 
   /** The servable part of a daemon's share has changed. */
-  availabilityChanged(groupId: string, fileName: string, { fingerprint, user }: OfDaemon): void {
+  availabilityChanged(groupId: string, fileName: string, { fingerprint, user }: DaemonParams): void {
     this.#tell(this.#byFile.of(fileKey(groupId, fileName)), (watcher) => watcher.daemonChanged(fingerprint, user.id));
   }
 
   /** A daemon's addresses or presence have changed. */
-  reachChanged({ fingerprint, user }: OfDaemon): void {
+  reachChanged({ fingerprint, user }: DaemonParams): void {
     this.#tell(this.#filesNear(user.id), (watcher) => watcher.daemonChanged(fingerprint, user.id));
   }
 
@@ -183,7 +183,7 @@ export class WatchHub {
   }
 
   *#sessionsIn(groupId: string): Generator<SessionWatcher> {
-    for (const { user } of this.#state().groups.get(groupId)?.membersAndSeat() ?? []) yield* this.#byUser.of(user.id);
+    for (const { user } of this.#state().groups.get(groupId)?.membersAndStore() ?? []) yield* this.#byUser.of(user.id);
   }
 
   /** The watchers of files in the user's groups. */
@@ -221,7 +221,7 @@ function isGroupEvent(event: StateEvent): event is GroupEvent {
   return (GROUP_EVENTS as readonly string[]).includes(event.type);
 }
 
-function daemonIn({ fingerprint, user_id }: { readonly fingerprint: string; readonly user_id: string }): OfDaemon {
+function daemonIn({ fingerprint, user_id }: { readonly fingerprint: string; readonly user_id: string }): DaemonParams {
   return { fingerprint, user: { id: user_id } };
 }
 

@@ -2,7 +2,7 @@
 // epochs, removed files and groups, the end of the daemon's own session, and the list of trackers.
 import type { MtError } from '../../../codec/errors.ts';
 import { rowsOfName, rowsThatFit } from '../../../codec/ids.ts';
-import { CROWD_PROTOCOL, FILES_NAMED_MAX, PAGE_ITEMS_MAX, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
+import { CROWD_PROTOCOL, FILES_LISTED_MAX, PAGE_ITEMS_MAX, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
@@ -16,11 +16,11 @@ import type { GroupEvent, SessionWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
 
 type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
-type OfFile = SessionEvent['removed_files'][number];
+type FileParams = SessionEvent['removed_files'][number];
 type Changed = NonNullable<SessionEvent['changed_files']>[number];
 
 /** As many as fit a frame, with the files that they name. */
-const CHANGED_GROUPS_MAX = PAGE_ITEMS_MAX / FILES_NAMED_MAX;
+const CHANGED_GROUPS_MAX = PAGE_ITEMS_MAX / FILES_LISTED_MAX;
 
 class SessionStream implements SessionWatcher {
   readonly userId: string;
@@ -153,7 +153,7 @@ class SessionStream implements SessionWatcher {
    * All watchers of the group share the row until delivery. Beyond some thousands of rows, a watcher gets a reset and
    * lists the group itself.
    */
-  #fileRemoved(row: OfFile): void {
+  #fileRemoved(row: FileParams): void {
     const { removed_files } = this.#draft();
     if (removed_files.length >= EVENT_ROWS_MAX) this.reset();
     else removed_files.push(row);
@@ -224,7 +224,7 @@ function* inParts(update: SessionEvent): Generator<SessionEvent> {
       room -= taken.length;
       return [taken, rows.slice(taken.length)];
     };
-    const takeFiles = <T extends OfFile>(rows: T[]): [taken: T[], left: T[]] => {
+    const takeFiles = <T extends FileParams>(rows: T[]): [taken: T[], left: T[]] => {
       const taken = rowsThatFit(rows, room);
       room -= taken.reduce((sum, { file_name }) => sum + rowsOfName(file_name), 0);
       return [taken, rows.slice(taken.length)];

@@ -1,7 +1,7 @@
 // The role and lock check that every command passes before its rule runs. A command that names a group counts as a change of that group
 // unless PASSIVE lists it, so a new command is refused to readers by default.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { toHex } from '../base/bytes.ts';
 import type { Command, CommandType, Payloads } from '../log/types.ts';
@@ -9,7 +9,7 @@ import type { Entry, File } from '../model/entry.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import type { Lock } from '../model/tree-records.ts';
-import { findSession, requireNotBarred } from './guards.ts';
+import { findSession, requireNotRetired } from './guards.ts';
 import { requireStoreRights } from './store-rights.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -51,9 +51,9 @@ export function requireAccess(tx: Transaction, command: Command): void {
   const { type, payload } = command;
   const group = 'group_id' in payload && payload.group_id !== null && tx.state.groups.get(payload.group_id);
   const daemon = group && findSession(tx.state, tx.actor)?.daemon;
-  const member = group && daemon && group.memberOrSeat(daemon.user.id);
+  const member = group && daemon && group.memberOrStore(daemon.user.id);
   if (!member) return;
-  requireNotBarred(group, daemon);
+  requireNotRetired(group, daemon);
   if (PASSIVE[type]?.(payload as never, group, tx.state)) return;
   const { user } = daemon;
   tx.session();
@@ -82,13 +82,13 @@ export function requireUnlocked(entry: Entry | undefined, user: User): void {
   const lockHolder = lockOf(entry)!.user.id;
   throw new MtError(
     'LOCKED',
-    worded(`"${entry!.path}" is locked by ${lockHolder}`, 'ask_to_unlock', { user: lockHolder }),
+    withCause(`"${entry!.path}" is locked by ${lockHolder}`, 'ask_to_unlock', { user: lockHolder }),
     withCommand(`Ask ${lockHolder} to unlock it. See when the lock expires: `, `mt list_locks ${entry!.group.id}`),
   );
 }
 
 /** Whether the file stays as it is when this user gives up its last copy: a reader, the store and a member without its lock do not change it that way. */
 export function isProtectedFrom(file: File, user: Pick<User, 'id'>): boolean {
-  const { members, seat } = file.group;
-  return members.get(user.id)?.isReader === true || seat?.user.id === user.id || isLockedAgainst(file, user);
+  const { members, storeMember } = file.group;
+  return members.get(user.id)?.isReader === true || storeMember?.user.id === user.id || isLockedAgainst(file, user);
 }

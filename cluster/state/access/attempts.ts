@@ -10,7 +10,7 @@
 // count by the visitor's address. Anybody can claim to be a gateway and invent addresses, so all visitors of one account or link share a
 // further count, with many free failures and a short wait.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import {
   FAILURE_ENTRIES_MAX,
@@ -62,11 +62,11 @@ function isInvitedByUser(state: State, { userId, invitationId }: Attempt): boole
 
 /** Ms until the next attempt counts; 0 = now. @param elapsedMs see clock.ts. */
 export function loginWaitMs(state: State, attempt: Attempt, elapsedMs: number): number {
-  return Math.max(...countsOf(state, attempt).map((count) => waitOf(state, count, elapsedMs)));
+  return Math.max(...countsOf(state, attempt).map((count) => callOptions(state, count, elapsedMs)));
 }
 
 /** @throws MtError TOO_MANY_ATTEMPTS. */
-export function requireNoWait(state: State, attempt: Attempt): void {
+export function requireNotThrottled(state: State, attempt: Attempt): void {
   const waitMs = loginWaitMs(state, attempt, state.elapsed);
   if (waitMs > 0) throw tooManyAttempts(waitMs);
 }
@@ -76,7 +76,7 @@ export function tooManyAttempts(waitMs: number): MtError {
   const wait = `${seconds} ${seconds === 1 ? 'second' : 'seconds'}`;
   return new MtError(
     'TOO_MANY_ATTEMPTS',
-    worded(`There were too many failed logins. Wait ${wait}`, 'too_many_attempts', { wait }),
+    withCause(`There were too many failed logins. Wait ${wait}`, 'too_many_attempts', { wait }),
     withCommand(
       `Try again in ${seconds} s. If you are logged in on another computer, you need not wait: run `,
       'mt login_code',
@@ -90,7 +90,7 @@ export function countFailure(state: State, attempt: Attempt): void {
 }
 
 /** An account's own failures, and strangers' at it: when its password is new, or it goes. */
-export function forgiveUser(state: State, user: User): void {
+export function resetUserFailures(state: State, user: User): void {
   for (const key of [user.id, user.id + VISITORS]) {
     const ofStrangers = state.failures.user.get(key);
     if (ofStrangers !== undefined) state.removeFailures(ofStrangers);
@@ -102,7 +102,7 @@ export function forgiveUser(state: State, user: User): void {
 }
 
 /** After a success. The address's failures stay: one's own account must not wash off guesses at others. */
-export function forgive(state: State, attempt: Attempt): void {
+export function resetFailures(state: State, attempt: Attempt): void {
   const [[kind, key]] = countsOf(state, attempt);
   const failures = state.failures[kind].get(key);
   if (failures !== undefined) state.removeFailures(failures);
@@ -152,7 +152,7 @@ function isFull(state: State, kind: Kind): boolean {
   return hasLimit && state.failures[kind].size >= FAILURE_ENTRIES_MAX;
 }
 
-function waitOf(state: State, [kind, key]: Count, elapsedMs: number): number {
+function callOptions(state: State, [kind, key]: Count, elapsedMs: number): number {
   const failures = state.failures[kind].get(key);
   if (failures === undefined || isForgotten(failures, elapsedMs)) return 0;
   const isShared = key.endsWith(VISITORS) && kind !== 'device';

@@ -1,7 +1,7 @@
 // Checks that commands and reads share: the caller is logged in, the group exists, the caller may do this. Each has one error, and none
 // changes anything.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { PEOPLE_SINCE } from '../base/limits.ts';
 import type { Actor } from '../log/types.ts';
@@ -41,25 +41,25 @@ export function requireGroup(state: State, groupId: string): Group {
 }
 
 /** Whether the computer was retired from the group during its present login. */
-export function isBarred(group: Group, daemon: Daemon): boolean {
+export function isRetiredFrom(group: Group, daemon: Daemon): boolean {
   return daemon.session !== null && group.retirements?.get(keyOfDaemon(daemon))?.session === daemon.session.id;
 }
 
 /** @throws MtError FORBIDDEN. On NOT_MEMBER a daemon would forget its shares, which the next login is to restore. */
-export function requireNotBarred(group: Group, daemon: Daemon): void {
-  if (!isBarred(group, daemon)) return;
+export function requireNotRetired(group: Group, daemon: Daemon): void {
+  if (!isRetiredFrom(group, daemon)) return;
   throw new MtError(
     'FORBIDDEN',
-    worded(`This computer was retired from ${group.id}`, 'retired', { group: group.id }),
+    withCause(`This computer was retired from ${group.id}`, 'retired', { group: group.id }),
     withCommand('To use the group here again, log in again: ', `mt login ${daemon.user.id}`),
   );
 }
 
 export function requireMember(group: Group, daemon: Daemon): Member {
   const { user } = daemon;
-  const member = group.memberOrSeat(user.id);
+  const member = group.memberOrStore(user.id);
   if (member !== undefined) {
-    requireNotBarred(group, daemon);
+    requireNotRetired(group, daemon);
     return member;
   }
   throw group.requests.has(user.id)
@@ -79,7 +79,7 @@ export function requireMember(group: Group, daemon: Daemon): Member {
 export function requireMemberNamed(group: Group, userId: string): Member {
   const member = group.members.get(userId);
   if (member !== undefined) return member;
-  if (group.seat?.user.id === userId) throw notAPerson(userId);
+  if (group.storeMember?.user.id === userId) throw notAPerson(userId);
   throw new MtError(
     'NO_SUCH_MEMBER',
     `${userId} is not a member of ${group.id}`,

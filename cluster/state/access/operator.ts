@@ -6,18 +6,18 @@
 // An app counts if it is older than the grant, replaces one that counted, or was set up in a session from the cluster key's
 // login code. So whoever learns an operator's password cannot reach the second level with an app of their own.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { CONFIRMED_MS } from '../base/limits.ts';
 import type { Actor } from '../log/types.ts';
 import type { Group, Session, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { isBarred, requireSession } from './guards.ts';
+import { isRetiredFrom, requireSession } from './guards.ts';
 import { requirePerson } from './people.ts';
 
-export function hasCountingApp(state: State, user: User): boolean {
-  const app = state.factors.appOf(user);
-  return app !== undefined && state.operators.roleOf(user)?.appVersion === app.version;
+export function hasOperatorAuthenticator(state: State, user: User): boolean {
+  const app = state.factors.authenticatorOf(user);
+  return app !== undefined && state.operators.roleOf(user)?.authenticatorVersion === app.version;
 }
 
 /** A link or an app password of an operator has no part in the role. @throws MtError NOT_LOGGED_IN, FORBIDDEN */
@@ -36,10 +36,10 @@ export function requireRole(state: State, actor: Actor): Session {
 export function requireOperator(state: State, actor: Actor): Session {
   const session = requireRole(state, actor);
   const { user } = session.daemon;
-  if (hasCountingApp(state, user)) return session;
+  if (hasOperatorAuthenticator(state, user)) return session;
   throw new MtError(
     'FORBIDDEN',
-    worded(
+    withCause(
       "An operator needs an authenticator app that was set up with the server's login code",
       'operator_needs_app',
       {
@@ -56,7 +56,7 @@ export function requireOperator(state: State, actor: Actor): Session {
 
 /** For an operator's session. @throws MtError SECOND_FACTOR_NEEDED */
 export function requireRecentCode(state: State, { daemon, proof }: Session): void {
-  const isOfApp = proof.appVersion === state.factors.appOf(daemon.user)?.version;
+  const isOfApp = proof.authenticatorVersion === state.factors.authenticatorOf(daemon.user)?.version;
   if (isOfApp && state.elapsed - proof.codeAt < CONFIRMED_MS) return;
   throw new MtError(
     'SECOND_FACTOR_NEEDED',
@@ -82,7 +82,7 @@ export function requireNoOperator(state: State, userId: string): User {
 
 /** The role shows no path. An operator sees those of a group as its member, like anybody. */
 export function seesPaths({ daemon }: Session, group: Group): boolean {
-  return group.members.has(daemon.user.id) && !isBarred(group, daemon);
+  return group.members.has(daemon.user.id) && !isRetiredFrom(group, daemon);
 }
 
 export function isSuspended(state: State, user: User): boolean {

@@ -10,12 +10,12 @@ import type { State } from '../model/state.ts';
 
 /** Whether the account gets a session only with a second proof. The store has no password, and a login of its own. */
 export function isProtected(state: State, user: User): boolean {
-  return (state.policy.requiresSecondFactor && !user.isStore) || state.factors.appOf(user) !== undefined;
+  return (state.policy.requiresSecondFactor && !user.isStore) || state.factors.authenticatorOf(user) !== undefined;
 }
 
 /** Whether the password would not let the account in anywhere, after a reset has made its computers strangers. */
 export function needsLoginCode(state: State, user: User): boolean {
-  return isProtected(state, user) && state.factors.appOf(user) === undefined;
+  return isProtected(state, user) && state.factors.authenticatorOf(user) === undefined;
 }
 
 /** The wrong codes in a row since the password last changed. */
@@ -28,7 +28,7 @@ export function isBlocked(app: Authenticator): boolean {
 }
 
 export function factorStatusOf(state: State, user: User): FactorStatus {
-  const app = state.factors.appOf(user);
+  const app = state.factors.authenticatorOf(user);
   return {
     app: app !== undefined,
     required: state.policy.requiresSecondFactor,

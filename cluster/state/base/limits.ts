@@ -69,7 +69,7 @@ export const DEVICES_PER_USER_MAX = 256;
 /** Wrong codes in a row that block an app's codes. Three codes of a million are right, so a guesser's chance is 1 in 33,000. */
 export const WRONG_CODES_MAX = 10;
 /** How long a login code works: the user's own, an operator's, and the one with which a browser logs in after changing the password. */
-export const LOGIN_CODE_LIFE_MS = { own: HOUR_MS, operator: DAY_MS, renewal: 5 * MINUTE_MS } as const;
+export const LOGIN_CODE_TTL_MS = { own: HOUR_MS, operator: DAY_MS, renewal: 5 * MINUTE_MS } as const;
 /** How long a typed code lets an operator's session give access and destroy. */
 export const CONFIRMED_MS = 10 * MINUTE_MS;
 /** Per user, counting those that are over. At the limit, one of those makes room, or else the oldest. */

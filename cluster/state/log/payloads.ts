@@ -32,7 +32,7 @@ import {
   visitorSchema,
 } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
-import { loggedCommands, OPERATORS_SINCE, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
+import { loggedCommands, OPERATORS_SINCE, fileFields, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
 import { addingEntries, NAMES_SINCE, namingEntries } from '../../../codec/tracker/people-api.ts';
 import { since } from '../../../codec/tracker/since.ts';
 import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
@@ -76,19 +76,19 @@ const withLoginCode = { login_code: since(FACTOR_SINCE, v.optional(hashedCodeSch
 const ofIssuedCode = { user_id: idSchema, login_code: hashedCodeSchema };
 
 /** What the manifest says, checked against it by the receiving tracker. */
-const ofContent = {
+const contentFields = {
   manifest_hash: sha256Schema,
   size: countSchema,
   sha1: sha1Schema,
   piece_size: v.pipe(countSchema, v.minValue(PIECE_SIZE_MIN), v.maxValue(PIECE_SIZE_MAX)),
   piece_count: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)),
 };
-const ofManifest = { ...ofFile, ...ofContent };
+const ofManifest = { ...fileFields, ...contentFields };
 
 const [putSchema, ...otherSteps] = stepSchema.options;
 const { manifest: _manifest, ...ofPut } = putSchema.entries;
 const { epoch: _epoch, ...ofCommit } = commitEntries;
-const loggedStepSchema = v.variant('op', [v.strictObject({ ...ofPut, ...ofContent }), ...otherSteps]);
+const loggedStepSchema = v.variant('op', [v.strictObject({ ...ofPut, ...contentFields }), ...otherSteps]);
 
 const commitSchema = v.strictObject({
   ...ofCommit,
@@ -206,7 +206,7 @@ export const payloads = {
     }),
   ),
   unlock_failed: since(4, v.strictObject({ link_id: linkIdSchema, remote: remoteSchema, visitor: visitorSchema })),
-  upload: since(4, v.strictObject({ ...uploadEntries, ...ofContent })),
+  upload: since(4, v.strictObject({ ...uploadEntries, ...contentFields })),
   /** The receiving tracker has checked the proof of the link's password. */
   link_upload: since(
     4,
@@ -215,14 +215,14 @@ export const payloads = {
       name: fileNameSchema,
       address: addressSchema,
       mtime_ms: since(5, v.optional(countSchema)),
-      ...ofContent,
+      ...contentFields,
     }),
   ),
   ...spoolPayloads,
   // App passwords: codec/tracker/app-rpc.ts.
   create_app_password: since(5, v.strictObject(createAppPasswordEntries)),
   app_edit: since(5, v.strictObject({ secret_hash: sha256Schema, edit: appEditSchema })),
-  app_upload: since(5, v.strictObject({ secret_hash: sha256Schema, ...appUploadEntries, ...ofContent })),
+  app_upload: since(5, v.strictObject({ secret_hash: sha256Schema, ...appUploadEntries, ...contentFields })),
   /** A recovery puts it into the new cluster's log (cluster/store/recover.ts). */
   suspend_links: since(5, v.strictObject({})),
   /** Likewise, for the daemon and the gateway of a server that was replaced. */

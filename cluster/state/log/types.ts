@@ -105,16 +105,16 @@ export type SessionEnd = 'logout' | 'revoked' | 'replaced' | 'renewed';
 /** A link that ends as `suspended` may be resumed, which is told as `link_made`. */
 export type LinkEnd = 'revoked' | 'expired' | 'forfeited' | 'purged' | 'gone' | 'suspended';
 
-interface OfUser {
+interface UserParams {
   readonly user_id: string;
 }
-interface OfDaemon extends OfUser {
+interface DaemonParams extends UserParams {
   readonly fingerprint: string;
 }
-interface OfGroup {
+interface GroupParams {
   readonly group_id: string;
 }
-interface OfFile extends OfGroup {
+interface FileParams extends GroupParams {
   readonly file_name: string;
   /** Daemons of protocol 3 or lower are not told of this file. */
   readonly hidden?: true;
@@ -128,96 +128,96 @@ interface OfFile extends OfGroup {
  * files. A watcher of a file asks `peerOf` (lookups.ts) whether the daemon shares that file.
  */
 export type StateEvent =
-  | ({ readonly type: 'user_created' | 'password_changed' } & OfUser)
+  | ({ readonly type: 'user_created' | 'password_changed' } & UserParams)
   /** `user_id` as it was typed; it may not exist. */
-  | ({ readonly type: 'login_failed'; readonly remote: string } & OfUser)
-  | ({ readonly type: 'logged_in' } & OfDaemon)
+  | ({ readonly type: 'login_failed'; readonly remote: string } & UserParams)
+  | ({ readonly type: 'logged_in' } & DaemonParams)
   /** `on` also replaces an app. `reset` is an operator's. */
-  | ({ readonly type: 'second_factor_changed'; readonly change: 'on' | 'off' | 'reset' } & OfUser)
-  | ({ readonly type: 'recovery_code_used' | 'login_code_made' } & OfUser)
-  | ({ readonly type: 'operator_changed'; readonly is_operator: boolean } & OfUser)
+  | ({ readonly type: 'second_factor_changed'; readonly change: 'on' | 'off' | 'reset' } & UserParams)
+  | ({ readonly type: 'recovery_code_used' | 'login_code_made' } & UserParams)
+  | ({ readonly type: 'operator_changed'; readonly is_operator: boolean } & UserParams)
   /** What the suspension ends follows, with events of its own. */
-  | ({ readonly type: 'user_suspended' | 'user_resumed' } & OfUser)
+  | ({ readonly type: 'user_suspended' | 'user_resumed' } & UserParams)
   /** A wrong code came with the right password. */
-  | ({ readonly type: 'code_refused'; readonly in_a_row: number } & OfUser)
+  | ({ readonly type: 'code_refused'; readonly in_a_row: number } & UserParams)
   /** Its shares can be had at this address. Also when an online daemon's address changed. */
-  | ({ readonly type: 'daemon_online'; readonly address: Address } & OfDaemon)
-  | ({ readonly type: 'daemon_offline'; readonly reason: SessionEnd | 'expired' } & OfDaemon)
+  | ({ readonly type: 'daemon_online'; readonly address: Address } & DaemonParams)
+  | ({ readonly type: 'daemon_offline'; readonly reason: SessionEnd | 'expired' } & DaemonParams)
   /** Cut this daemon's transfers as this user, unless `renewed`. */
-  | ({ readonly type: 'session_ended'; readonly reason: SessionEnd } & OfDaemon)
-  | ({ readonly type: 'group_created' | 'join_requested' | 'request_withdrawn' | 'request_rejected' } & OfGroup &
-      OfUser)
+  | ({ readonly type: 'session_ended'; readonly reason: SessionEnd } & DaemonParams)
+  | ({ readonly type: 'group_created' | 'join_requested' | 'request_withdrawn' | 'request_rejected' } & GroupParams &
+      UserParams)
   /** `role`: present if the user was added, and did not join. */
-  | ({ readonly type: 'member_joined'; readonly role?: Role } & OfGroup & OfUser)
-  | ({ readonly type: 'user_named'; readonly display_name: string | null } & OfUser)
-  | ({ readonly type: 'group_named'; readonly display_name: string | null } & OfGroup)
+  | ({ readonly type: 'member_joined'; readonly role?: Role } & GroupParams & UserParams)
+  | ({ readonly type: 'user_named'; readonly display_name: string | null } & UserParams)
+  | ({ readonly type: 'group_named'; readonly display_name: string | null } & GroupParams)
   | { readonly type: 'server_named'; readonly display_name: string | null }
   /** All shares of the user in the group have ended: cut its transfers. The group has a new epoch. */
-  | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & OfGroup & OfUser)
+  | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & GroupParams & UserParams)
   /** Its copies in the group no longer count. `barred`: it is still logged in; cut its transfers there. The group then has a new epoch. */
-  | ({ readonly type: 'computer_retired'; readonly barred: boolean } & OfGroup & OfDaemon)
-  | ({ readonly type: 'owner_changed'; readonly previous: string } & OfGroup & OfUser)
+  | ({ readonly type: 'computer_retired'; readonly barred: boolean } & GroupParams & DaemonParams)
+  | ({ readonly type: 'owner_changed'; readonly previous: string } & GroupParams & UserParams)
   /** Whether everyone may now change its files, or only their publishers and the owner. */
-  | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & OfGroup)
-  | ({ readonly type: 'group_ended' } & OfGroup)
+  | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & GroupParams)
+  | ({ readonly type: 'group_ended' } & GroupParams)
   /** By its owner or an operator. The store's seat begins with `member_joined`, and ends with `member_left`. */
-  | ({ readonly type: 'storing_changed'; readonly stored: Stored } & OfGroup)
-  | ({ readonly type: 'store_code_made' } & OfUser)
-  | ({ readonly type: 'role_changed'; readonly role: Role } & OfGroup & OfUser)
+  | ({ readonly type: 'storing_changed'; readonly stored: Stored } & GroupParams)
+  | ({ readonly type: 'store_code_made' } & UserParams)
+  | ({ readonly type: 'role_changed'; readonly role: Role } & GroupParams & UserParams)
   /** `user_id` is the lock holder. A lock that ends with its file has no event. */
-  | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & OfGroup & OfUser)
+  | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & GroupParams & UserParams)
   /** A purge begins, and one of its steps was made. The group has a new epoch after each step. */
-  | ({ readonly type: 'path_purged' } & OfFile & OfUser)
-  | ({ readonly type: 'contents_purged' } & OfGroup)
+  | ({ readonly type: 'path_purged' } & FileParams & UserParams)
+  | ({ readonly type: 'contents_purged' } & GroupParams)
   /** The file has a new publisher. */
-  | ({ readonly type: 'publisher_changed'; readonly previous: string } & OfFile & OfUser)
+  | ({ readonly type: 'publisher_changed'; readonly previous: string } & FileParams & UserParams)
   /** A new name in the group; the publisher's `share_started` follows. */
   | ({
       readonly type: 'file_added';
       readonly size: number;
       readonly manifest_hash: Uint8Array;
       readonly version?: number;
-    } & OfFile &
-      OfUser)
+    } & FileParams &
+      UserParams)
   /** A folder holds this current version now. */
-  | ({ readonly type: 'file_fetched'; readonly version: number } & OfFile & OfUser)
+  | ({ readonly type: 'file_fetched'; readonly version: number } & FileParams & UserParams)
   /** The commit's other fetches (NAMED_FETCHES_MAX). */
-  | ({ readonly type: 'files_fetched'; readonly files: number } & OfGroup & OfUser)
+  | ({ readonly type: 'files_fetched'; readonly files: number } & GroupParams & UserParams)
   /** The old and the new name of a large directory that moved, instead of `file_removed` and `file_added` for every file in it. */
-  | ({ readonly type: 'directory_removed' | 'directory_added'; readonly entries: number } & OfFile & OfUser)
+  | ({ readonly type: 'directory_removed' | 'directory_added'; readonly entries: number } & FileParams & UserParams)
   /** The last event of an applied commit. `reported`: the folder's mode, name, state or applied revision changed. */
-  | ({ readonly type: 'committed'; readonly steps: number; readonly reported: boolean } & OfGroup & OfDaemon)
+  | ({ readonly type: 'committed'; readonly steps: number; readonly reported: boolean } & GroupParams & DaemonParams)
   | ({
       readonly type: 'ignore_rules_changed';
       readonly added: readonly string[];
       readonly removed: readonly string[];
-    } & OfGroup &
-      OfUser)
+    } & GroupParams &
+      UserParams)
   /** A newer version of a listed file; an earlier one that is the newest again, or a removed file that is back. */
   | ({
       readonly type: 'file_replaced' | 'file_restored';
       readonly version: number;
       readonly size: number;
       readonly manifest_hash: Uint8Array;
-    } & OfFile &
-      OfUser)
+    } & FileParams &
+      UserParams)
   /** A new sharer, in part or complete. */
-  | ({ readonly type: 'share_started'; readonly complete: boolean } & OfFile & OfDaemon)
+  | ({ readonly type: 'share_started'; readonly complete: boolean } & FileParams & DaemonParams)
   /** A sharer in part has everything now. */
-  | ({ readonly type: 'share_completed' } & OfFile & OfDaemon)
+  | ({ readonly type: 'share_completed' } & FileParams & DaemonParams)
   /** Not sent for each share when a member leaves or a file is removed: those events imply it. */
-  | ({ readonly type: 'share_stopped' } & OfFile & OfDaemon)
+  | ({ readonly type: 'share_stopped' } & FileParams & DaemonParams)
   /** The file left the group: by a removal, with its last complete sharer, or for another name. */
   | ({
       readonly type: 'file_removed';
       readonly reason: 'removed' | 'last_share' | 'moved';
       readonly manifest_hash: Uint8Array;
       readonly version?: number;
-    } & OfFile)
+    } & FileParams)
   /** Since rules 5: the last copy of this version left with that member. `file_removed` or `file_restored` follows. */
-  | ({ readonly type: 'file_lost'; readonly version: number } & OfFile & OfUser)
+  | ({ readonly type: 'file_lost'; readonly version: number } & FileParams & UserParams)
   /** This daemon keeps the group's files for everybody; it ends with the membership too, without an event of its own. */
-  | ({ readonly type: 'keeping_began' | 'keeping_ended' } & OfGroup & OfDaemon)
+  | ({ readonly type: 'keeping_began' | 'keeping_ended' } & GroupParams & DaemonParams)
   /** Without a group: into the network only. `user_id` made it. */
   | ({
       readonly type: 'invitation_made' | 'invitation_ended';
@@ -225,9 +225,9 @@ export type StateEvent =
       readonly group_id: string | null;
       /** Present if there are several. */
       readonly group_ids?: readonly string[];
-    } & OfUser)
+    } & UserParams)
   /** `file_name` is '' for a link to the whole group. */
-  | ({ readonly type: 'link_made'; readonly link_id: string } & OfFile & OfUser)
+  | ({ readonly type: 'link_made'; readonly link_id: string } & FileParams & UserParams)
   /** Cut the transfers of the maker under this key. */
   | ({
       readonly type: 'link_ended';
@@ -235,14 +235,14 @@ export type StateEvent =
       readonly maker: string;
       readonly fingerprint: string;
       readonly reason: LinkEnd;
-    } & OfFile)
+    } & FileParams)
   /** `fingerprint` is of its own key. At its end, cut the user's transfers under that key. */
-  | ({ readonly type: 'app_password_made' | 'app_password_ended' } & OfGroup & OfDaemon)
-  | ({ readonly type: 'link_extended'; readonly link_id: string; readonly expires_at: number } & OfFile & OfUser)
-  | ({ readonly type: 'links_allowed'; readonly allow: LinkMakers } & OfGroup)
+  | ({ readonly type: 'app_password_made' | 'app_password_ended' } & GroupParams & DaemonParams)
+  | ({ readonly type: 'link_extended'; readonly link_id: string; readonly expires_at: number } & FileParams & UserParams)
+  | ({ readonly type: 'links_allowed'; readonly allow: LinkMakers } & GroupParams)
   | { readonly type: 'gateway_changed'; readonly url: string | null }
   /** By an operator. What was the user's has ended with events of its own, before this one. */
-  | ({ readonly type: 'user_removed' } & OfUser)
+  | ({ readonly type: 'user_removed' } & UserParams)
   | {
       readonly type: 'limits_changed';
       readonly groups_per_user: number;

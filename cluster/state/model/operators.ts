@@ -7,16 +7,16 @@ import { TABLE, type User } from './records.ts';
 export class Operator extends StateRecord {
   readonly user: User;
   /** The version of the authenticator app that counts for the role; 0 for none. */
-  appVersion: number;
+  authenticatorVersion: number;
 
-  constructor(user: User, appVersion: number) {
+  constructor(user: User, authenticatorVersion: number) {
     super();
     this.user = user;
-    this.appVersion = appVersion;
+    this.authenticatorVersion = authenticatorVersion;
   }
 
   row(): Row {
-    return [TABLE.operator, this.user.id, this.appVersion];
+    return [TABLE.operator, this.user.id, this.authenticatorVersion];
   }
 }
 
@@ -69,9 +69,9 @@ export class Operators {
     this.#records.insert(role);
   }
 
-  setAppVersion(role: Operator, version: number): void {
+  setAuthenticatorVersion(role: Operator, version: number): void {
     this.#records.update(role);
-    role.appVersion = version;
+    role.authenticatorVersion = version;
   }
 
   removeRoleOf(user: User): void {

@@ -94,7 +94,7 @@ export class User extends StateRecord {
   readonly createdAt: number;
   password: StoredPassword;
   /** An operator's command has drawn it. */
-  hasDrawnPassword = false;
+  hasGeneratedPassword = false;
   /** Unix ms when the last of the user's daemons went offline; 0: not known. */
   seenAt = 0;
   /** The listed files that the user's daemons share, summed over the daemons. */
@@ -144,7 +144,7 @@ export class User extends StateRecord {
       retiredBytes,
     ];
     // An account that rules 6 can describe keeps its row, and so its hash.
-    return this.hasDrawnPassword ? [...row, true] : row;
+    return this.hasGeneratedPassword ? [...row, true] : row;
   }
 }
 
@@ -162,7 +162,7 @@ export class Group extends StateRecord {
   /** Derived. */
   readonly members = new Ordered<Member, string>(byMember);
   /** The store's place beside the members: it may read the group, and is in no list or count of them. */
-  seat: Member | null = null;
+  storeMember: Member | null = null;
   storeChoice: StoreChoice | null = null;
   requests = NO_REQUESTS;
   tree: Tree | null = null;
@@ -179,12 +179,12 @@ export class Group extends StateRecord {
     this.epoch = epoch;
   }
 
-  memberOrSeat(userId: string): Member | undefined {
-    return this.seat?.user.id === userId ? this.seat : this.members.get(userId);
+  memberOrStore(userId: string): Member | undefined {
+    return this.storeMember?.user.id === userId ? this.storeMember : this.members.get(userId);
   }
 
-  membersAndSeat(): readonly Member[] {
-    return this.seat ? [...this.members.items(), this.seat] : this.members.items();
+  membersAndStore(): readonly Member[] {
+    return this.storeMember ? [...this.members.items(), this.storeMember] : this.members.items();
   }
 
   /** Made when they are first needed, because they would be a quarter of an empty group's memory. */
@@ -461,13 +461,13 @@ export class Device extends StateRecord {
 /** Since rules 7: what a session has shown beside the password. It decides what an operator may do there. */
 export interface SessionProof {
   /** It began with a login code that the cluster key made. */
-  readonly isOfKey: boolean;
+  readonly isByClusterKey: boolean;
   /** The version of the app whose code or recovery code was typed in it last, or 0; and `State.elapsed` then. */
-  readonly appVersion: number;
+  readonly authenticatorVersion: number;
   readonly codeAt: number;
 }
 
-const NO_PROOF: SessionProof = { isOfKey: false, appVersion: 0, codeAt: 0 };
+const NO_PROOF: SessionProof = { isByClusterKey: false, authenticatorVersion: 0, codeAt: 0 };
 
 export class Session extends StateRecord {
   readonly id: string;
@@ -498,8 +498,8 @@ export class Session extends StateRecord {
     const { id, daemon, since, host, port, online, epoch, gateway } = this;
     const row = [TABLE.session, id, daemon.user.id, daemon.fingerprint, since, host, port, online, epoch];
     const ofGateway = gateway ? [gateway.kind, gateway.name, gateway.endsAt, gateway.isInherited] : ['', '', 0, false];
-    const { isOfKey, appVersion, codeAt } = this.proof;
-    if (isOfKey || appVersion > 0) return [...row, ...ofGateway, isOfKey, appVersion, codeAt];
+    const { isByClusterKey, authenticatorVersion, codeAt } = this.proof;
+    if (isByClusterKey || authenticatorVersion > 0) return [...row, ...ofGateway, isByClusterKey, authenticatorVersion, codeAt];
     return gateway ? [...row, ...ofGateway] : row;
   }
 }

@@ -44,7 +44,7 @@ export interface LoginCodeTerms {
   readonly endsAt: number;
   readonly expiresAt: number;
   /** The cluster key made it. */
-  readonly isOfKey: boolean;
+  readonly isByClusterKey: boolean;
 }
 
 /** One that is over stays until room is needed, so that a repeated command cannot bring it back. */
@@ -59,8 +59,8 @@ export class LoginCode extends StateRecord {
   }
 
   row(): Row {
-    const { id, user, secretHash, index, session, endsAt, expiresAt, isOfKey } = this.terms;
-    return [TABLE.loginCode, id, user.id, secretHash, index, session, endsAt, expiresAt, this.isSpent, isOfKey];
+    const { id, user, secretHash, index, session, endsAt, expiresAt, isByClusterKey } = this.terms;
+    return [TABLE.loginCode, id, user.id, secretHash, index, session, endsAt, expiresAt, this.isSpent, isByClusterKey];
   }
 }
 
@@ -74,17 +74,17 @@ export class SecondFactors {
     this.#records = records;
   }
 
-  appOf(user: User): Authenticator | undefined {
+  authenticatorOf(user: User): Authenticator | undefined {
     return this.#apps.get(user);
   }
 
   setApp(app: Authenticator): void {
-    this.removeAppOf(app.user);
+    this.removeAuthenticatorOf(app.user);
     this.#apps.set(app.user, app);
     this.#records.insert(app);
   }
 
-  removeAppOf(user: User): void {
+  removeAuthenticatorOf(user: User): void {
     const app = this.#apps.get(user);
     if (app !== undefined) this.#records.delete(app);
     this.#apps.delete(user);
@@ -126,7 +126,7 @@ export class SecondFactors {
   }
 
   removeAllOf(user: User): void {
-    this.removeAppOf(user);
+    this.removeAuthenticatorOf(user);
     for (const code of this.codesOf(user)) this.removeCode(code);
   }
 }

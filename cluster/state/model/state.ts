@@ -232,10 +232,10 @@ export class State extends Callers {
     this.records.insert(choice);
   }
 
-  setPassword(user: User, password: StoredPassword, { isDrawn = false } = {}): void {
+  setPassword(user: User, password: StoredPassword, { isGenerated = false } = {}): void {
     this.records.update(user);
     user.password = password;
-    user.hasDrawnPassword = isDrawn;
+    user.hasGeneratedPassword = isGenerated;
   }
 
   /** Everything that is the user's must have gone before. */
@@ -304,7 +304,7 @@ export class State extends Callers {
   /** Members and requests must have gone before. Its rows in the tables are left to the caller. */
   removeGroup(group: Group): void {
     invariant(group.members.size + group.requests.size === 0, 'a group ends empty');
-    invariant(group.seat === null, 'a group ends without the store');
+    invariant(group.storeMember === null, 'a group ends without the store');
     if (group.storeChoice) this.records.delete(group.storeChoice);
     for (const retirement of group.retirements?.values() ?? []) this.records.delete(retirement);
     this.records.delete(group);
@@ -337,7 +337,7 @@ export class State extends Callers {
 
   addMember(member: Member): void {
     const { group, user } = member;
-    if (user.isStore) group.seat = member;
+    if (user.isStore) group.storeMember = member;
     else group.members.insert(user.id, member);
     user.groups.add(group);
     this.records.insert(member);
@@ -346,7 +346,7 @@ export class State extends Callers {
   removeMember(member: Member): void {
     this.records.delete(member);
     const { group, user } = member;
-    if (user.isStore) group.seat = null;
+    if (user.isStore) group.storeMember = null;
     else group.members.delete(user.id);
     user.groups.delete(group);
   }

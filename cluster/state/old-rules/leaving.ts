@@ -48,5 +48,5 @@ export function bequeathAtOnce(state: State, user: User): void {
       if (entry.kind === 'file') heirs.add(group.owner);
     }
   }
-  for (const heir of heirs) makeMetadataRoom(state, heir);
+  for (const nextOwner of heirs) makeMetadataRoom(state, nextOwner);
 }

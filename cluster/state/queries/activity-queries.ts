@@ -1,7 +1,7 @@
 // The listings of codec/tracker/activity-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Activity, ActivityPage, ActivityQuery, RecentRow } from '../../../codec/tracker/activity-rpc.ts';
-import { isBarred, requireSession } from '../access/guards.ts';
+import { isRetiredFrom, requireSession } from '../access/guards.ts';
 import type { Actor } from '../log/types.ts';
 import { AFTER_ALL_EVENTS, type HistoryEvent } from '../model/events.ts';
 import type { Group } from '../model/records.ts';
@@ -50,7 +50,7 @@ function filterOf(state: State, group: Group, { user_id, directory }: ActivityQu
 export function listRecent(state: State, actor: Actor): { rows: RecentRow[] } {
   const { daemon } = requireSession(state, actor);
   const groups = [...daemon.user.groups]
-    .filter((group) => group.tree !== null && !isBarred(group, daemon))
+    .filter((group) => group.tree !== null && !isRetiredFrom(group, daemon))
     .sort((a, b) => b.tree!.revision - a.tree!.revision)
     .slice(0, RECENT_ROWS_MAX);
   const examinedMax = Math.min(PAGE_EXAMINED_MAX, RECENT_EXAMINED_MAX / groups.length);

@@ -2,12 +2,12 @@
 import type { Availability } from '../../../codec/tracker/path-rpc.ts';
 import type { File } from '../model/entry.ts';
 import type { Sharer, SharerSet } from '../model/sharers.ts';
-import { leftOf, type ShortfallOf } from './queries.ts';
+import { leftOf, type MissingPiecesOf } from './queries.ts';
 
 export type AvailabilityOf = (file: File | undefined) => Availability;
 
 /** For one read. The log still lists the holder of a single share whose file was edited, and only its heartbeat says that it has nothing. */
-export function makeAvailabilityOf(shortfallOf: ShortfallOf): AvailabilityOf {
+export function makeAvailabilityOf(missingPiecesOf: MissingPiecesOf): AvailabilityOf {
   // Most files of a directory have the same sharers, of whom there may be thousands.
   const onlineOf = new Map<SharerSet, readonly Sharer[]>();
   return (file) => {
@@ -16,7 +16,7 @@ export function makeAvailabilityOf(shortfallOf: ShortfallOf): AvailabilityOf {
     const online =
       onlineOf.get(sharers) ?? sharers.values().filter(({ complete, daemon }) => complete && daemon.session?.online);
     onlineOf.set(sharers, online);
-    if (online.some((sharer) => leftOf(file, sharer, shortfallOf) !== 0)) return 'online';
+    if (online.some((sharer) => leftOf(file, sharer, missingPiecesOf) !== 0)) return 'online';
     return online.length < sharers.completeCount ? 'offline' : 'gone';
   };
 }

@@ -6,7 +6,7 @@ import type { Daemon, Group } from '../model/records.ts';
 import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { fileInfo, fileMeant, type Located, locatedFor } from './locating.ts';
-import { noShortfall, type ShortfallOf } from './queries.ts';
+import { noMissingPieces, type MissingPiecesOf } from './queries.ts';
 
 /** About 5 MiB. */
 const REMEMBERED_MAX = 5_000;
@@ -15,7 +15,7 @@ const REMEMBERED_MAX = 5_000;
 const remembered = new WeakMap<State, { readonly index: number; readonly files: Map<string, File> }>();
 
 /** @param daemon of a member of the group. @returns a function like `locateFile`, for use before the next command. */
-export function batchLocator(state: State, group: Group, daemon: Daemon, shortfallOf: ShortfallOf) {
+export function batchLocator(state: State, group: Group, daemon: Daemon, missingPiecesOf: MissingPiecesOf) {
   const before = remembered.get(state);
   const files =
     before?.index === state.index && before.files.size < REMEMBERED_MAX ? before.files : new Map<string, File>();
@@ -33,9 +33,9 @@ export function batchLocator(state: State, group: Group, daemon: Daemon, shortfa
     if (file.retired === 0) files.set(key, file);
     const alike = bySharers.get(file.sharers);
     if (alike !== undefined) return { ...alike, file: fileInfo(file) };
-    const located = locatedFor(daemon, file, shortfallOf);
+    const located = locatedFor(daemon, file, missingPiecesOf);
     // A shortfall makes the sources differ between files with the same holders.
-    if (shortfallOf === noShortfall) bySharers.set(file.sharers, located);
+    if (missingPiecesOf === noMissingPieces) bySharers.set(file.sharers, located);
     return located;
   };
 }

@@ -18,7 +18,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, nameOfStored, type Parameter, storedName } from '../storage/database.ts';
 import { directoryAt } from '../tree/tree.ts';
-import { copiesOf, noShortfall, type OfGroup, type ShortfallOf, seedersOnline } from './queries.ts';
+import { copiesOf, noMissingPieces, type GroupParams, type MissingPiecesOf, seedersOnline } from './queries.ts';
 import { totalsOf } from './totals.ts';
 import { syncedGroup } from './tree-queries.ts';
 
@@ -52,8 +52,8 @@ interface Range {
 export function browse(
   state: State,
   actor: Actor,
-  { group_id, from, ...query }: OfGroup & { readonly from: string | null } & EntryQuery,
-  shortfallOf = noShortfall,
+  { group_id, from, ...query }: GroupParams & { readonly from: string | null } & EntryQuery,
+  missingPiecesOf = noMissingPieces,
 ) {
   const group = syncedGroup(state, actor, group_id);
   const selector = new PageSelector<Place>(query);
@@ -89,7 +89,7 @@ export function browse(
   }
   const { items, hasMore } = selector.page();
   const entries = items.flatMap((place) => state.entries.live(place) ?? []);
-  return { entries: entries.map((entry) => describe(state, entry, shortfallOf)), has_more: hasMore, total, resume };
+  return { entries: entries.map((entry) => describe(state, entry, missingPiecesOf)), has_more: hasMore, total, resume };
 }
 
 /** Selects each column as one JSON text, which costs half as much as an array for each row. @param rows a subquery with these columns. */
@@ -162,7 +162,7 @@ function columnsOf({ path, kind, content, mtime, publishedAt, by, publisher }: E
   return { path, kind, size: 0, changed_at: null, editor: kind === 'link' ? (publisher?.id ?? null) : null };
 }
 
-function describe(state: State, entry: Entry, shortfallOf: ShortfallOf): ListedEntry {
+function describe(state: State, entry: Entry, missingPiecesOf: MissingPiecesOf): ListedEntry {
   const { kind, pathRevision: revision } = entry;
   const listed = { ...columnsOf(entry), revision, file: null };
   if (kind === 'link') return { ...listed, kind };
@@ -176,8 +176,8 @@ function describe(state: State, entry: Entry, shortfallOf: ShortfallOf): ListedE
       publisher: file.publisher.id,
       sha1: file.content.sha1,
       piece_count: file.content.pieceCount,
-      copies: copiesOf(file, shortfallOf),
-      seeders: seedersOnline(file, shortfallOf),
+      copies: copiesOf(file, missingPiecesOf),
+      seeders: seedersOnline(file, missingPiecesOf),
     },
   };
 }

@@ -4,7 +4,7 @@ import type { OnlyCopy, TrackedComputer } from '../../../codec/tracker/computer-
 import type { StoreCopies } from '../../../codec/tracker/store-api.ts';
 import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
 import {
-  isBarred,
+  isRetiredFrom,
   manages,
   noSuchComputer,
   requireComputer,
@@ -25,7 +25,7 @@ import { contentsBeingReleased } from '../tree/holding-jobs.ts';
 import { appRowOf } from './app-queries.ts';
 import { type Alone, aloneByGroup, aloneIn, type DamagedIn } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';
-import { membersGroup, nextOf, noShortfall, type PageParams } from './queries.ts';
+import { membersGroup, nextOf, noMissingPieces, type PageParams } from './queries.ts';
 
 /** With the longest paths, a page still fits a frame. */
 const ROWS_WITH_PATHS_MAX = 100;
@@ -90,8 +90,8 @@ function computersIn(state: State, group: Group, withLoggedIn: boolean): Daemon[
     holders.has(daemon) ||
     state.keepers.get(group, daemon) !== undefined ||
     daemon.folders.some((folder) => folder.group === group && folder.mode !== 'off') ||
-    (withLoggedIn && daemon.session !== null && !isBarred(group, daemon));
-  return group.membersAndSeat().flatMap(({ user }) => user.daemons.items().filter(isListed));
+    (withLoggedIn && daemon.session !== null && !isRetiredFrom(group, daemon));
+  return group.membersAndStore().flatMap(({ user }) => user.daemons.items().filter(isListed));
 }
 
 function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number): TrackedComputer {
@@ -127,7 +127,7 @@ export function listOnlyCopies(
   state: State,
   actor: Actor,
   { group_id, user_id, fingerprint, after, limit }: Scope & { readonly user_id: string; readonly fingerprint: string },
-  shortfallOf = noShortfall,
+  missingPiecesOf = noMissingPieces,
 ) {
   requirePeopleRules(state, 'Retiring a computer');
   const { daemon: caller } = requireSession(state, actor);
@@ -142,10 +142,10 @@ export function listOnlyCopies(
   for (const alone of aloneByGroup(
     state,
     computer,
-    shortfallOf,
+    missingPiecesOf,
     withReleased(state, () => []),
   )) {
-    const isMeant = group ? alone.groupId === group.id : !isBarred(state.groups.get(alone.groupId)!, caller);
+    const isMeant = group ? alone.groupId === group.id : !isRetiredFrom(state.groups.get(alone.groupId)!, caller);
     if (!isMeant || alone.groupId < afterGroup || page.isFull) continue;
     for (const file of alone.files(alone.groupId === afterGroup ? behind(afterName) : '')) {
       if (page.isFull) break;
@@ -166,13 +166,13 @@ export function listLastCopies(
   state: State,
   actor: Actor,
   { group_id, user_id, fingerprint, after, limit }: Leavers,
-  shortfallOf = noShortfall,
+  missingPiecesOf = noMissingPieces,
   damagedIn: DamagedIn = () => [],
 ) {
   const { user: caller } = requireSession(state, actor).daemon;
   const group = membersGroup(state, actor, group_id);
   const user = user_id === caller.id ? caller : requireManaged(group, caller, user_id).user;
-  const alone = lastCopiesOf(state, group, { user, fingerprint }, shortfallOf, withReleased(state, damagedIn));
+  const alone = lastCopiesOf(state, group, { user, fingerprint }, missingPiecesOf, withReleased(state, damagedIn));
   const page = new FilePage<File>(actor, limit);
   for (const file of alone.files(after ? behind(after) : '')) {
     if (page.isFull) break;
@@ -186,17 +186,17 @@ export function lastCopiesOf(
   state: State,
   group: Group,
   { user, fingerprint }: { readonly user: User; readonly fingerprint: string | null },
-  shortfallOf = noShortfall,
+  missingPiecesOf = noMissingPieces,
   damagedIn: DamagedIn = () => [],
 ): Alone {
   // A spool passes to the group's owner, and so stays while the group does.
   const stays = ({ session }: Daemon): boolean => session?.gateway?.kind === 'spool' && group.members.size > 1;
   // The store's seat ends with the last member.
   const isLast = fingerprint === null && !user.isStore && group.members.size === 1;
-  const own = [user, ...(isLast && group.seat ? [group.seat.user] : [])]
+  const own = [user, ...(isLast && group.storeMember ? [group.storeMember.user] : [])]
     .flatMap(({ daemons }) => daemons.items())
     .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
-  return aloneOn(state, group, own, shortfallOf, damagedIn);
+  return aloneOn(state, group, own, missingPiecesOf, damagedIn);
 }
 
 /** The current files that only these daemons have. A keeper whose folder is missing has no copy. */
@@ -204,12 +204,12 @@ export function aloneOn(
   state: State,
   group: Group,
   own: readonly Daemon[],
-  shortfallOf = noShortfall,
+  missingPiecesOf = noMissingPieces,
   damagedIn: DamagedIn = () => [],
 ): Alone {
   const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
   const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
-  return aloneIn(state, group, { own, absent }, shortfallOf, damagedIn);
+  return aloneIn(state, group, { own, absent }, missingPiecesOf, damagedIn);
 }
 
 /** The current files of these groups that only the store has. */
@@ -217,8 +217,8 @@ export function storeCopiesIn(state: State, groups: Iterable<Group>, namedMax = 
   const only_copies: OnlyCopy[] = [];
   let count = 0;
   for (const group of [...groups].sort((a, b) => compareText(a.id, b.id))) {
-    if (group.seat === null) continue;
-    const alone = lastCopiesOf(state, group, { user: group.seat.user, fingerprint: null });
+    if (group.storeMember === null) continue;
+    const alone = lastCopiesOf(state, group, { user: group.storeMember.user, fingerprint: null });
     count += alone.count;
     for (const file of alone.files('')) {
       if (only_copies.length === namedMax) break;

@@ -4,7 +4,7 @@
 import type { TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import type { OperatorGroup, OperatorLink, Person } from '../../../codec/tracker/operator-rpc.ts';
 import { requireSession } from '../access/guards.ts';
-import { hasCountingApp, requireOperator, seesPaths } from '../access/operator.ts';
+import { hasOperatorAuthenticator, requireOperator, seesPaths } from '../access/operator.ts';
 import { requirePerson } from '../access/people.ts';
 import type { Actor } from '../log/types.ts';
 import { isPastDate } from '../model/clock.ts';
@@ -12,8 +12,8 @@ import type { Link } from '../model/gateway-records.ts';
 import type { Group, Session, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { computerRowsOf } from './computer-queries.ts';
-import { groupsOf, isOnServer } from './departures.ts';
-import { lastSeenOf } from './operator-queries.ts';
+import { groupsOf, isOnServer } from './offboarding.ts';
+import { lastSeenOf } from './admin-queries.ts';
 import type { PageParams } from './queries.ts';
 import type { IsServer } from './receivers.ts';
 import { storedOf } from './store-queries.ts';
@@ -26,18 +26,18 @@ const GROUPS_PER_ROW = 50;
 const HIDDEN_PATH = '…';
 
 type OfPart = PageParams & { readonly part?: string | undefined };
-type OfUser = PageParams & { readonly user_id: string | null };
+type UserParams = PageParams & { readonly user_id: string | null };
 
 export function roleOf(state: State, actor: Actor): { operator: boolean; app: boolean; can_set_up?: true } {
   const { daemon, proof } = requireSession(state, actor);
   const operator = state.operators.roleOf(daemon.user) !== undefined;
-  const app = hasCountingApp(state, daemon.user);
-  return { operator, app, ...(operator && !app && proof.isOfKey && { can_set_up: true }) };
+  const app = hasOperatorAuthenticator(state, daemon.user);
+  return { operator, app, ...(operator && !app && proof.isByClusterKey && { can_set_up: true }) };
 }
 
 function hasUncountedApp(state: State, user: User): boolean {
   const isOperator = state.operators.roleOf(user) !== undefined;
-  return isOperator && state.factors.appOf(user) !== undefined && !hasCountingApp(state, user);
+  return isOperator && state.factors.authenticatorOf(user) !== undefined && !hasOperatorAuthenticator(state, user);
 }
 
 export function listPeople(state: State, actor: Actor, { part, ...params }: OfPart, nowMs: number) {
@@ -57,7 +57,7 @@ export function listPeople(state: State, actor: Actor, { part, ...params }: OfPa
       user_id: user.id,
       display_name: nameOf(user),
       operator: state.operators.roleOf(user) !== undefined,
-      app: state.factors.appOf(user) !== undefined,
+      app: state.factors.authenticatorOf(user) !== undefined,
       ...(hasUncountedApp(state, user) && { app_counts: false }),
       suspended_at: state.operators.suspensionOf(user)?.at ?? null,
       groups: groupsOf(user).map(({ id }) => id),
@@ -101,7 +101,7 @@ export function listAllGroups(state: State, actor: Actor, { part, ...params }: O
   return { groups, next };
 }
 
-export function listAllComputers(state: State, actor: Actor, { user_id, ...params }: OfUser, nowMs: number) {
+export function listAllComputers(state: State, actor: Actor, { user_id, ...params }: UserParams, nowMs: number) {
   const session = requireOperator(state, actor);
   const [afterUser = ''] = params.after?.split('/') ?? [];
   const users = user_id === null ? usersFrom(state, afterUser) : [requirePerson(state, user_id)];
@@ -114,7 +114,7 @@ export function listAllComputers(state: State, actor: Actor, { user_id, ...param
   return { computers: page.map(({ row }) => withoutForeignPath(state, session, row())), next };
 }
 
-export function listAllLinks(state: State, actor: Actor, { user_id, ...params }: OfUser, nowMs: number) {
+export function listAllLinks(state: State, actor: Actor, { user_id, ...params }: UserParams, nowMs: number) {
   const session = requireOperator(state, actor);
   const [afterGroup = '', afterId = ''] = params.after?.split('/') ?? [];
   const maker = user_id === null ? null : requirePerson(state, user_id);

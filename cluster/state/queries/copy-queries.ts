@@ -26,11 +26,11 @@ import {
   leftOf,
   managedFrom,
   membersGroup,
-  noShortfall,
-  type OfFile,
-  type OfGroup,
+  noMissingPieces,
+  type FileParams,
+  type GroupParams,
   type PageParams,
-  type ShortfallOf,
+  type MissingPiecesOf,
   treeSizeRow,
 } from './queries.ts';
 import { onePerComputer } from './store-queries.ts';
@@ -48,8 +48,8 @@ export function listContents(
     after,
     limit,
     file_names,
-  }: PageParams & OfGroup & { readonly file_names?: readonly string[] | undefined },
-  shortfallOf = noShortfall,
+  }: PageParams & GroupParams & { readonly file_names?: readonly string[] | undefined },
+  missingPiecesOf = noMissingPieces,
 ) {
   const group = membersGroup(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
@@ -62,7 +62,7 @@ export function listContents(
   }
   return {
     contents: page.rows.map((file) => {
-      const holders = holdersOf(file, shortfallOf);
+      const holders = holdersOf(file, missingPiecesOf);
       const others = holders.filter((holder) => holder !== daemon);
       const kept = others.filter((holder) => keepers.has(holder));
       const { size, sha1, manifestHash } = file.content;
@@ -95,13 +95,13 @@ export function listOnlyHere(
   state: State,
   actor: Reader,
   { after, limit }: PageParams,
-  shortfallOf = noShortfall,
+  missingPiecesOf = noMissingPieces,
   damagedIn = noneDamaged,
 ) {
   const [afterGroup, afterName] =
     after === null ? ['', ''] : [after.slice(0, after.indexOf('/')), after.slice(after.indexOf('/') + 1)];
   const page = new FilePage<File>(actor, limit);
-  for (const alone of aloneByGroup(state, requireSession(state, actor).daemon, shortfallOf, damagedIn)) {
+  for (const alone of aloneByGroup(state, requireSession(state, actor).daemon, missingPiecesOf, damagedIn)) {
     if (alone.groupId < afterGroup || page.isFull) continue;
     for (const file of alone.files(alone.groupId === afterGroup ? behind(afterName) : '')) {
       if (page.isFull) break;
@@ -116,13 +116,13 @@ export function overview(
   state: State,
   actor: Reader,
   _params: unknown,
-  shortfallOf = noShortfall,
+  missingPiecesOf = noMissingPieces,
   damagedIn = noneDamaged,
 ) {
   const { daemon } = requireSession(state, actor);
   const named: File[] = [];
   let [only_here, requests] = [0, 0];
-  for (const alone of aloneByGroup(state, daemon, shortfallOf, damagedIn)) {
+  for (const alone of aloneByGroup(state, daemon, missingPiecesOf, damagedIn)) {
     only_here += alone.count;
     for (const file of alone.files('')) {
       // Only a reader that does not see hidden files needs all of them read.
@@ -139,13 +139,13 @@ export function overview(
 export function countCopies(
   state: State,
   actor: Actor,
-  { group_id, file_name, manifest_hash }: OfFile & { readonly manifest_hash: Uint8Array },
-  shortfallOf = noShortfall,
+  { group_id, file_name, manifest_hash }: FileParams & { readonly manifest_hash: Uint8Array },
+  missingPiecesOf = noMissingPieces,
 ) {
   const group = membersGroup(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
   const files = allWith(state, group, file_name, toHex(manifest_hash));
-  const others = new Set(files.flatMap((file) => holdersOf(file, shortfallOf)));
+  const others = new Set(files.flatMap((file) => holdersOf(file, missingPiecesOf)));
   others.delete(daemon);
   const keepers = state.keepers.of(group).filter((keeper) => keeper.daemon !== daemon && isOnline(keeper.daemon));
   const kept = keepers.filter((keeper) => others.has(keeper.daemon));
@@ -179,14 +179,14 @@ interface Holders {
 }
 
 /** One of the daemons has something of it, and nobody else has all. */
-function isAlone(state: State, file: File, { own, absent }: Holders, shortfallOf: ShortfallOf): boolean {
+function isAlone(state: State, file: File, { own, absent }: Holders, missingPiecesOf: MissingPiecesOf): boolean {
   const counts = ({ complete, daemon }: Sharer): boolean =>
     complete && !absent.includes(daemon) && !isReleasing(state, file.group, daemon, file.content.manifestHash);
   const shares = file.sharers.values().filter(counts);
   const isOwn = ({ daemon }: Sharer): boolean => own.includes(daemon);
   return (
-    shares.some((share) => isOwn(share) && leftOf(file, share, shortfallOf) !== 0) &&
-    !shares.some((share) => !isOwn(share) && leftOf(file, share, shortfallOf) === null)
+    shares.some((share) => isOwn(share) && leftOf(file, share, missingPiecesOf) !== 0) &&
+    !shares.some((share) => !isOwn(share) && leftOf(file, share, missingPiecesOf) === null)
   );
 }
 
@@ -205,12 +205,12 @@ export interface Alone {
 export function* aloneByGroup(
   state: State,
   daemon: Daemon,
-  shortfallOf: ShortfallOf,
+  missingPiecesOf: MissingPiecesOf,
   damagedIn: DamagedIn,
 ): Generator<Alone> {
   const groups = daemon.shareCount === 0 ? [] : [...daemon.user.groups].filter(({ counts }) => counts.files > 0);
   for (const group of groups.sort((a, b) => compareText(a.id, b.id)))
-    yield aloneIn(state, group, { own: [daemon], absent: [] }, shortfallOf, damagedIn);
+    yield aloneIn(state, group, { own: [daemon], absent: [] }, missingPiecesOf, damagedIn);
 }
 
 /** The tallies say which sets of sharers have no other complete copy. Shortfalls are few, and make exceptions. */
@@ -218,7 +218,7 @@ export function aloneIn(
   state: State,
   group: Group,
   holders: Holders,
-  shortfallOf: ShortfallOf,
+  missingPiecesOf: MissingPiecesOf,
   damagedIn: DamagedIn,
 ): Alone {
   const isOnlyCopy = (sharers: SharerSet): boolean => {
@@ -232,7 +232,7 @@ export function aloneIn(
   const damaged = [...new Set(damagedIn(group.id))]
     .sort(compareText)
     .flatMap((name) => state.entries.file(group, name) ?? []);
-  const exceptions = damaged.filter((file) => isAlone(state, file, holders, shortfallOf) !== isOnlyCopy(file.sharers));
+  const exceptions = damaged.filter((file) => isAlone(state, file, holders, missingPiecesOf) !== isOnlyCopy(file.sharers));
   const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
   const source: Walk<Directory, File> = {
     separator: '\u2215',

@@ -15,7 +15,7 @@ import { narrow, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, wholeTre
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
 import { aloneIn } from './copy-queries.ts';
 import { requireLinkIn } from './link-queries.ts';
-import { membersGroup, noShortfall, type OfGroup } from './queries.ts';
+import { membersGroup, noMissingPieces, type GroupParams } from './queries.ts';
 import { type IsServer, isKeeper, makeStaysOn } from './receivers.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
 import { fileTallies } from './totals.ts';
@@ -28,8 +28,8 @@ const PATHS_READ_MAX = 2_000;
 export function listLinks(
   state: State,
   actor: Actor,
-  params: OfGroup & { readonly from: string | null; readonly check?: true | undefined },
-  shortfallOf = noShortfall,
+  params: GroupParams & { readonly from: string | null; readonly check?: true | undefined },
+  missingPiecesOf = noMissingPieces,
   nowMs = 0,
 ) {
   const group = membersGroup(state, actor, params.group_id);
@@ -41,7 +41,7 @@ export function listLinks(
   for (const link of all) {
     if (links.length === PAGE_LINKS_MAX || readCount >= PATHS_READ_MAX) break;
     const checked =
-      params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(shortfallOf)) : null;
+      params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(missingPiecesOf)) : null;
     const total = state.audit.totalOf(link.terms.id);
     const use = state.version >= AUDIT_SINCE && { downloads: total?.count ?? 0, last_used_at: total?.at ?? null };
     links.push({ ...rowOf(link), ...use, ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });
@@ -60,11 +60,11 @@ export function listLinks(
 export function listLinkedFiles(
   state: State,
   actor: Actor,
-  params: OfGroup & { readonly link_id: string; readonly from: string | null },
-  shortfallOf = noShortfall,
+  params: GroupParams & { readonly link_id: string; readonly from: string | null },
+  missingPiecesOf = noMissingPieces,
   isServer?: IsServer,
 ) {
-  const availabilityOf = makeAvailabilityOf(shortfallOf);
+  const availabilityOf = makeAvailabilityOf(missingPiecesOf);
   const group = membersGroup(state, actor, params.group_id);
   const link = requireLinkIn(state, group, params.link_id);
   const revision = revisionOf(link);
@@ -80,12 +80,12 @@ export function listLinkedFiles(
   return answer;
 }
 
-export function listSpooled(state: State, actor: Actor, params: OfGroup & { readonly from: string | null }) {
+export function listSpooled(state: State, actor: Actor, params: GroupParams & { readonly from: string | null }) {
   const group = membersGroup(state, actor, params.group_id);
   const sets = fileTallies(state, { id: group.number }).map(({ sharers }) => state.sharerSets.get(sharers));
   const holders = new Set(sets.flatMap((set) => set.values().map(({ daemon }) => daemon)));
   const own = [...holders].filter(({ session }) => session?.gateway?.kind === 'spool');
-  const spooled = aloneIn(state, group, { own, absent: [] }, noShortfall, () => []);
+  const spooled = aloneIn(state, group, { own, absent: [] }, noMissingPieces, () => []);
   const paths: string[] = [];
   let bytes = 0;
   for (const { path, name } of spooled.files(params.from ?? '')) {

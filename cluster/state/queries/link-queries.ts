@@ -13,9 +13,9 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { lossesOf } from '../tree/link-losses.ts';
 import { recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
-import type { OfContent } from './locating.ts';
+import type { ContentParams } from './locating.ts';
 import { detailsOf, directoryIn, entryIn } from './path-queries.ts';
-import { noShortfall } from './queries.ts';
+import { noMissingPieces } from './queries.ts';
 import { sourceOf } from './timeline-queries.ts';
 
 /** What confines a read: a link, or an app password in its form (app-queries.ts). */
@@ -71,7 +71,7 @@ export function viewOf(state: State, link: Link): LinkView {
   };
 }
 
-interface OfPath {
+interface PathParams {
   readonly path: string;
   readonly revision: number | null;
   readonly detailed?: boolean | undefined;
@@ -80,26 +80,26 @@ interface OfPath {
 export function findLinkEntry(
   state: State,
   link: LinkScope,
-  { path, revision: wanted, detailed }: OfPath,
-  shortfallOf = noShortfall,
+  { path, revision: wanted, detailed }: PathParams,
+  missingPiecesOf = noMissingPieces,
 ) {
   const revision = requireShown(state, link, path, wanted);
-  const entry = entryIn(state, link.terms.group, path, revision, detailsOf({ detailed }, shortfallOf));
+  const entry = entryIn(state, link.terms.group, path, revision, detailsOf({ detailed }, missingPiecesOf));
   return { revision, entry: entry && forVisitors(entry) };
 }
 
 export function listLinkDirectory(
   state: State,
   link: LinkScope,
-  params: OfPath & { readonly from: string | null },
-  shortfallOf = noShortfall,
+  params: PathParams & { readonly from: string | null },
+  missingPiecesOf = noMissingPieces,
 ) {
   const revision = requireShown(state, link, params.path, params.revision);
   const { entries, next } = directoryIn(
     state,
     link.terms.group,
     { ...params, revision },
-    detailsOf(params, shortfallOf),
+    detailsOf(params, missingPiecesOf),
   );
   return { revision, entries: entries.map(forVisitors), next };
 }
@@ -109,7 +109,7 @@ export function listLinkDirectory(
  * download outlives a new version.
  * @throws MtError NO_SUCH_FILE, NO_SEEDERS
  */
-export function linkContent(state: State, link: LinkScope, fileName: string, hash: Uint8Array): OfContent {
+export function linkContent(state: State, link: LinkScope, fileName: string, hash: Uint8Array): ContentParams {
   const { group, mode, revision } = link.terms;
   const path = pathOfFileName(fileName);
   requireShown(state, link, path, null);

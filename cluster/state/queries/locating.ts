@@ -1,8 +1,8 @@
 // Locating a file for a download: which content is meant, whether the caller may have it, and who holds it.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import type { MtError } from '../../../codec/errors.ts';
-import { PEERS_TOLD_MAX } from '../../../codec/limits.ts';
+import { PEERS_REPORTED_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { FileInfo } from '../../../codec/tracker/tracker-rpc.ts';
 import { requireFile, requireGroup, requireMember, requireSession } from '../access/guards.ts';
@@ -14,10 +14,10 @@ import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { allWith, findContent, mayHave, versionsOf } from '../tree/versions.ts';
-import { noShortfall, type OfFile, peerInfo, type ShortfallOf } from './queries.ts';
+import { noMissingPieces, type FileParams, peerInfo, type MissingPiecesOf } from './queries.ts';
 
 /** As `ofVersion` in codec/tracker/tracker-events.ts. */
-export interface OfContent extends OfFile {
+export interface ContentParams extends FileParams {
   readonly version?: number | undefined;
   readonly manifest_hash?: Uint8Array | undefined;
 }
@@ -25,24 +25,24 @@ export interface OfContent extends OfFile {
 /** What a download needs and what its ticket says. */
 export interface Located {
   readonly file: FileInfo;
-  /** Online daemons that have it, whole or in part, but for the one that asks; PEERS_TOLD_MAX at most. */
+  /** Online daemons that have it, whole or in part, but for the one that asks; PEERS_REPORTED_MAX at most. */
   readonly peers: PeerInfo[];
   readonly user_id: string;
   /** The group's epoch (codec/auth/ticket.ts). */
   readonly epoch: number;
 }
 
-export function locateFile(state: State, actor: Actor, params: OfContent, shortfallOf = noShortfall): Located {
+export function locateFile(state: State, actor: Actor, params: ContentParams, missingPiecesOf = noMissingPieces): Located {
   const { daemon } = requireSession(state, actor);
-  return locatedFor(daemon, fileMeant(state, daemon, params), shortfallOf);
+  return locatedFor(daemon, fileMeant(state, daemon, params), missingPiecesOf);
 }
 
-export function locatedFor(daemon: Daemon, file: File, shortfallOf: ShortfallOf): Located {
+export function locatedFor(daemon: Daemon, file: File, missingPiecesOf: MissingPiecesOf): Located {
   const peers: PeerInfo[] = [];
   for (const share of sharersFor(file, daemon)) {
-    if (peers.length === PEERS_TOLD_MAX) break;
+    if (peers.length === PEERS_REPORTED_MAX) break;
     if (share.daemon.fingerprint === daemon.fingerprint) continue;
-    const peer = peerInfo(file, share, shortfallOf);
+    const peer = peerInfo(file, share, missingPiecesOf);
     if (peer !== null) peers.push(peer);
   }
   return { file: fileInfo(file), peers, user_id: daemon.user.id, epoch: file.group.epoch };
@@ -54,14 +54,14 @@ export function locatedFor(daemon: Daemon, file: File, shortfallOf: ShortfallOf)
  */
 function sharersFor(file: File, daemon: Daemon): Iterable<Sharer> {
   const { size } = file.sharers;
-  if (size <= PEERS_TOLD_MAX) return file.sharers.values();
+  if (size <= PEERS_REPORTED_MAX) return file.sharers.values();
   const around = [...file.sharers.values(daemon), ...file.sharers.values()].slice(0, size);
-  const whole = around.filter(({ complete }) => complete).slice(0, PEERS_TOLD_MAX / 2);
+  const whole = around.filter(({ complete }) => complete).slice(0, PEERS_REPORTED_MAX / 2);
   return new Set([...whole, ...around]);
 }
 
 /** The file, if the caller may have it. */
-export function findFile(state: State, actor: Actor, params: OfContent): FileInfo {
+export function findFile(state: State, actor: Actor, params: ContentParams): FileInfo {
   return fileInfo(fileMeant(state, requireSession(state, actor).daemon, params));
 }
 
@@ -69,7 +69,7 @@ export function findFile(state: State, actor: Actor, params: OfContent): FileInf
 export function fileMeant(
   state: State,
   daemon: Daemon,
-  { group_id, file_name, version, manifest_hash }: OfContent,
+  { group_id, file_name, version, manifest_hash }: ContentParams,
 ): File {
   const group = requireGroup(state, group_id);
   requireMember(group, daemon);
@@ -92,7 +92,7 @@ export function fileMeant(
   if (named !== undefined) return findContent(state, group, file_name, named.content.manifestHash) ?? named;
   throw fileRefusal(
     'NO_SUCH_FILE',
-    worded(
+    withCause(
       manifest_hash === undefined
         ? `"${file_name}" in "${group.id}" has no version ${version}; the newest is ${newest.version}`
         : `"${file_name}" in "${group.id}" never had that content, or nobody has it any more`,
@@ -105,7 +105,7 @@ export function fileMeant(
 function wasRemoved({ group, name, version }: File): MtError {
   return fileRefusal(
     'NO_SUCH_FILE',
-    worded(`"${name}" was removed from "${group.id}"`, 'file_removed', {
+    withCause(`"${name}" was removed from "${group.id}"`, 'file_removed', {
       group: group.id,
       file: name,
       version: String(version),

@@ -7,7 +7,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
 import { MOVES, ROWS } from './feed.ts';
-import type { OfGroup } from './queries.ts';
+import type { GroupParams } from './queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
 /** Bounds the time of one call. */
@@ -21,7 +21,7 @@ const START: PastPosition = { phase: 'moves', revision: 0, dir: 0, name: '' };
 export function listPast(
   state: State,
   actor: Actor,
-  { group_id, after }: OfGroup & { readonly after: PastPosition | null },
+  { group_id, after }: GroupParams & { readonly after: PastPosition | null },
 ): PastPage {
   const group = syncedGroup(state, actor, group_id);
   return after?.phase === 'paths' ? pathsAfter(state, group, after) : movesAfter(state, group, after ?? START);

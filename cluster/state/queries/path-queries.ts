@@ -1,7 +1,7 @@
 // Reads of one path or directory at a revision, in the shapes of codec/tracker/path-rpc.ts. Each checks who asks and changes nothing.
 
 import { fileNameOfPath, lastName, parentOf } from '../../../codec/group-path.ts';
-import { HOLDERS_TOLD_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
+import { HOLDERS_REPORTED_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
@@ -13,8 +13,8 @@ import { childrenOf, narrow, recordsAt, spanAt, stateAt, wholeTree } from '../tr
 import { obstacleTo } from '../tree/similar-names.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
-import { fileMeant, type OfContent } from './locating.ts';
-import { noShortfall, type OfGroup, type ShortfallOf } from './queries.ts';
+import { fileMeant, type ContentParams } from './locating.ts';
+import { noMissingPieces, type GroupParams, type MissingPiecesOf } from './queries.ts';
 import { computersWith } from './store-queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnown, sourceOf } from './timeline-queries.ts';
 import { totalsOf } from './totals.ts';
@@ -25,23 +25,23 @@ const SKIPPED_BYTES = 64;
 /** What `availability` and `sha1` add to a row. */
 const DETAIL_BYTES = 48;
 
-interface OfPath extends OfGroup {
+interface PathParams extends GroupParams {
   readonly path: string;
   readonly revision: number | null;
   readonly detailed?: boolean | undefined;
 }
 
 /** @returns null unless the read is detailed. */
-export function detailsOf({ detailed }: Pick<OfPath, 'detailed'>, shortfallOf: ShortfallOf): AvailabilityOf | null {
-  return detailed ? makeAvailabilityOf(shortfallOf) : null;
+export function detailsOf({ detailed }: Pick<PathParams, 'detailed'>, missingPiecesOf: MissingPiecesOf): AvailabilityOf | null {
+  return detailed ? makeAvailabilityOf(missingPiecesOf) : null;
 }
 
-export function findEntry(state: State, actor: Actor, params: OfPath, shortfallOf = noShortfall) {
+export function findEntry(state: State, actor: Actor, params: PathParams, missingPiecesOf = noMissingPieces) {
   const { group, revision } = groupAt(state, actor, params);
-  return { revision, entry: entryIn(state, group, params.path, revision, detailsOf(params, shortfallOf)) };
+  return { revision, entry: entryIn(state, group, params.path, revision, detailsOf(params, missingPiecesOf)) };
 }
 
-export function followPath(state: State, actor: Actor, params: OfPath) {
+export function followPath(state: State, actor: Actor, params: PathParams) {
   const group = syncedGroup(state, actor, params.group_id);
   const revision = group.tree?.revision ?? 0;
   const path = followMoves(state, group, params.path, params.revision ?? revision);
@@ -73,11 +73,11 @@ export function entryIn(
 export function listDirectory(
   state: State,
   actor: Actor,
-  params: OfPath & { readonly from: string | null },
-  shortfallOf = noShortfall,
+  params: PathParams & { readonly from: string | null },
+  missingPiecesOf = noMissingPieces,
 ) {
   const { group, revision } = groupAt(state, actor, params);
-  return directoryIn(state, group, { ...params, revision }, detailsOf(params, shortfallOf));
+  return directoryIn(state, group, { ...params, revision }, detailsOf(params, missingPiecesOf));
 }
 
 export function directoryIn(
@@ -101,17 +101,17 @@ export function directoryIn(
   return { revision, entries, next: null };
 }
 
-export function listHolders(state: State, actor: Actor, params: OfContent) {
+export function listHolders(state: State, actor: Actor, params: ContentParams) {
   const isOnline = new Map<string, boolean>();
   for (const { complete, daemon } of fileMeant(state, requireSession(state, actor).daemon, params).sharers.values()) {
     const { id } = daemon.user;
     if (complete) isOnline.set(id, isOnline.get(id) === true || daemon.session?.online === true);
-    if (isOnline.size === HOLDERS_TOLD_MAX) break;
+    if (isOnline.size === HOLDERS_REPORTED_MAX) break;
   }
   return { holders: [...isOnline].map(([user_id, online]) => ({ user_id, online })) };
 }
 
-function groupAt(state: State, actor: Actor, { group_id, revision }: OfPath): { group: Group; revision: number } {
+function groupAt(state: State, actor: Actor, { group_id, revision }: PathParams): { group: Group; revision: number } {
   const group = syncedGroup(state, actor, group_id);
   if (revision !== null) requireKnown(group, revision);
   return { group, revision: revision ?? group.tree?.revision ?? 0 };

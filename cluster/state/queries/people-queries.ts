@@ -1,7 +1,7 @@
 // The reads of codec/tracker/people-rpc.ts.
 
 import { GROUP_ROWS_MAX, type Named, type OwnGroup } from '../../../codec/tracker/people-api.ts';
-import { isBarred, requireSession } from '../access/guards.ts';
+import { isRetiredFrom, requireSession } from '../access/guards.ts';
 import { isAccepted, requireNamed } from '../access/people.ts';
 import { compareText } from '../base/ordered.ts';
 import type { Actor } from '../log/types.ts';
@@ -12,7 +12,7 @@ export function listOwnGroups(state: State, actor: Actor, { after, limit: asked 
   const limit = Math.min(asked, GROUP_ROWS_MAX);
   const { daemon } = requireSession(state, actor);
   const { user } = daemon;
-  const usable = [...user.groups].filter((group) => group.id > (after ?? '') && !isBarred(group, daemon));
+  const usable = [...user.groups].filter((group) => group.id > (after ?? '') && !isRetiredFrom(group, daemon));
   const groups = usable.sort((a, b) => compareText(a.id, b.id)).slice(0, limit);
   return {
     groups: groups.map(
@@ -35,7 +35,7 @@ export function listColleagues(state: State, actor: Actor, { after, limit }: Pag
   const { daemon } = requireSession(state, actor);
   const found = new Set(daemon.user.id > (after ?? '') ? [daemon.user.id] : []);
   for (const group of daemon.user.groups) {
-    if (!isBarred(group, daemon)) for (const { user } of group.members.page(after, limit)) found.add(user.id);
+    if (!isRetiredFrom(group, daemon)) for (const { user } of group.members.page(after, limit)) found.add(user.id);
   }
   const ids = [...found].sort(compareText).slice(0, limit);
   return {

@@ -10,7 +10,7 @@ import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { editsInPlace, mayConfirm, snapshotWith } from '../tree/confirmers.ts';
 import { otherHolders } from '../tree/holding.ts';
-import { membersGroup, type OfGroup, peerInfo } from './queries.ts';
+import { membersGroup, type GroupParams, peerInfo } from './queries.ts';
 
 interface Confirmer {
   readonly peer: PeerInfo;
@@ -22,7 +22,7 @@ interface Confirmer {
 export function locateHolders(
   state: State,
   actor: Actor,
-  params: OfGroup & { readonly hashes: readonly Uint8Array[] },
+  params: GroupParams & { readonly hashes: readonly Uint8Array[] },
 ) {
   const group = membersGroup(state, actor, params.group_id);
   const { daemon: caller } = requireSession(state, actor);

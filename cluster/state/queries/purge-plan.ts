@@ -1,6 +1,6 @@
 // What one step of a purge covers, and why it may be refused. It changes nothing: the command (purge.ts) and its preview both begin here.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { isBelow, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
@@ -19,7 +19,7 @@ import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
 import { FormerDirectories, type FormerDirectory } from '../tree/former-directories.ts';
-import { membersGroup, type OfGroup } from './queries.ts';
+import { membersGroup, type GroupParams } from './queries.ts';
 import { deletedAt } from './trash.ts';
 
 /** The versions of one content that are searched for another path's. Current versions come first. */
@@ -81,7 +81,7 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
   if ((group.tree?.purgeCount ?? 0) * HISTORY_ROW_BYTES > state.policy.historyPerGroup) {
     throw new MtError(
       'FORBIDDEN',
-      worded(`The trackers have no room to remember more purges of ${group.id}`, 'server_limit'),
+      withCause(`The trackers have no room to remember more purges of ${group.id}`, 'server_limit'),
       withCommand('Ask the people who run them for more: ', 'mt trackerd limits --history-per-group SIZE'),
     );
   }
@@ -105,7 +105,7 @@ function requireRemoved(state: State, group: Group, path: string): void {
   const file = entry.kind === 'directory' ? `${path}/` : path;
   throw fileRefusal(
     'FILE_EXISTS',
-    worded(`"${path}" is still in ${group.id}, and only what was removed can be purged`, 'purge_listed', {
+    withCause(`"${path}" is still in ${group.id}, and only what was removed can be purged`, 'purge_listed', {
       group: group.id,
       file,
     }),
@@ -122,7 +122,7 @@ function requireNotRenamed(state: State, group: Group, path: string): void {
     if (newPath === path) continue;
     throw fileRefusal(
       'NO_SUCH_FILE',
-      worded(
+      withCause(
         `"${path}" was renamed to "${newPath}", and its deleted files and earlier versions moved along`,
         'purge_renamed',
         { group: group.id, file: `${newPath}/` },
@@ -188,7 +188,7 @@ function requireInNoSnapshot({ id, tree }: Group, path: string, spans: readonly 
 export function checkPurged(
   state: State,
   actor: Actor,
-  params: OfGroup & { readonly items: readonly PurgeItem[]; readonly by_mark?: true | undefined },
+  params: GroupParams & { readonly items: readonly PurgeItem[]; readonly by_mark?: true | undefined },
 ) {
   const group = membersGroup(state, actor, params.group_id);
   const directories = new FormerDirectories(state, group);

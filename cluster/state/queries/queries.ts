@@ -8,13 +8,13 @@ import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { STORE_SINCE, type Stored } from '../../../codec/tracker/store-api.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import {
-  isBarred,
+  isRetiredFrom,
   manages,
   requireFile,
   requireGroup,
   requireManager,
   requireMember,
-  requireNotBarred,
+  requireNotRetired,
   requireSession,
 } from '../access/guards.ts';
 import { groupFieldsOf, invitationsInto, isOver } from '../access/open-invitations.ts';
@@ -36,10 +36,10 @@ export interface PageParams {
   readonly after: string | null;
   readonly limit: number;
 }
-export interface OfGroup {
+export interface GroupParams {
   readonly group_id: string;
 }
-export interface OfFile extends OfGroup {
+export interface FileParams extends GroupParams {
   readonly file_name: string;
 }
 
@@ -47,13 +47,13 @@ export interface OfFile extends OfGroup {
  * Pieces that the daemon of a session can serve of a file that it shares whole, while that is not all of them (its file is damaged,
  * or 0: gone or changed); null: all. Heartbeats tell it; the state does not know.
  */
-export type ShortfallOf = (session: string, groupId: string, fileName: string) => number | null;
-export const noShortfall: ShortfallOf = () => null;
+export type MissingPiecesOf = (session: string, groupId: string, fileName: string) => number | null;
+export const noMissingPieces: MissingPiecesOf = () => null;
 
 export type FileColumns = Columns<Row<typeof listedFile>>;
 export type GroupStanding = 'owner' | 'member' | 'requested' | 'none';
 
-export interface GroupRow extends OfGroup {
+export interface GroupRow extends GroupParams {
   readonly owner: string;
   readonly members: number;
   readonly standing: GroupStanding;
@@ -91,7 +91,7 @@ export function additionOf({ displayNames }: State, member: Member | undefined):
   return { added: { user_id: by || null, display_name: displayNames.get({ kind: 'user', id: by }), at } };
 }
 
-export function listMembers(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
+export function listMembers(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
   const group = membersGroup(state, actor, group_id);
   const members = group.members.page(after, limit);
   return {
@@ -107,12 +107,12 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
     everyone_edits: group.everyoneEdits,
     ...storedField(state, group),
     ...(state.version >= STORE_SINCE && { is_team: group.tree?.team ?? false }),
-    ...(group.storeChoice?.isAdmitted && group.seat === null && { was_stored: true as const }),
+    ...(group.storeChoice?.isAdmitted && group.storeMember === null && { was_stored: true as const }),
     next: nextOf(members, limit, ({ user }) => user.id),
   };
 }
 
-export function listRequests(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
+export function listRequests(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
   const group = managersGroup(state, actor, group_id);
   const requests = group.requests.page(after, limit);
   return {
@@ -176,8 +176,8 @@ export function listInvitations(
 export function listFiles(
   state: State,
   actor: Reader,
-  { group_id, after, limit, manifest_hashes = false }: PageParams & OfGroup & { readonly manifest_hashes?: boolean },
-  shortfallOf = noShortfall,
+  { group_id, after, limit, manifest_hashes = false }: PageParams & GroupParams & { readonly manifest_hashes?: boolean },
+  missingPiecesOf = noMissingPieces,
 ) {
   const page = new FilePage<File>(actor, limit);
   for (const file of filesOf(state, membersGroup(state, actor, group_id), after ?? '')) {
@@ -187,7 +187,7 @@ export function listFiles(
   const files = page.rows;
   const hashes = manifest_hashes && fromHex(files.map(({ content }) => content.manifestHash).join(''));
   const columns: FileColumns = {
-    ...fileColumns(files, shortfallOf),
+    ...fileColumns(files, missingPiecesOf),
     ...(hashes && { manifest_hash: hashes }),
   };
   return {
@@ -209,7 +209,7 @@ export function* filesOf(state: State, group: Group, from = ''): Generator<File>
 }
 
 /** There may be 100,000: an object for each would take as long as all the rest. */
-export function fileColumns(files: readonly File[], shortfallOf: ShortfallOf): FileColumns {
+export function fileColumns(files: readonly File[], missingPiecesOf: MissingPiecesOf): FileColumns {
   const treeSizes = files.map(({ treeSize }) => treeSize ?? undefined);
   return {
     file_name: files.map(({ name }) => name),
@@ -217,8 +217,8 @@ export function fileColumns(files: readonly File[], shortfallOf: ShortfallOf): F
     size: files.map(({ content }) => content.size),
     sha1: fromHex(files.map(({ content }) => content.sha1).join('')),
     piece_count: files.map(({ content }) => content.pieceCount),
-    seeders: files.map((file) => seedersOnline(file, shortfallOf)),
-    copies: files.map((file) => copiesOf(file, shortfallOf)),
+    seeders: files.map((file) => seedersOnline(file, missingPiecesOf)),
+    copies: files.map((file) => copiesOf(file, missingPiecesOf)),
     version: files.map(({ version }) => version),
     publisher: files.map(({ publisher }) => publisher.id),
     changed_at: files.map(({ publishedAt }) => publishedAt),
@@ -232,9 +232,9 @@ export function fileColumns(files: readonly File[], shortfallOf: ShortfallOf): F
 export function listSeeders(
   state: State,
   actor: Actor,
-  { group_id, file_name, after, limit }: PageParams & OfFile,
+  { group_id, file_name, after, limit }: PageParams & FileParams,
   piecesOf: (fingerprint: string) => number,
-  shortfallOf = noShortfall,
+  missingPiecesOf = noMissingPieces,
   openOf: (session: string) => { readonly open?: boolean | null } = () => ({}),
 ) {
   const file = requireFile(state, membersGroup(state, actor, group_id), file_name);
@@ -242,7 +242,7 @@ export function listSeeders(
   for (const share of file.sharers.values(after === null ? undefined : sharerKey(after))) {
     if (rows.length === limit) break;
     if (!share.daemon.session?.online || keyOfDaemon(share.daemon) === after) continue;
-    const left = leftOf(file, share, shortfallOf);
+    const left = leftOf(file, share, missingPiecesOf);
     if (left !== 0) rows.push({ share, left });
   }
   return {
@@ -271,16 +271,16 @@ export function listSessions(state: State, actor: Actor, { after, limit }: PageP
 }
 
 /** A sharer as peers dial it; null while its daemon is offline or has nothing of the file to give. */
-export function peerInfo(file: File, share: Sharer, shortfallOf = noShortfall): PeerInfo | null {
+export function peerInfo(file: File, share: Sharer, missingPiecesOf = noMissingPieces): PeerInfo | null {
   const { session, user, fingerprint } = share.daemon;
-  const left = leftOf(file, share, shortfallOf);
+  const left = leftOf(file, share, missingPiecesOf);
   if (!session?.online || left === 0) return null;
   return { user_id: user.id, fingerprint, address: addressOf(session), complete: share.complete && left === null };
 }
 
 /** Of a whole share only: what a download under way has is another matter. */
-export function leftOf(file: File, { complete, daemon }: Sharer, shortfallOf: ShortfallOf): number | null {
-  return complete && daemon.session ? shortfallOf(daemon.session.id, file.group.id, file.name) : null;
+export function leftOf(file: File, { complete, daemon }: Sharer, missingPiecesOf: MissingPiecesOf): number | null {
+  return complete && daemon.session ? missingPiecesOf(daemon.session.id, file.group.id, file.name) : null;
 }
 
 export function treeSizeRow(treeSize: number | null): { tree_size?: number } {
@@ -298,40 +298,40 @@ function managersGroup(state: State, actor: Actor, groupId: string): Group {
   const { daemon } = requireSession(state, actor);
   const group = requireGroup(state, groupId);
   requireManager(group, daemon.user);
-  requireNotBarred(group, daemon);
+  requireNotRetired(group, daemon);
   return group;
 }
 
 /** The groups that the user manages, and may use on this computer. */
 export function managedFrom(daemon: Daemon): Group[] {
-  return [...daemon.user.groups].filter((group) => manages(group, daemon.user) && !isBarred(group, daemon));
+  return [...daemon.user.groups].filter((group) => manages(group, daemon.user) && !isRetiredFrom(group, daemon));
 }
 
 function standingOf(group: Group, user: User): GroupStanding {
   if (group.owner === user) return 'owner';
-  if (group.memberOrSeat(user.id)) return 'member';
+  if (group.memberOrStore(user.id)) return 'member';
   return group.requests.has(user.id) ? 'requested' : 'none';
 }
 
-export function seedersOnline(file: File, shortfallOf: ShortfallOf): number {
+export function seedersOnline(file: File, missingPiecesOf: MissingPiecesOf): number {
   let count = 0;
   for (const share of file.sharers.values()) {
-    if (share.complete && share.daemon.session?.online && leftOf(file, share, shortfallOf) === null) count++;
+    if (share.complete && share.daemon.session?.online && leftOf(file, share, missingPiecesOf) === null) count++;
   }
   return count;
 }
 
 /** How many computers have all of it, online or not. */
-export function copiesOf(file: File, shortfallOf: ShortfallOf): number {
-  if (shortfallOf === noShortfall) return computersWith(file.group.seat?.user.store, file.sharers);
-  return onePerComputer(holdersOf(file, shortfallOf)).length;
+export function copiesOf(file: File, missingPiecesOf: MissingPiecesOf): number {
+  if (missingPiecesOf === noMissingPieces) return computersWith(file.group.storeMember?.user.store, file.sharers);
+  return onePerComputer(holdersOf(file, missingPiecesOf)).length;
 }
 
 /** Daemons that have all of it, online or not. */
-export function holdersOf(file: File, shortfallOf: ShortfallOf): Daemon[] {
+export function holdersOf(file: File, missingPiecesOf: MissingPiecesOf): Daemon[] {
   const holders: Daemon[] = [];
   for (const share of file.sharers.values()) {
-    if (share.complete && leftOf(file, share, shortfallOf) === null) holders.push(share.daemon);
+    if (share.complete && leftOf(file, share, missingPiecesOf) === null) holders.push(share.daemon);
   }
   return holders;
 }

@@ -30,7 +30,7 @@ export function makeStaysOn(group: Group, isServer: IsServer): (holder: Daemon) 
   const staysOn = (daemon: Daemon): boolean =>
     daemon.session?.online === true && (isKeeper(daemon, group) || isServer(daemon.session.id));
   const receivers = group
-    .membersAndSeat()
+    .membersAndStore()
     .flatMap(({ user }) => user.daemons.items())
     .filter(({ folders }) => folders.some((folder) => folder.group === group && receives(folder.mode)));
   const isSpoolEnough = receivers.length === 0 || receivers.some(staysOn);

@@ -7,10 +7,10 @@ import type { State } from '../model/state.ts';
 import type { StoreAccount } from '../model/store-records.ts';
 
 /** Undefined for a group that is no team, and under earlier rules. A seat counts only while the store has a computer. */
-export function storedOf({ version }: State, { tree, seat, storeChoice }: Group): Stored | undefined {
+export function storedOf({ version }: State, { tree, storeMember, storeChoice }: Group): Stored | undefined {
   if (version < STORE_SINCE || !tree?.team) return undefined;
   if (storeChoice?.isDeclined) return 'off';
-  return seat !== null && seat.user.sessionCount > 0 ? 'on' : 'waiting';
+  return storeMember !== null && storeMember.user.sessionCount > 0 ? 'on' : 'waiting';
 }
 
 /** The field `stored` of a listing, where it applies. */

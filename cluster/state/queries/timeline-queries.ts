@@ -1,6 +1,6 @@
 // Reads of a tree's earlier states, in the shapes of codec/tracker/rewind-rpc.ts. Each checks who asks and changes nothing.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { parentOf, pathProblem } from '../../../codec/group-path.ts';
 import type { Difference, Moment } from '../../../codec/tracker/rewind-rpc.ts';
@@ -33,7 +33,7 @@ import {
 } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { mayEdit } from '../tree/versions.ts';
-import type { OfGroup } from './queries.ts';
+import type { GroupParams } from './queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
 /** A page fits a frame, and takes a few milliseconds even if no path on it has changed. */
@@ -84,7 +84,7 @@ export function requireSnapshot({ id, tree }: Group, name: string): TreeSnapshot
 }
 
 /** @param nowMs by the cluster's clock. */
-export function resolveMoment(state: State, actor: Actor, params: OfGroup & { moment: Moment }, nowMs = state.now) {
+export function resolveMoment(state: State, actor: Actor, params: GroupParams & { moment: Moment }, nowMs = state.now) {
   const group = syncedGroup(state, actor, params.group_id);
   const { moment } = params;
   const about = {
@@ -99,7 +99,7 @@ export function resolveMoment(state: State, actor: Actor, params: OfGroup & { mo
   if (moment.at > nowMs)
     throw new MtError(
       'INVALID_ARGUMENT',
-      worded('That time is in the future', 'future_moment'),
+      withCause('That time is in the future', 'future_moment'),
       'Name an earlier one.',
     );
   if (moment.at < (group.tree?.startAt ?? group.createdAt)) throw beforeHistory(group, 'That time');
@@ -124,7 +124,7 @@ function beforeHistory({ id, tree, createdAt }: Group, what: string): MtError {
   const start = `r${tree?.start ?? 0} (${utcTextOf(tree?.startAt ?? createdAt)})`;
   return new MtError(
     'INVALID_ARGUMENT',
-    worded(`${what} is before the retained history of ${id}, which begins at ${start}`, 'before_history', { start }),
+    withCause(`${what} is before the retained history of ${id}, which begins at ${start}`, 'before_history', { start }),
     'Name a later moment, or a snapshot.',
   );
 }
@@ -134,7 +134,7 @@ interface Caller {
   readonly daemon: Daemon;
 }
 
-interface DifferenceParams extends OfGroup {
+interface DifferenceParams extends GroupParams {
   readonly path: string | null;
   readonly revision: number;
   readonly until: number;

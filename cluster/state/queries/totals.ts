@@ -3,7 +3,7 @@
 
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { DirectoryTotals } from '../../../codec/tracker/browse-rpc.ts';
-import { HOLDERS_TOLD_MAX } from '../../../codec/tracker/path-rpc.ts';
+import { HOLDERS_REPORTED_MAX } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
 import { compareText } from '../base/ordered.ts';
 import type { Actor } from '../log/types.ts';
@@ -11,7 +11,7 @@ import type { Directory } from '../model/directories.ts';
 import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { sizeOf, type Tally } from '../model/tallies.ts';
-import type { OfGroup } from './queries.ts';
+import type { GroupParams } from './queries.ts';
 import { computersWith } from './store-queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
@@ -23,7 +23,7 @@ export function totalsOf(state: State, directory: Directory | undefined): Direct
 }
 
 /** The read `directory_totals`. */
-export function directoryTotals(state: State, actor: Actor, { group_id, path }: OfGroup & { readonly path: string }) {
+export function directoryTotals(state: State, actor: Actor, { group_id, path }: GroupParams & { readonly path: string }) {
   const group = syncedGroup(state, actor, group_id);
   if (path !== '' && state.entries.at(group, path)?.kind !== 'directory') {
     throw new MtError(
@@ -59,7 +59,7 @@ export function directoryTotals(state: State, actor: Actor, { group_id, path }: 
     single_copy: sumOf(single),
     single_holders: holders
       .sort((a, b) => b.files - a.files || compareText(a.user_id, b.user_id))
-      .slice(0, HOLDERS_TOLD_MAX),
+      .slice(0, HOLDERS_REPORTED_MAX),
   };
 }
 

@@ -18,7 +18,7 @@ import { narrow, since, wholeTree } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { allFlatBranches, type Walk, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import { copiesOf, fileColumns, membersGroup, noShortfall, type OfGroup, type PageParams } from './queries.ts';
+import { copiesOf, fileColumns, membersGroup, noMissingPieces, type GroupParams, type PageParams } from './queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
 /** The rows and directories that one call examines, at about 20 ms. */
@@ -98,8 +98,8 @@ export function directoriesWithDeleted(state: State, { counts, number }: Group):
 export function listRemoved(
   state: State,
   actor: Reader,
-  { group_id, after, limit }: PageParams & OfGroup,
-  shortfallOf = noShortfall,
+  { group_id, after, limit }: PageParams & GroupParams,
+  missingPiecesOf = noMissingPieces,
 ) {
   const group = membersGroup(state, actor, group_id);
   const page = new FilePage<File>(actor, limit);
@@ -111,28 +111,28 @@ export function listRemoved(
     if (name === after) continue;
     if (page.isFull) break;
     // Most names may be taken again. A page may be short then, and the next one goes on behind it.
-    if (examined >= EXAMINED_MAX) return { columns: fileColumns(page.rows, shortfallOf), next: last };
+    if (examined >= EXAMINED_MAX) return { columns: fileColumns(page.rows, missingPiecesOf), next: last };
     examined += 1 + rows.length;
     last = name;
-    const held = (rows as File[]).filter((file) => copiesOf(file, shortfallOf) > 0 && isVisible(file, actor));
+    const held = (rows as File[]).filter((file) => copiesOf(file, missingPiecesOf) > 0 && isVisible(file, actor));
     const newest = held.sort((a, b) => a.retired - b.retired).at(-1);
     if (newest && isReachable(newest) && !state.entries.file(group, name)) page.add(newest, name);
   }
-  return { columns: fileColumns(page.rows, shortfallOf), next: page.next((file) => file.name) };
+  return { columns: fileColumns(page.rows, missingPiecesOf), next: page.next((file) => file.name) };
 }
 
 export function listDeleted(
   state: State,
   actor: Actor,
-  { group_id, from, path }: OfGroup & { readonly from: string | null; readonly path: string },
-  shortfallOf = noShortfall,
+  { group_id, from, path }: GroupParams & { readonly from: string | null; readonly path: string },
+  missingPiecesOf = noMissingPieces,
 ): DeletedPage & { moved_to?: string } {
   const group = syncedGroup(state, actor, group_id);
-  const page = deletedPage(state, group, { within: path, from }, shortfallOf);
+  const page = deletedPage(state, group, { within: path, from }, missingPiecesOf);
   if (from !== null || path === '' || !isEmpty(page) || hasOldRules(state) || state.entries.at(group, path))
     return page;
   const moved_to = laterPathsOf(state, group, path).find(
-    (within) => !isEmpty(deletedPage(state, group, { within, from }, shortfallOf)),
+    (within) => !isEmpty(deletedPage(state, group, { within, from }, missingPiecesOf)),
   );
   return moved_to === undefined ? page : { ...page, moved_to };
 }
@@ -156,7 +156,7 @@ function deletedPage(
   state: State,
   group: Group,
   { within, from }: { readonly within: string; readonly from: string | null },
-  shortfallOf: typeof noShortfall,
+  missingPiecesOf: typeof noMissingPieces,
 ): DeletedPage {
   const files: DeletedFile[] = [];
   const others: DeletedEntry[] = [];
@@ -169,7 +169,7 @@ function deletedPage(
     const now = state.entries.at(group, path);
     if (now?.kind === 'file') continue;
     // Several files may have had this name. The last one counts.
-    const versions = (rows as File[]).filter((row) => row.retired > 0 && copiesOf(row, shortfallOf) > 0);
+    const versions = (rows as File[]).filter((row) => row.retired > 0 && copiesOf(row, missingPiecesOf) > 0);
     const file = versions.sort((a, b) => a.retired - b.retired).at(-1);
     const tombstone = rows
       .filter(({ retired }) => retired === 0)

@@ -19,13 +19,13 @@ import { isFolderMissing, receives } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
 import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
-import { leftOf, membersGroup, noShortfall, type OfGroup } from './queries.ts';
+import { leftOf, membersGroup, noMissingPieces, type GroupParams } from './queries.ts';
 
 /** The result of `changes` without `epoch`, which the state does not know. @param rowsMax ends a page early. */
 export function changes(
   state: State,
   actor: Actor,
-  { group_id, cursor, ...request }: OfGroup & FeedRequest & { readonly cursor?: Cursor | undefined },
+  { group_id, cursor, ...request }: GroupParams & FeedRequest & { readonly cursor?: Cursor | undefined },
   rowsMax?: number,
 ) {
   const group = syncedGroup(state, actor, group_id);
@@ -58,7 +58,7 @@ interface PastItem {
   readonly began?: number | undefined;
 }
 
-export function checkPast(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PastItem[] }) {
+export function checkPast(state: State, actor: Actor, params: GroupParams & { readonly items: readonly PastItem[] }) {
   const group = syncedGroup(state, actor, params.group_id);
   const directories = new FormerDirectories(state, group);
   const past = params.items.map(({ path, hash, listed_at = 0, began = 0 }) => {
@@ -104,8 +104,8 @@ function isLostElsewhere(state: State, group: Group, hash: string): boolean {
 export function checkContents(
   state: State,
   actor: Actor,
-  params: OfGroup & { readonly hashes: readonly Uint8Array[] },
-  shortfallOf = noShortfall,
+  params: GroupParams & { readonly hashes: readonly Uint8Array[] },
+  missingPiecesOf = noMissingPieces,
 ) {
   const group = syncedGroup(state, actor, params.group_id);
   const standingOf = (hash: string) => {
@@ -119,7 +119,7 @@ export function checkContents(
       standing.isPresent ||= file.sharers
         .values()
         .some(
-          (share) => share.complete && leftOf(file, share, shortfallOf) !== 0 && !isFolderMissing(share.daemon, group),
+          (share) => share.complete && leftOf(file, share, missingPiecesOf) !== 0 && !isFolderMissing(share.daemon, group),
         );
       if (standing.retiredAt === null && standing.isPresent) break;
     }
@@ -136,7 +136,7 @@ export function checkContents(
   };
 }
 
-export function checkFolder(state: State, actor: Actor, { group_id, id }: OfGroup & { readonly id: string }) {
+export function checkFolder(state: State, actor: Actor, { group_id, id }: GroupParams & { readonly id: string }) {
   const group = syncedGroup(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
   const folder = state.folders.get({ group, daemon, id });
@@ -147,7 +147,7 @@ export function checkFolder(state: State, actor: Actor, { group_id, id }: OfGrou
 }
 
 /** Every daemon with a receiving folder is a keeper, so the keepers are the devices. @param nowMs when those online were last seen. */
-export function listDevices(state: State, actor: Actor, { group_id }: OfGroup, nowMs = state.now) {
+export function listDevices(state: State, actor: Actor, { group_id }: GroupParams, nowMs = state.now) {
   const group = syncedGroup(state, actor, group_id);
   const caller = requireSession(state, actor).daemon;
   const devices = state.keepers.of(group).map(({ daemon }) => {
@@ -165,7 +165,7 @@ export function listDevices(state: State, actor: Actor, { group_id }: OfGroup, n
     };
   });
   // The store is about to make its folder, so whoever waits for every computer waits for it too.
-  for (const daemon of group.seat?.user.daemons.items() ?? []) {
+  for (const daemon of group.storeMember?.user.daemons.items() ?? []) {
     if (daemon.session === null || state.keepers.get(group, daemon)) continue;
     const { online } = daemon.session;
     devices.push({

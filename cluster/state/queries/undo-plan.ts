@@ -2,7 +2,7 @@
 // that were read here, so the log refuses it if the entry changes in between. The log also checks rights and locks.
 import { MtError } from '../../../codec/errors.ts';
 import { parentOf, pathProblem } from '../../../codec/group-path.ts';
-import type { OfChange, UndoPlan } from '../../../codec/tracker/activity-rpc.ts';
+import type { ChangeParams, UndoPlan } from '../../../codec/tracker/activity-rpc.ts';
 import type { Actor } from '../log/types.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
@@ -24,7 +24,7 @@ interface Undo {
 }
 
 /** @throws MtError FILE_EXISTS, NO_SUCH_FILE, NO_SEEDERS */
-export function planUndo(state: State, actor: Actor, { group_id, key, at }: OfChange): UndoPlan {
+export function planUndo(state: State, actor: Actor, { group_id, key, at }: ChangeParams): UndoPlan {
   const group = syncedGroup(state, actor, group_id);
   const reader = new ActivityReader(state, group, { ...key, position: key.position + 1 });
   const [change] = reader.changes(

@@ -13,9 +13,9 @@ import { FilePage } from './file-pages.ts';
 import {
   copiesOf,
   membersGroup,
-  noShortfall,
-  type OfFile,
-  type OfGroup,
+  noMissingPieces,
+  type FileParams,
+  type GroupParams,
   type PageParams,
   seedersOnline,
 } from './queries.ts';
@@ -24,8 +24,8 @@ import {
 export function listVersions(
   state: State,
   actor: Reader,
-  { group_id, file_name, own = actor.isLegacy }: OfFile & { readonly own?: boolean | undefined },
-  shortfallOf = noShortfall,
+  { group_id, file_name, own = actor.isLegacy }: FileParams & { readonly own?: boolean | undefined },
+  missingPiecesOf = noMissingPieces,
 ) {
   const group = membersGroup(state, actor, group_id);
   const { earlier, removed } = versionsOf(state, group, file_name);
@@ -42,8 +42,8 @@ export function listVersions(
       sha1: fromHex(file.content.sha1),
       user_id: file.by,
       at: file.publishedAt,
-      seeders: seedersOnline(counted, shortfallOf),
-      copies: copiesOf(counted, shortfallOf),
+      seeders: seedersOnline(counted, missingPiecesOf),
+      copies: copiesOf(counted, missingPiecesOf),
     };
   });
   return { versions: versions.reverse() };
@@ -53,7 +53,7 @@ export function listVersions(
 export function history(
   state: State,
   actor: Reader,
-  { group_id, file_name, after, limit }: PageParams & OfGroup & { readonly file_name: string | null },
+  { group_id, file_name, after, limit }: PageParams & GroupParams & { readonly file_name: string | null },
 ) {
   const group = membersGroup(state, actor, group_id);
   const numberIn = (text: string): number => Math.min(Number.parseInt(text, 10) || 0, Number.MAX_SAFE_INTEGER);

@@ -1,6 +1,6 @@
 // The per-user metadata quota, which mostly counts piece hashes. Listed files beyond it are refused.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { metadataSizeOf } from '../base/limits.ts';
 import type { File } from '../model/entry.ts';
@@ -20,7 +20,7 @@ export function requireMetadataRoom(state: State, user: User, content: Content, 
   const kib = (bytes: number) => `${Math.ceil(bytes / 1024)} KiB`;
   throw new MtError(
     'FORBIDDEN',
-    worded(
+    withCause(
       `What the trackers keep about your files takes ${kib(user.metadataBytes - user.retiredBytes)}; with this one it would be more than the ${kib(metadataPerUser)} allowed`,
       'server_limit',
     ),

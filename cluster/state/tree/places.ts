@@ -1,6 +1,6 @@
 // Whether a command that names one file may list it at its path in the tree. A commit's steps are checked in commit-plan.ts instead.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import { isProtectedFrom } from '../access/access.ts';
@@ -33,7 +33,7 @@ export function requirePlace(state: State, group: Group, name: string, user: Use
   if (policy.entriesTotal === 0 || totals.entries < policy.entriesTotal) return;
   throw new MtError(
     'FORBIDDEN',
-    worded(`The trackers hold at most ${policy.entriesTotal} files, directories and links`, 'server_limit'),
+    withCause(`The trackers hold at most ${policy.entriesTotal} files, directories and links`, 'server_limit'),
     withCommand('Ask the people who run the trackers for more: ', 'mt trackerd limits --entries-total N'),
   );
 }

@@ -1,7 +1,7 @@
 // The versions of a file: which follow which, and who has them. The group lists the newest. The others stay at the same place, those of a
 // removed file too, as long as somebody has one of them. expiry.ts ends them.
 
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { leastWorth } from '../../../codec/thinning.ts';
@@ -339,6 +339,6 @@ export function requirePublisher(file: File, { user }: Daemon, todo: string, oth
   const { group, name, publisher } = file;
   const message = `Only the publisher of "${name}" and the owner and admins of ${group.id} can ${todo}`;
   if (otherwise === STOP_SHARING)
-    throw fileRefusal('FORBIDDEN', worded(message, 'not_publisher', { group: group.id, file: name }));
+    throw fileRefusal('FORBIDDEN', withCause(message, 'not_publisher', { group: group.id, file: name }));
   throw new MtError('FORBIDDEN', message, otherwise ?? `Ask ${publisher.id} or ${group.owner.id} to ${todo}.`);
 }

@@ -1,7 +1,7 @@
 // Fetches items under one batch ticket. Each item goes to one source. It goes to the next one when that source lacks it, fails, or falls
 // behind; the first verified copy counts. No source is asked twice for the same item.
 
-import { hasCause, worded } from '../../../codec/causes/causes.ts';
+import { hasCause, withCause } from '../../../codec/causes/causes.ts';
 import { unreached } from '../../../codec/causes/unreached.ts';
 import { MtError, type Reason } from '../../../codec/errors.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
@@ -225,7 +225,7 @@ export class Round {
     const manifest = file && verifiedManifest(file.bytes, wanted.pieceSize, wanted.item.hash);
     if (!manifest) {
       const user = running.peer.user_id;
-      wanted.reason = worded(`${user} ${file ? 'sent other content' : 'no longer has this version'}`, 'not_sent', {
+      wanted.reason = withCause(`${user} ${file ? 'sent other content' : 'no longer has this version'}`, 'not_sent', {
         user,
       });
       return;
@@ -257,8 +257,8 @@ function openItems({ wanted, answeredCount }: Running): Wanted[] {
 function noteFailure(wanted: Wanted, { user_id }: PeerInfo, { kind, error }: LinkFailure): void {
   const isSilent = kind === 'unresponsive' && ['TIMEOUT', 'CLOSED'].includes(error.code);
   const message = `${user_id} has this file, but did not send it: ${error.message}`;
-  if (hasCause(error.reason, 'large_packets')) wanted.reason = worded(message, 'large_packets');
-  else wanted.reason = isSilent ? unreached([user_id]) : worded(message, 'not_sent', { user: user_id });
+  if (hasCause(error.reason, 'large_packets')) wanted.reason = withCause(message, 'large_packets');
+  else wanted.reason = isSilent ? unreached([user_id]) : withCause(message, 'not_sent', { user: user_id });
   if (kind === 'older') wanted.next = 'older';
   else if (kind === 'interrupted') wanted.next ??= 'again';
 }

@@ -2,7 +2,7 @@
 
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 
-export interface ArrivalFacts {
+export interface ProvisioningFacts {
   /** The account is the server's store. */
   readonly isStore: boolean;
   readonly isTeam: boolean;
@@ -27,7 +27,7 @@ export interface ArrivalFacts {
 /** `place`: give it a directory in the top folder. `follow`: go on where its directory is now. The others say why it waits. */
 export type Arrival = 'leave' | 'place' | 'follow' | Exclude<WaitingGroup['cause'], 'error'>;
 
-export function decideArrival(facts: ArrivalFacts): Arrival {
+export function decideProvisioning(facts: ProvisioningFacts): Arrival {
   const { folder, sizeBytes, askAboveBytes, roomBytes } = facts;
   if (folder === 'moved') return 'follow';
   // Nobody is there to ask, or to locate a directory. A keeper fetches what fits, and reports the rest.

@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Hold, Waiting } from '../../../codec/control/folder-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { Claim } from '../../copies/holder.ts';
-import { isLitter, isSame, type Row } from '../core/entries.ts';
+import { isOsMetadata, isSame, type Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
@@ -28,7 +28,7 @@ import { Maintenance } from './round/maintenance.ts';
 import { Notifications } from './round/notifications.ts';
 import type { Parts } from './round/parts.ts';
 import { buildParts } from './round/parts.ts';
-import { Turns } from './round/turns.ts';
+import { TaskQueue } from './round/task-queue.ts';
 import type { FolderStatus } from './status.ts';
 import { statusOf } from './status.ts';
 import type { Progress } from './store/folder-db.ts';
@@ -55,7 +55,7 @@ export class Engine {
   readonly #space: Workspace;
   readonly #parts: Parts;
   readonly #loop: Loop;
-  readonly #turns: Turns;
+  readonly #tasks: TaskQueue;
   readonly #maintenance: Maintenance;
   readonly #notifications: Notifications;
   readonly #keeper: Keeper;
@@ -70,14 +70,14 @@ export class Engine {
     this.#space = new Workspace(settings, ports, { signal: this.#closing.signal, wake: () => this.wake() });
     this.#parts = buildParts(this.#space);
     this.#loop = new Loop(this.#parts);
-    this.#turns = new Turns(this.#loop, () => this.#round());
+    this.#tasks = new TaskQueue(this.#loop, () => this.#round());
     this.#maintenance = new Maintenance(this.#loop);
     this.#notifications = new Notifications(ports.clock, (revision) => this.#onRevision(revision));
     this.#importer = new Importer(this.#loop);
-    this.#move = new MoveRunner(this.#loop, this.#turns, (error) => this.#onFailure(error));
-    this.#keeper = new Keeper(this.#parts, this.#turns, () => this.isMoving);
+    this.#move = new MoveRunner(this.#loop, this.#tasks, (error) => this.#onFailure(error));
+    this.#keeper = new Keeper(this.#parts, this.#tasks, () => this.isMoving);
     this.view = new FolderView(this.#parts);
-    this.edits = new Edits(this.#parts, this.#turns, () => this.isMoving);
+    this.edits = new Edits(this.#parts, this.#tasks, () => this.isMoving);
     this.wake();
   }
 
@@ -92,7 +92,7 @@ export class Engine {
 
   /** Whether a round or a command is running or about to. */
   get isBusy(): boolean {
-    return this.#turns.isBusy;
+    return this.#tasks.isBusy;
   }
 
   /** Whether its files are on their way to another directory. */
@@ -114,18 +114,18 @@ export class Engine {
   /** @param probe what the trackers said just now: the group's revision, or why they could not be asked. */
   status(probe: number | MtError): FolderStatus {
     const isPlanning = this.#keeper.isBusy || this.#parts.budget.isAwaitingCollection;
-    const isWorking = this.#turns.hasWork || this.isMoving || isPlanning || !this.#loop.isSettled;
+    const isWorking = this.#tasks.hasWork || this.isMoving || isPlanning || !this.#loop.isSettled;
     return statusOf(this.#parts, { probe, isWorking, keeper: this.#keeper });
   }
 
   /** Resolves after the next round or the next notification from the trackers, and at the latest after `withinMs`. */
   nextChange(withinMs: number, ...signals: AbortSignal[]): Promise<void> {
-    return this.#turns.nextChange(withinMs, ...signals);
+    return this.#tasks.nextChange(withinMs, ...signals);
   }
 
   /** Asks for a round. */
   wake(): void {
-    if (!this.#isCloned) this.#turns.wake();
+    if (!this.#isCloned) this.#tasks.wake();
   }
 
   /** Has the folder report to the trackers before its first scan, so that `mt wait` on another computer waits for it. */
@@ -139,17 +139,17 @@ export class Engine {
     this.#parts.scanner.notify(diskPath, isDeep);
     this.#maintenance.onEvent(diskPath);
     // A folder that has failed waits for its tick, since each attempt starts with a full scan.
-    if (!this.#space.failure) this.#turns.wakeAt(this.#parts.scanner.bursts.dueMs);
+    if (!this.#space.failure) this.#tasks.wakeAt(this.#parts.scanner.bursts.dueMs);
   }
 
   /** An event of `watch_tree`. */
   onTreeEvent({ revision, sources }: { revision: number; sources: boolean }): void {
     if (this.signal.aborted) return;
-    if (sources) this.#turns.wakeAt(this.#maintenance.onSources());
+    if (sources) this.#tasks.wakeAt(this.#maintenance.onSources());
     if (sources) this.#keeper.onSources();
     this.#space.notifiedRevision = revision;
     this.#notifications.add(revision, !this.#loop.isSettled);
-    this.#turns.notify();
+    this.#tasks.notify();
   }
 
   #onRevision(revision: number): void {
@@ -194,7 +194,7 @@ export class Engine {
     const { record } = settings;
     await this.#move.stop();
     try {
-      await this.#turns.change(async () => {
+      await this.#tasks.change(async () => {
         const mustScan = !isNamed || this.#space.fullScan.isRunning;
         if (record.selection !== before.record.selection && mustScan)
           await this.#loop.scanBeforeSelecting(record.selection);
@@ -211,7 +211,7 @@ export class Engine {
       });
       if (!this.#isCloned) this.#space.failure = null;
     } catch (error) {
-      await this.#turns.change(() => this.#loop.configure(before)).catch(() => {});
+      await this.#tasks.change(() => this.#loop.configure(before)).catch(() => {});
       this.#space.settings = before;
       this.#keeper.configure();
       throw error;
@@ -225,7 +225,7 @@ export class Engine {
    * @returns the count of full scans before: a scan that is running may have passed a change already, so the next one counts.
    */
   rescan(): Promise<number> {
-    return this.#turns.change(() => {
+    return this.#tasks.change(() => {
       if (this.#space.fullScan.isRunning) this.#parts.scanner.request('', true);
       this.#maintenance.hurry();
       this.#keeper.hurry();
@@ -235,7 +235,7 @@ export class Engine {
 
   /** Scans one path with its descendants, and reads the change feed, by the end of the next round. */
   refresh(path: string): Promise<void> {
-    return this.#turns.change(async () => {
+    return this.#tasks.change(async () => {
       this.#parts.scanner.request(path, true);
       // A round would read only one step of the whole folder.
       if (path === '') await this.#loop.scanPending();
@@ -253,13 +253,13 @@ export class Engine {
 
   /** Scans the folder. @returns whether the user has changed anything in an arrived folder, published or not. */
   hasLocalChanges(): Promise<boolean> {
-    return this.#turns.change(async () => {
+    return this.#tasks.change(async () => {
       const { scanner } = this.#parts;
       if (this.#space.db.progress.hasPublished) return true;
       scanner.request('', true);
       await this.#loop.scanPending();
       for (const row of this.#space.trees.below('')) {
-        const isUsers = row.path !== PRIVATE_DIRECTORY && !isLitter(row);
+        const isUsers = row.path !== PRIVATE_DIRECTORY && !isOsMetadata(row);
         if (isUsers && !isSame(row.local, row.base?.local) && !isSame(row.local, row.remote)) return true;
       }
       return false;
@@ -268,7 +268,7 @@ export class Engine {
 
   /** Resolves after the rounds and commands that are queued now. */
   afterQueued(): Promise<void> {
-    return this.#turns.change(() => {});
+    return this.#tasks.change(() => {});
   }
 
   /** A file with this content was not as `view.holdings` described it. */
@@ -276,7 +276,7 @@ export class Engine {
     const { holdings, scanner, archive } = this.#parts;
     for (const { path } of holdings.find(hash)) {
       if (path !== null) scanner.request(path);
-      else this.#turns.change(() => archive.check(this.#space.archived.withContent(hash))).catch(() => {});
+      else this.#tasks.change(() => archive.check(this.#space.archived.withContent(hash))).catch(() => {});
       this.wake();
     }
   }
@@ -288,7 +288,7 @@ export class Engine {
 
   /** Begins to copy a fixed link's files to the archive. */
   keepForLink(id: string, bytesMax: number): LinkKeeping {
-    return new LinkKeeping(this.#parts, { id, bytesMax }, (work) => this.#turns.change(work));
+    return new LinkKeeping(this.#parts, { id, bytesMax }, (work) => this.#tasks.change(work));
   }
 
   /** Its copies may be needless now. Every collection of the archive finds that out, and this brings the next one forward. */
@@ -299,19 +299,19 @@ export class Engine {
 
   /** Tells the trackers anew whether this daemon has these contents. */
   declare(hashes: readonly string[]): Promise<void> {
-    return this.#turns.change(() => {
+    return this.#tasks.change(() => {
       for (const hash of hashes) this.#space.contents.claim(hash);
     });
   }
 
   /** Ends the sharing of a path until its file changes. The caller tells the trackers. */
   stopSharing(path: string): Promise<void> {
-    return this.#turns.change(() => stopSharing(this.#space, path));
+    return this.#tasks.change(() => stopSharing(this.#space, path));
   }
 
   /** For `mt free`, after these paths were deselected. */
   letLeave(paths: readonly string[]): Promise<void> {
-    return this.#turns.change(() => {
+    return this.#tasks.change(() => {
       for (const path of paths) letLeave(this.#space, path);
       this.#maintenance.hurryCollection();
     });
@@ -319,7 +319,7 @@ export class Engine {
 
   /** Scans a directory, and shares it again if its sharing was stopped. @returns whether the group does not have it. */
   share(path: string): Promise<boolean> {
-    return this.#turns.change(() => share(this.#parts, path));
+    return this.#tasks.change(() => share(this.#parts, path));
   }
 
   /**
@@ -327,13 +327,13 @@ export class Engine {
    * @returns false if the file has a new stamp.
    */
   markCorrupt(row: Row, manifest: Uint8Array | null): Promise<boolean> {
-    return this.#turns.change(() => markCorrupt(this.#parts, row, manifest));
+    return this.#tasks.change(() => markCorrupt(this.#parts, row, manifest));
   }
 
   /** @returns the hold that the action has answered, and the files that an undo moves to the archive. */
   guard(action: 'on' | 'off' | 'confirm' | 'undo'): Promise<{ released: Hold | null; archived: string[] }> {
     const { guard } = this.#parts;
-    return this.#turns.change(async () => {
+    return this.#tasks.change(async () => {
       const isAnswer = action === 'confirm' || action === 'undo';
       if (isAnswer && this.#space.fullScan.isRunning) await this.#loop.scanPending();
       const { hold } = guard;
@@ -346,7 +346,7 @@ export class Engine {
 
   /** Publishes the entries that wait for confirmation, or only these. @returns those entries. */
   confirmWaiting(only?: readonly Waiting[]): Promise<Waiting[]> {
-    return this.#turns.change(() => {
+    return this.#tasks.change(() => {
       const released = this.#space.confirmations.confirm(only);
       for (const { path, cause } of released) if (cause === 'uncovered') this.#parts.scanner.request(path, true);
       return released;
@@ -358,7 +358,7 @@ export class Engine {
    * @param rules the added `!` rules, or the directive that `--gitignore off` has removed.
    */
   liftGitignore(rules: readonly string[]): Promise<void> {
-    return this.#turns.change(() => {
+    return this.#tasks.change(() => {
       const { progress } = this.#space.db;
       progress.typedLifts = [...new Set([...(progress.typedLifts ?? []), ...rules])];
       this.#parts.committer.isFeedCurrent = false;
@@ -367,7 +367,7 @@ export class Engine {
 
   /** Call it once the folder has the inherited local rules, without which it would release their entries. */
   inherit(inheritance: Inheritance): Promise<void> {
-    return this.#turns.change(() => {
+    return this.#tasks.change(() => {
       inherit(this.#space.db, inheritance);
       this.#space.exclusions.reload();
     });
@@ -375,7 +375,7 @@ export class Engine {
 
   /** Removes rules that the folder has kept over a restore of the trackers. */
   removeKeptRules(rules: readonly string[]): Promise<void> {
-    return this.#turns.change(() => {
+    return this.#tasks.change(() => {
       const { progress } = this.#space.db;
       progress.keptRules = withoutRules(progress.keptRules ?? [], rules);
     });
@@ -383,13 +383,13 @@ export class Engine {
 
   /** Stores values that the folder's database keeps for others. */
   async store(values: Pick<Progress, 'archiveLimitBytes' | 'scrub' | 'documents'>): Promise<void> {
-    await this.#turns.change(() => Object.assign(this.#space.db.progress, values));
+    await this.#tasks.change(() => Object.assign(this.#space.db.progress, values));
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#move.stop();
-    await this.#turns.close(() => {
+    await this.#tasks.close(() => {
       this.#space.disk.release();
       this.#space.db.sql.close();
     });
@@ -407,7 +407,7 @@ export class Engine {
       // After a failure, another round tells the trackers that it is over.
       if ((await this.#maintenance.round(epoch !== null)) || space.failure) this.wake();
       space.failure = null;
-      this.#turns.wakeAt(Math.min(this.#parts.scanner.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));
+      this.#tasks.wakeAt(Math.min(this.#parts.scanner.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));
       this.#keeper.afterRound();
       this.onRound();
     } catch (error) {
@@ -422,7 +422,7 @@ export class Engine {
     const space = this.#space;
     if (this.signal.aborted) return;
     // The next round finds out what is there now.
-    if (error instanceof RootChanged) return this.#turns.wakeAt(space.clock.monotonicMs() + ROOT_CHANGED_MS);
+    if (error instanceof RootChanged) return this.#tasks.wakeAt(space.clock.monotonicMs() + ROOT_CHANGED_MS);
     this.#isCloned = error instanceof FolderCloned;
     const failure = explainFailure(error, space.record);
     const about = { group: space.groupId, directory: space.record.path };

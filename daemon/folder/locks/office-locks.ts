@@ -14,8 +14,8 @@ import type { Engine, OfficeDocument } from '../engine/engine.ts';
 import { fileEntry, type Stat } from '../ports/disk.ts';
 import { publishFile } from './sync-file.ts';
 
-const LIFE_MS = 15 * 60_000;
-const RENEW_MS = LIFE_MS / 3;
+const TTL_MS = 15 * 60_000;
+const RENEW_MS = TTL_MS / 3;
 /** Between two searches for a process that has the document open. */
 const PROBE_MS = 4_000;
 /** After a lock file appears, this many searches are made without that pause. */
@@ -165,21 +165,21 @@ export class OfficeLocks {
     const ageMs = Math.abs(Date.now() - lockedAtMs);
     if (ageMs < RENEW_MS || !remote || !view.policy.mayEdit(remote)) return document;
     const group_id = record.groupId;
-    if (ageMs < LIFE_MS) {
+    if (ageMs < TTL_MS) {
       // A lock that has ended before its time was ended by a person, so it is not taken again.
       const locks = await this.#client.listAll('list_locks', { group_id }, { signal });
       const isHeld = locks.some((lock) => lock.path === path && lock.user_id === record.userId);
       if (!isHeld) return { ...document, lockedAtMs: 0, isAbandoned: true };
     }
     const nowMs = Date.now();
-    await this.#client.command('lock', { group_id, path, life_ms: LIFE_MS, automatic: true }, { signal });
+    await this.#client.command('lock', { group_id, path, life_ms: TTL_MS, automatic: true }, { signal });
     return { ...document, lockedAtMs: nowMs };
   }
 
   async #release(document: OfficeDocument): Promise<OfficeDocument> {
     const { record, signal } = this.#engine;
     const { path, lockedAtMs } = document;
-    if (Math.abs(Date.now() - lockedAtMs) < LIFE_MS) {
+    if (Math.abs(Date.now() - lockedAtMs) < TTL_MS) {
       await publishFile([this.#engine], path, AbortSignal.timeout(PUBLISH_MS_MAX));
       await this.#client
         .command('unlock', { group_id: record.groupId, path, force: false, automatic: true }, { signal })

@@ -38,7 +38,7 @@ const EDITORS = ['*~', '\\#*#', '.#*', '.goutputstream-*', '~$*', '.~lock.*#'];
 /** Finder's file for a directory's icon is called `Icon\r`. */
 const CONTROL_CHARACTER = '[[:cntrl:]]';
 /** What file managers leave in a directory about that directory. */
-const LITTER = [
+const OS_METADATA = [
   '.DS_Store',
   '._*',
   `Icon${CONTROL_CHARACTER}`,
@@ -52,7 +52,7 @@ const VOLUMES = [
   ...['.fseventsd', '.Spotlight-V100', '.Trashes', '.TemporaryItems', '.DocumentRevisions-V100'],
   ...['$RECYCLE.BIN', '$Recycle.Bin', 'System Volume Information', 'lost+found', '.Trash-*', '.fuse_hidden*', '.nfs0*'],
 ];
-const JUNK = [...SIDECARS, ...UNFINISHED, ...EDITORS, ...LITTER, ...VOLUMES];
+const JUNK = [...SIDECARS, ...UNFINISHED, ...EDITORS, ...OS_METADATA, ...VOLUMES];
 const CACHED_DIRECTORIES_MAX = 1_000;
 
 export interface RuleSources {
@@ -235,8 +235,8 @@ export function isTemporaryRule(rule: string): boolean {
 }
 
 /** Whether a file that this rule ignores may be deleted with its directory. */
-export function isLitterRule(rule: string): boolean {
-  return LITTER.includes(rule);
+export function isOsMetadataRule(rule: string): boolean {
+  return OS_METADATA.includes(rule);
 }
 
 /** A `!` rule whose last name is literal, or is a default's pattern within some directory. */

@@ -4,7 +4,7 @@ import { because } from '../../../codec/causes/causes.ts';
 import { lastName, parentOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import { isLitter, isSame, type Remote, type Row } from '../core/entries.ts';
+import { isOsMetadata, isSame, type Remote, type Row } from '../core/entries.ts';
 import { isSelected } from '../core/selection.ts';
 import type { Policy } from '../core/steps.ts';
 import { GITIGNORE } from './gitignore.ts';
@@ -74,6 +74,6 @@ export function policyOf(
 /** Whether the disk has an entry that no selection removes: it is ignored, or the user has made or changed it. */
 function staysUnselected(row: Row): boolean {
   const { base, local, state, marks } = row;
-  if (!local || isLitter(row)) return false;
+  if (!local || isOsMetadata(row)) return false;
   return state === 'ignored' || marks.deselected === 'stays' || !isSame(local, base?.local);
 }

@@ -5,7 +5,7 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import type { ShareRow } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
@@ -68,7 +68,7 @@ export class Folders implements FolderPort {
   readonly #parts: FoldersParts;
   readonly #records: FolderRecords;
   /** Commands and changes of the user run one at a time. */
-  readonly #turns = fastq.promise((work: () => Promise<unknown>) => work(), 1);
+  readonly #tasks = fastq.promise((work: () => Promise<unknown>) => work(), 1);
   readonly #sharedDisk = new SharedDisk();
   #userId: string | null = null;
   #userChange: Promise<unknown> = Promise.resolve();
@@ -165,7 +165,7 @@ export class Folders implements FolderPort {
     };
     // Nothing of the user before may be committed or served under the next session, however long a command still runs.
     if (userId !== this.#userId) for (const folder of this.#folders) void folder.close();
-    this.#userChange = this.#turns.push(change).catch((error: unknown) => {
+    this.#userChange = this.#tasks.push(change).catch((error: unknown) => {
       this.#parts.log.error({ err: error }, 'the folders could not be started');
     });
   }
@@ -184,8 +184,8 @@ export class Folders implements FolderPort {
   }
 
   /** Runs a command that adds, changes or removes folders. @throws MtError NOT_LOGGED_IN */
-  async inTurn<T>(work: () => Promise<T>): Promise<T> {
-    return (await this.#turns.push(async () => {
+  async serialized<T>(work: () => Promise<T>): Promise<T> {
+    return (await this.#tasks.push(async () => {
       this.#requireRunning();
       return await work();
     })) as T;
@@ -328,7 +328,7 @@ export class Folders implements FolderPort {
         this.holds(record.groupId, hashBytesOf(hash), folder) || this.#shared(record, hash) !== undefined,
       attributesElsewhere: (hash) => attributesAt(this.#shared(record, hash)),
       onMoved: (from) =>
-        this.inTurn(async () => {
+        this.serialized(async () => {
           if (folder.record.movingFrom === from) await this.update(folder, { movingFrom: null });
         }),
     });
@@ -361,7 +361,7 @@ export class Folders implements FolderPort {
 function notStarted(database: string, cause: unknown): MtError {
   const message = `No folder syncs, because ${database} cannot be opened (${errnoOf(cause) || 'unknown error'})`;
   const advice = withCommand('Check its disk, then restart the daemon: ', 'mt daemon stop', ', then mt daemon start');
-  return new MtError('NEEDS_ATTENTION', worded(message, 'not_started'), advice, { cause });
+  return new MtError('NEEDS_ATTENTION', withCause(message, 'not_started'), advice, { cause });
 }
 
 function attributesAt(copy: LocalCopy | undefined): FileAttributes | null {

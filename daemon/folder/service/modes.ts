@@ -3,7 +3,7 @@
 
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/control/folder-api.ts';
 import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -65,7 +65,7 @@ export class Modes {
     wait: CallSettings,
   ): Promise<Started> {
     const change = { ...(selection && { selection }), ...(isPaused !== null && { isPaused }) };
-    return this.#folders.inTurn(async () => {
+    return this.#folders.serialized(async () => {
       if (typed === null) {
         const folder = this.requireReceiver(groupId);
         this.#requireOwnEvictions({ ...folder.record, ...change });
@@ -96,7 +96,7 @@ export class Modes {
 
   /** Changes a part of the selection. @throws MtError */
   select(groupId: string, change: (before: Selection) => Selection): Promise<void> {
-    return this.#folders.inTurn(async () => {
+    return this.#folders.serialized(async () => {
       const folder = this.requireReceiver(groupId);
       const selection = change(folder.record.selection);
       if (Object.values(selection).some((paths) => paths!.length > SELECTED_PATHS_MAX))
@@ -112,7 +112,7 @@ export class Modes {
   }
 
   keep(groupId: string, typed: string, keep: KeepOptions, wait: CallSettings): Promise<Started> {
-    return this.#folders.inTurn(async () => {
+    return this.#folders.serialized(async () => {
       const group = await this.#enterGroup(groupId, wait);
       const directory = await requireWritableDirectory(typed);
       const arrived = await this.#yieldingTo(groupId, directory.path);
@@ -159,7 +159,7 @@ export class Modes {
     isDeep: boolean | null,
     wait: CallSettings,
   ): Promise<Started & { subdirectories: number | null }> {
-    return this.#folders.inTurn(async () => {
+    return this.#folders.serialized(async () => {
       const directory = await requireDirectory(typed);
       const group = await this.#enterGroup(groupId, wait);
       const known = this.#at(groupId, directory.path);
@@ -178,7 +178,7 @@ export class Modes {
   }
 
   unsync(groupId: string): Promise<Folder> {
-    return this.#folders.inTurn(async () => {
+    return this.#folders.serialized(async () => {
       const folder = this.#folders.receiver(groupId);
       if (folder?.record.mode !== 'two-way') throw notSynced(groupId);
       await this.#folders.update(folder, { isActive: false, isPaused: false });
@@ -187,7 +187,7 @@ export class Modes {
   }
 
   unkeep(groupId: string): Promise<Folder> {
-    return this.#folders.inTurn(async () => {
+    return this.#folders.serialized(async () => {
       const folder = this.#folders.receiver(groupId);
       if (!folder)
         throw new MtError(
@@ -209,7 +209,7 @@ export class Modes {
 
   /** @param groupId null: for every group. */
   unwatch(typed: string, groupId: string | null): Promise<Folder[]> {
-    return this.#folders.inTurn(async () => {
+    return this.#folders.serialized(async () => {
       // The directory may be gone: then the path is what was typed.
       const paths = [typed.replace(/(.)\/+$/, '$1'), await realpath(typed).catch(() => null)];
       const meant = this.#folders.all.filter(({ record }) => {
@@ -247,7 +247,7 @@ export class Modes {
     if (this.#folders.dataIn(path).includes('')) {
       throw new MtError(
         'INVALID_ARGUMENT',
-        worded(`${path} holds the daemon's private data`, 'own_data', { path }),
+        withCause(`${path} holds the daemon's private data`, 'own_data', { path }),
         'Name another directory.',
       );
     }

@@ -6,7 +6,7 @@ import type { Sqlite } from '../../store/store.ts';
 import type { InheritanceSource } from '../rules/inheritance.ts';
 import type { FolderRecord } from '../rules/settings.ts';
 
-type OfGroup = Pick<FolderRecord, 'userId' | 'groupId'>;
+type GroupParams = Pick<FolderRecord, 'userId' | 'groupId'>;
 
 export class RemovedFolders {
   readonly #settings: SettingsStore;
@@ -15,11 +15,11 @@ export class RemovedFolders {
     this.#settings = new SettingsStore(db);
   }
 
-  of(group: OfGroup): InheritanceSource[] {
+  of(group: GroupParams): InheritanceSource[] {
     return this.#all().filter((removed) => isOf(group, removed));
   }
 
-  add({ userId, groupId }: OfGroup, source: InheritanceSource): void {
+  add({ userId, groupId }: GroupParams, source: InheritanceSource): void {
     this.#settings.set('removed_folders', [...this.#all(), { ...source, userId, groupId, state: 'removed' }]);
   }
 
@@ -39,6 +39,6 @@ export class RemovedFolders {
   }
 }
 
-function isOf(group: OfGroup, { userId, groupId }: OfGroup): boolean {
+function isOf(group: GroupParams, { userId, groupId }: GroupParams): boolean {
   return userId === group.userId && groupId === group.groupId;
 }

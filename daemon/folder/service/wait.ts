@@ -10,7 +10,7 @@ import { isTemporary, sentenceOf } from '../rules/failures.ts';
 
 /** Conditions are checked after every round and notification, and this often without any. */
 const RECHECK_MS = 1_000;
-const NAMED_MAX = 3;
+const LISTED_MAX = 3;
 /** A file that has kept changing may have been closed just before the wait. By this time its debounce has ended. */
 const RESTLESS_MS = 5_000;
 
@@ -231,6 +231,6 @@ function namesOf(devices: Devices['devices']): string {
     [`${user_id}${name && ` on ${name}`}`, online ? '' : 'offline', state && STOPPED[state]].filter(Boolean).join(', '),
   );
   return (
-    names.slice(0, NAMED_MAX).join('; ') + (names.length > NAMED_MAX ? `; and ${names.length - NAMED_MAX} more` : '')
+    names.slice(0, LISTED_MAX).join('; ') + (names.length > LISTED_MAX ? `; and ${names.length - LISTED_MAX} more` : '')
   );
 }

@@ -1,7 +1,7 @@
 // Which of an app's paths are staged instead of published.
 import { lastName } from '../../../codec/group-path.ts';
 import { isLockFile } from '../../folder/core/office-names.ts';
-import { isLitterRule, isTemporaryRule } from '../../folder/rules/ignore.ts';
+import { isOsMetadataRule, isTemporaryRule } from '../../folder/rules/ignore.ts';
 import { ignoreRulesOf } from '../http/member-api.ts';
 import type { App } from './app.ts';
 
@@ -22,7 +22,7 @@ export type StagedKind = 'dav' | 'disposable';
 export function stagedKindOf(app: App, path: string): StagedKind | null {
   const name = lastName(path);
   const rule = DEFAULT_RULES.ignoredBy(name, false) ?? '';
-  if (isLockFile(name) || isLitterRule(rule) || isAndroids(app, path)) return 'disposable';
+  if (isLockFile(name) || isOsMetadataRule(rule) || isAndroids(app, path)) return 'disposable';
   if (stagedRootOf(app, path) !== null || name.endsWith('.tacitpart')) return 'dav';
   const isTemporary = isTemporaryRule(rule || (DEFAULT_RULES.ignoredBy(name.toLowerCase(), false) ?? ''));
   if (!isTemporary || app.rules.ignoredBy(app.groupPathOf(path), false) === null) return null;

@@ -17,7 +17,7 @@ import type { Browser } from '../access/browser.ts';
 import { TIMES } from './limits.ts';
 
 /** The page shows ten, and one computer may have a million files. */
-const COPIES_NAMED_MAX = 100;
+const COPIES_LISTED_MAX = 100;
 
 const METHODS = [
   'password_status',
@@ -35,7 +35,7 @@ type AccountHandlers = Pick<Handlers<ControlApi>, (typeof METHODS)[number]>;
 
 /** @param url the gateway's own. */
 export function accountHandlers({ client, userId }: Browser, url: string): AccountHandlers {
-  const parts = { client, session: { userId }, namedMax: COPIES_NAMED_MAX };
+  const parts = { client, session: { userId }, namedMax: COPIES_LISTED_MAX };
   const { create_app_password } = appPasswordHandlers(parts);
   const all = {
     ...{

@@ -1,7 +1,7 @@
 // Turns errors into HTTP. The trackers' and the reader's messages name members, groups and paths, so a link's visitor gets only the fixed
 // sentences here. Nobody gets a message that could name something of the gateway's host.
 import type { Logger } from 'pino';
-import { plainWords, worded } from '../../../codec/causes/causes.ts';
+import { plainWords, withCause } from '../../../codec/causes/causes.ts';
 import { type ErrorCode, isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { cutConnection, RETRY_AFTER_S, sendText } from '../../../codec/http/send-file.ts';
 import type { Exchange } from './exchange.ts';
@@ -38,7 +38,7 @@ export function forMember(thrown: unknown): MtError {
   if (NO_TRACKERS.has(code)) {
     return new MtError(
       code,
-      worded('The server is not available, so no file can be listed or sent now', 'other'),
+      withCause('The server is not available, so no file can be listed or sent now', 'other'),
       'Try again later.',
     );
   }
@@ -63,7 +63,7 @@ export function forVisitor(thrown: unknown): MtError {
   const error = forMember(thrown);
   const { code } = error;
   if (NO_TRACKERS.has(code))
-    return new MtError(code, worded('The servers behind this link do not answer', 'other'), 'Try again later.');
+    return new MtError(code, withCause('The servers behind this link do not answer', 'other'), 'Try again later.');
   switch (code) {
     case 'NO_SEEDERS':
     case 'INTEGRITY':
@@ -79,7 +79,7 @@ export function forVisitor(thrown: unknown): MtError {
     case 'BAD_CREDENTIALS':
       return new MtError(code, 'This link needs its password');
     case 'OUTCOME_UNKNOWN':
-      return new MtError(code, worded('The file may not have arrived', 'other'), 'Send it again later.');
+      return new MtError(code, withCause('The file may not have arrived', 'other'), 'Send it again later.');
     case 'OVERLOADED':
       return new MtError(code, 'There are too many requests', 'Try again in a moment.');
     // None of these is written with a name of the group in it.

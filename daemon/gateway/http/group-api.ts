@@ -4,7 +4,7 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { pathProblem } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
-import { waitOf } from '../../control/context.ts';
+import { callOptions } from '../../control/context.ts';
 import { listingOf, resolveRemovals } from '../../control/ignore.ts';
 import { purgeHandlers } from '../../control/purge.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
@@ -17,29 +17,29 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
   return {
     ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
       if (local) throw new MtError('INVALID_ARGUMENT', 'A browser has no folder, so it has no ignore rules of its own');
-      const readRules = async () => ignoreRulesOf(await readSettings(client, group_id, waitOf(rest, signal)));
+      const readRules = async () => ignoreRulesOf(await readSettings(client, group_id, callOptions(rest, signal)));
       if (add.length + remove.length > 0) {
         const change = resolveRemovals((await readRules()).rules, 'group', add, remove);
-        await client.command('change_ignore_rules', { group_id, ...change }, waitOf(rest));
+        await client.command('change_ignore_rules', { group_id, ...change }, callOptions(rest));
       }
       return listingOf(await readRules());
     },
     explain_ignore: async ({ group_id, path, ...rest }, { signal }) => {
       if (pathProblem(path) !== null) throw new MtError('INVALID_NAME', 'This is not a path in a group');
-      const rule = ignoreRulesOf(await readSettings(client, group_id, waitOf(rest, signal))).ignoredBy(path, false);
+      const rule = ignoreRulesOf(await readSettings(client, group_id, callOptions(rest, signal))).ignoredBy(path, false);
       return { path, ignored: rule !== null, rule };
     },
     lock: async ({ timeout_ms, ...terms }) => ({
-      ...(await client.command('lock', { ...terms, automatic: false }, waitOf({ timeout_ms }))),
+      ...(await client.command('lock', { ...terms, automatic: false }, callOptions({ timeout_ms }))),
       group_id: terms.group_id,
       is_here: false,
     }),
     unlock: async ({ group_id, path, force, ...rest }) => {
-      const { user_id } = await client.command('unlock', { group_id, path, force, automatic: false }, waitOf(rest));
+      const { user_id } = await client.command('unlock', { group_id, path, force, automatic: false }, callOptions(rest));
       return { group_id, path, user_id };
     },
     extend_link: ({ timeout_ms, ...terms }) =>
-      client.command('extend_link', terms, waitOf({ timeout_ms })).catch(explainOldTrackers('Extending a link')),
+      client.command('extend_link', terms, callOptions({ timeout_ms })).catch(explainOldTrackers('Extending a link')),
     preview_purge: purgeHandlers({ client }).preview_purge,
   };
 }

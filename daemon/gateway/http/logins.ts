@@ -4,10 +4,10 @@ import { controlApi } from '../../../codec/control/control-api.ts';
 import { pageInvitationSchema, pageLoginSchema } from '../../../codec/control/page-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { requireId } from '../../../codec/ids.ts';
-import { BROWSER_LIFE_MS } from '../../../codec/limits.ts';
+import { BROWSER_TTL_MS } from '../../../codec/limits.ts';
 import { readOwnFile } from '../../../codec/system/base/own-files.ts';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new-password.ts';
-import { drawCode } from '../../control/invitations.ts';
+import { generateCode } from '../../control/invitations.ts';
 import { secondFactorHandlers } from '../../control/second-factor.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Credential, Login } from '../access/browsers.ts';
@@ -78,11 +78,11 @@ export class Logins {
    */
   async changePassword(exchange: Exchange, browser: Browser): Promise<object> {
     const { old_password, new_password } = await readJson(exchange, controlApi.change_password.params);
-    const drawn = drawCode(browser.client);
-    const login_code = drawn.hashed;
+    const generated = generateCode(browser.client);
+    const login_code = generated.hashed;
     const login = { userId: browser.userId, password: new_password };
     const renew = () =>
-      this.#begin(exchange, { ...login, code: drawn.written(null).code })
+      this.#begin(exchange, { ...login, code: generated.written(null).code })
         .catch((error: unknown) => {
           if (!isMtError(error, 'INVALID_INVITATION')) throw error;
           return this.#begin(exchange, login);
@@ -137,6 +137,6 @@ export class Logins {
     const { visitor, request } = exchange;
     const name = browserNameOf(request.headers['user-agent'] ?? '');
     const credential = await browsers.logIn('browser', { ...login, visitor, name });
-    setCookie(exchange, `${COOKIE}=${browsers.cookieOf(credential)}`, '/', BROWSER_LIFE_MS);
+    setCookie(exchange, `${COOKIE}=${browsers.cookieOf(credential)}`, '/', BROWSER_TTL_MS);
   }
 }

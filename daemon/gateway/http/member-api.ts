@@ -11,7 +11,7 @@ import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
 import { activityHandlers } from '../../control/activity.ts';
 import { trashHandlers } from '../../control/browse.ts';
 import { commandHandlers } from '../../control/commands.ts';
-import { waitOf } from '../../control/context.ts';
+import { callOptions } from '../../control/context.ts';
 import { groupHandlers } from '../../control/groups.ts';
 import { linkHandlers } from '../../control/links.ts';
 import { purgeHandlers } from '../../control/purge.ts';
@@ -54,7 +54,7 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
         const range: Awaited<ReturnType<typeof client.read<'browse'>>> = await client.read(
           'browse',
           { group_id, from, ...query },
-          waitOf({ timeout_ms }, signal),
+          callOptions({ timeout_ms }, signal),
         );
         for (const entry of range.entries) selector.add(sortKeyOf(entry, query.order), entry);
         [total, isCut, from] = [total + range.total, isCut || range.has_more, range.resume];
@@ -71,19 +71,19 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
       return { entries, total, next: hasMore || isCut ? lastKey : null, is_offline: false };
     },
     list_locks: async ({ group_id, ...rest }, { signal }) => ({
-      locks: await client.listAll('list_locks', { group_id }, waitOf(rest, signal)),
+      locks: await client.listAll('list_locks', { group_id }, callOptions(rest, signal)),
     }),
     list_versions: async ({ group_id, file_name, ...rest }, { signal }) => {
-      const { versions } = await client.read('list_versions', { group_id, file_name }, waitOf(rest, signal));
+      const { versions } = await client.read('list_versions', { group_id, file_name }, callOptions(rest, signal));
       return { versions: versions.map((version) => ({ ...version, sha1: hexOf(version.sha1) })) };
     },
     list_seeders: async ({ group_id, file_name, ...rest }, { signal }) => ({
-      seeders: await client.listAll('list_seeders', { group_id, file_name }, waitOf(rest, signal)),
+      seeders: await client.listAll('list_seeders', { group_id, file_name }, callOptions(rest, signal)),
     }),
     history: async ({ group_id, file_name, after, ...rest }, { signal }) => {
       let events: Result<ControlApi, 'history'>['events'] = [];
       let cursor = after;
-      for await (const page of client.pages('history', { group_id, file_name }, waitOf(rest, signal), after)) {
+      for await (const page of client.pages('history', { group_id, file_name }, callOptions(rest, signal), after)) {
         const changes = page.events.filter(({ type }) => type !== 'fetched');
         // A key begins with the index of the log entry.
         const rows = changes.map(({ key, ...event }) => ({ ...event, revision: Number.parseInt(key, 10) }));
@@ -97,13 +97,13 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
     ...snapshotHandlers(client),
     remove_snapshot,
     rewind: ({ group_id, ...request }, { signal }) =>
-      boundedRewind(trackersOfGroup(client, group_id, waitOf(request, signal)), userId, request),
-    make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, waitOf(rest)),
-    move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, waitOf(rest)),
+      boundedRewind(trackersOfGroup(client, group_id, callOptions(request, signal)), userId, request),
+    make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, callOptions(rest)),
+    move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, callOptions(rest)),
     delete_entry: async ({ group_id, path, ...rest }, call) => {
-      const isDirectory = (await findListed(client, group_id, path, waitOf(rest)))?.kind === 'directory';
+      const isDirectory = (await findListed(client, group_id, path, callOptions(rest)))?.kind === 'directory';
       if (isDirectory) await purgeHandlers({ client }).remove_directory({ group_id, path, ...rest }, call);
-      else await client.command('remove_file', { group_id, file_name: fileNameOfPath(path) }, waitOf(rest));
+      else await client.command('remove_file', { group_id, file_name: fileNameOfPath(path) }, callOptions(rest));
       return { kept: 0 };
     },
   };

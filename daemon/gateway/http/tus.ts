@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import type { Publishing, Spool } from '../spool/spool.ts';
-import { type NewStaged, type Sender, STAGED_LIFE_MS, type Staged } from '../spool/staging.ts';
+import { type NewStaged, type Sender, STAGED_TTL_MS, type Staged } from '../spool/staging.ts';
 import { PublicError } from './errors.ts';
 import { bodyOf, contentLengthOf, type Exchange, isToBeServed, requireWholeBody } from './exchange.ts';
 
@@ -177,7 +177,7 @@ function answer<D>(call: Call<D>, id: string, status: number): void {
   const isPublished = state === 'published';
   // Another request may have brought the last bytes meanwhile.
   if (!isPublished && offset_bytes === size_bytes) throw new MtError('OVERLOADED', 'The upload is being published');
-  if (!isPublished) response.setHeader('upload-expires', new Date(touched_at + STAGED_LIFE_MS).toUTCString());
+  if (!isPublished) response.setHeader('upload-expires', new Date(touched_at + STAGED_TTL_MS).toUTCString());
   if (status === 200) response.setHeader('upload-metadata', storedOf(staged).metadata);
   response.writeHead(status, { 'upload-offset': offset_bytes, 'upload-length': size_bytes }).end();
 }

@@ -22,7 +22,7 @@ const REST_FACTOR = 10;
 const REST_MS_MAX = 60_000;
 
 type Checked = Result<TrackerApi, 'check_spooled'>;
-type OfSpool = Pick<Upload, 'user_id' | 'group_id'>;
+type SpoolParams = Pick<Upload, 'user_id' | 'group_id'>;
 
 interface DrainParts {
   readonly spool: Spool;
@@ -102,7 +102,7 @@ export class Drain {
     }
   }
 
-  async #settle(of: OfSpool, uploads: readonly Upload[]): Promise<void> {
+  async #settle(of: SpoolParams, uploads: readonly Upload[]): Promise<void> {
     const { spool, client, peers } = this.#parts;
     const hashes = [...new Set(uploads.map(({ hash }) => hash))];
     const uploadsOf = (hash: string) =>
@@ -157,7 +157,7 @@ export class Drain {
     });
   }
 
-  async #prove(of: OfSpool, hashes: readonly string[], checked: Checked, peers: PeerPort): Promise<Proof> {
+  async #prove(of: SpoolParams, hashes: readonly string[], checked: Checked, peers: PeerPort): Promise<Proof> {
     const { client, askForProof } = this.#parts;
     const { index, contents, ticket } = checked;
     const holders = checked.holders.map((holder) => ({

@@ -24,7 +24,7 @@ import { diskFull, FILE_BYTES_MIN, STEP_BYTES } from './room.ts';
 import { UploadWriter } from './upload-writer.ts';
 
 /** A staged file's life after its last progress. */
-export const STAGED_LIFE_MS = 24 * 60 * 60_000;
+export const STAGED_TTL_MS = 24 * 60 * 60_000;
 
 /** Whose file it is: a browser's, a link's visitor's, or a WebDAV client's. `disposable`: a WebDAV client's, and nothing is lost with it. */
 export interface Sender {
@@ -104,7 +104,7 @@ export class Staging {
   }
 
   expired(nowMs: number): Staged[] {
-    return this.#select('touched_at <= ?', nowMs - STAGED_LIFE_MS).filter(({ id }) => !this.#held.has(id));
+    return this.#select('touched_at <= ?', nowMs - STAGED_TTL_MS).filter(({ id }) => !this.#held.has(id));
   }
 
   /** Who has partial uploads. */

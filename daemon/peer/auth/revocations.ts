@@ -2,7 +2,7 @@
 // group's epoch changed, since the remaining members get a grace period to renew their tickets.
 
 import { CLOCK_SKEW_MS } from '../../../codec/auth/ticket.ts';
-import { TICKET_LIFE_MS } from '../../../codec/limits.ts';
+import { TICKET_TTL_MS } from '../../../codec/limits.ts';
 
 /** The grace period for tickets of the previous epoch, within which valid bearers renew. */
 const RENEWAL_MS_MAX = 10_000;
@@ -12,7 +12,7 @@ const RENEWAL_MS_MAX = 10_000;
  */
 const RENEWAL_AFTER_GAP_MS = 4_000;
 /** After this time, every ticket issued before the revocation has expired. */
-const REMEMBERED_MS = TICKET_LIFE_MS + 2 * CLOCK_SKEW_MS;
+const REMEMBERED_MS = TICKET_TTL_MS + 2 * CLOCK_SKEW_MS;
 /** Above this many, the oldest is dropped. The group's epoch still rejects its tickets within RENEWAL_MS_MAX. */
 const REVOCATIONS_MAX = 100_000;
 

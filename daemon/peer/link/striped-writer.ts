@@ -91,12 +91,12 @@ export class StripedWriter {
   get #next(): Lane {
     let [best] = this.#lanes as [Lane];
     if (this.#isNarrow) return best;
-    for (const lane of this.#lanes) if (waitOf(lane) < waitOf(best)) best = lane;
+    for (const lane of this.#lanes) if (callOptions(lane) < callOptions(best)) best = lane;
     return best;
   }
 }
 
 /** The relative wait for the next block on this lane. */
-function waitOf({ bytesUnderWay, bytesArrived }: Lane): number {
+function callOptions({ bytesUnderWay, bytesArrived }: Lane): number {
   return (bytesUnderWay + BLOCK_SIZE) / (bytesArrived + ARRIVED_BYTES_MIN);
 }

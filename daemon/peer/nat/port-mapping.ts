@@ -18,7 +18,7 @@ const ANSWER = 128;
 const ADDRESS_ANSWER_SIZE = 12;
 const MAP_ANSWER_SIZE = 16;
 /** The RFC's recommendation: two hours. */
-const LIFE_S = 7_200;
+const TTL_S = 7_200;
 /** The first retransmission timeout. It doubles each time. */
 const WAIT_FIRST_MS = 250;
 const TRIES = 5;
@@ -129,8 +129,8 @@ export class PortMapping {
     const host = (await request(socket, Buffer.of(0, ADDRESS), patience)).subarray(8, ADDRESS_ANSWER_SIZE);
     if (!isOutside(host)) throw new Error(`the router says that its own address is ${host.join('.')}`);
     const wanted = this.#granted?.address.port ?? port;
-    const answer = await request(socket, mapRequest(port, wanted, LIFE_S), patience);
-    const [outside, lifeMs] = [answer.readUInt16BE(10), Math.min(answer.readUInt32BE(12), LIFE_S) * 1_000];
+    const answer = await request(socket, mapRequest(port, wanted, TTL_S), patience);
+    const [outside, lifeMs] = [answer.readUInt16BE(10), Math.min(answer.readUInt32BE(12), TTL_S) * 1_000];
     if (outside === 0 || lifeMs === 0) throw new Error('the router granted nothing');
     this.#granted = { address: { host: host.join('.'), port: outside }, port, endsAtMs: performance.now() + lifeMs };
     return lifeMs;

@@ -6,7 +6,7 @@ import { type KeyObject, randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, type Reason, toMtError } from '../../../codec/errors.ts';
 import type { TrackerPort, VersionRef } from '../../transfer/ports.ts';
 import { HeadStarts } from './head-starts.ts';
@@ -19,7 +19,7 @@ const ASK_MS_MAX = 3_000;
 const CALLS_AT_ONCE_MAX = 8;
 
 /** The message of a call that failed while the trackers knew no relay. */
-const NO_RELAY = worded('The peer was called and did not come, and there is no relay', 'no_relay');
+const NO_RELAY = withCause('The peer was called and did not come, and there is no relay', 'no_relay');
 
 /** Receives the peer's connection, on which this side sends the hello. */
 export type OnCalled = (socket: TLSSocket, isRelayed: boolean) => void;

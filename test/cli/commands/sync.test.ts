@@ -4,7 +4,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
 import { testOrSkip } from '../../harness/skip.ts';
@@ -185,7 +185,7 @@ test('status works with a daemon that cannot list its folders', async () => {
 });
 
 test('a daemon of the same version number that lacks the command is to be restarted', async () => {
-  const handlers = { list_folders: refuses('PROTOCOL', worded('There is no such method', 'unknown_method')) };
+  const handlers = { list_folders: refuses('PROTOCOL', withCause('There is no such method', 'unknown_method')) };
   const { exit, stderr } = await run(['sync'], { handlers });
   assert.is(exit, 3);
   assert.match(stderr, /mt daemon stop/);

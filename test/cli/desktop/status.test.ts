@@ -4,9 +4,9 @@ import * as assert from 'uvu/assert';
 import { drawArgb } from '../../../cli/desktop/icon/shapes.ts';
 import { viewOf } from '../../../cli/desktop/menu.ts';
 import { Restarts } from '../../../cli/desktop/restarts.ts';
-import { Standstills } from '../../../cli/desktop/standstills.ts';
+import { Stalls } from '../../../cli/desktop/stalls.ts';
 import { type Observation, summarize } from '../../../cli/desktop/status.ts';
-import { because, troubleOf, worded } from '../../../codec/causes/causes.ts';
+import { because, troubleOf, withCause } from '../../../codec/causes/causes.ts';
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import { describeShortfall } from '../../../daemon/folder/engine/keeper/report.ts';
 import { explainFailure } from '../../../daemon/folder/rules/failures.ts';
@@ -37,18 +37,18 @@ type Phase = readonly [what: Observation | 'asleep' | 'shut down' | 'back after'
 
 /** The time of each notification. */
 function announcedIn(phases: readonly Phase[]): number[] {
-  let standstills = new Standstills();
+  let stalls = new Stalls();
   let now = 0;
   const times: number[] = [];
   for (const [what, seconds] of phases) {
     if (what === 'back after') {
-      standstills.repeatSince((now - seconds) * 1_000);
+      stalls.repeatSince((now - seconds) * 1_000);
       continue;
     }
     const end = now + seconds;
-    if (what === 'shut down') standstills = new Standstills(standstills.lasting);
+    if (what === 'shut down') stalls = new Stalls(stalls.lasting);
     else if (what !== 'asleep')
-      for (; now < end; now += POLL) times.push(...standstills.update(what, now * 1_000).map(() => now));
+      for (; now < end; now += POLL) times.push(...stalls.update(what, now * 1_000).map(() => now));
     now = end;
   }
   return times;
@@ -73,7 +73,7 @@ const STORIES: readonly (readonly [name: string, phases: readonly Phase[], annou
   ['a notification that nobody saw is repeated', [[stuck, 200], ['back after', 150], [stuck, 100]], [60, 200]],
   ['one that the user saw is not', [[stuck, 200], ['back after', 100], [stuck, 100]], [60]],
   ['nor is one whose cause has ended', [[stuck, 200], [good, 10], ['back after', 200], [good, 100]], [60]],
-  ['a Mac that may not use the local network says so after a minute', [[[folder('offline', { troubles: [{ file: null, ...worded('', 'local_network') }] })], 100]], [60]],
+  ['a Mac that may not use the local network says so after a minute', [[[folder('offline', { troubles: [{ file: null, ...withCause('', 'local_network') }] })], 100]], [60]],
   ['a clock that is set back delays nothing for long', [[stuck, 10], ['asleep', -DAY], [stuck, 100]], [70 - DAY]],
 ];
 for (const [name, phases, announced] of STORIES) test(name, () => assert.equal(announcedIn(phases), announced));
@@ -97,7 +97,7 @@ test('a text names the cause, and no file', () => {
   const watch = { mode: 'send', groupId: 'lab', path: '/salaries' } as FolderRecord;
   const moved = troubleOf(explainFailure(Object.assign(new Error(), { code: 'ENOENT' }), watch));
   const keeper = describeShortfall({ short: 2, isDiskFull: true, sourceless: 0, losses: [] })!;
-  const retired = worded('', 'retired', { group: 'lab' });
+  const retired = withCause('', 'retired', { group: 'lab' });
   for (const [file, reason, text] of [
     ['salaries.txt', because('no_space', { group: 'lab' }), 'lab: The disk is full'],
     [null, keeper, 'lab: The disk is full'],

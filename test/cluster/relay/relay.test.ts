@@ -12,7 +12,7 @@ import { Rates, TURN_BYTES_MAX } from '../../../cluster/relay/rates.ts';
 import { Relay } from '../../../cluster/relay/relay.ts';
 import { startTrackerRelay } from '../../../cluster/relay/start.ts';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
-import { PASS_LIFE_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../../codec/auth/relay.ts';
+import { PASS_TTL_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../../codec/auth/relay.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
 import { withClock } from '../../harness/mock-clock.ts';
@@ -41,7 +41,7 @@ test('who has a pass meets the other one, and nobody else comes in; bytes pass a
   const passOf = (expires_at: number) =>
     signPass({ call: 'a'.repeat(32), user_id: 'bob', between, expires_at }, cluster);
   // By the cluster's clock: the relay's own is an hour slow.
-  const pass = passOf(Date.now() + HOUR_MS + PASS_LIFE_MS);
+  const pass = passOf(Date.now() + HOUR_MS + PASS_TTL_MS);
   try {
     const stranger = await meet(at, key(), pass).catch((error: { code: string }) => error.code);
     assert.is(stranger, 'CLOSED');

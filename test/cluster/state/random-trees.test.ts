@@ -1,7 +1,7 @@
 // Random logs under rules 4, in which directories move. Every read is compared with the trees that the test recorded after each command.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { isBarred } from '../../../cluster/state/access/guards.ts';
+import { isRetiredFrom } from '../../../cluster/state/access/guards.ts';
 import { listContents, listOnlyHere, overview } from '../../../cluster/state/queries/copy-queries.ts';
 import { totalsOf } from '../../../cluster/state/queries/totals.ts';
 import { changes } from '../../../cluster/state/queries/tree-queries.ts';
@@ -44,7 +44,7 @@ function forRandomLogs(commandCount: number, begin: (log: RandomLog) => (isLast:
 function readerOf({ world }: RandomLog) {
   const group = world.state.groups.get('g')!;
   const session = [...world.state.sessions.values()].find(
-    ({ daemon }) => group.members.has(daemon.user.id) && !isBarred(group, daemon),
+    ({ daemon }) => group.members.has(daemon.user.id) && !isRetiredFrom(group, daemon),
   );
   return session && { fingerprint: session.daemon.fingerprint, session: session.id };
 }

@@ -8,7 +8,7 @@ import { decodeCommand, encodeCommand } from '../../../cluster/state/log/command
 import type { Actor, Applied, Command, CommandType, Payloads, StateEvent } from '../../../cluster/state/log/types.ts';
 import { type State, stateHash } from '../../../cluster/state/model/state.ts';
 import { createState, loadState } from '../../../cluster/state/open.ts';
-import { listFiles, type PageParams, type ShortfallOf } from '../../../cluster/state/queries/queries.ts';
+import { listFiles, type PageParams, type MissingPiecesOf } from '../../../cluster/state/queries/queries.ts';
 import { databaseOf } from '../../../cluster/store/state-file.ts';
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
@@ -188,8 +188,8 @@ export class World {
   }
 
   /** The files that a daemon sees in a group, as rows. */
-  files(daemon: string, group_id: string, page: PageParams = ALL, shortfallOf?: ShortfallOf) {
-    const { columns, next } = listFiles(this.state, this.actor(daemon), { group_id, ...page }, shortfallOf);
+  files(daemon: string, group_id: string, page: PageParams = ALL, missingPiecesOf?: MissingPiecesOf) {
+    const { columns, next } = listFiles(this.state, this.actor(daemon), { group_id, ...page }, missingPiecesOf);
     return { files: toRows(columns), next };
   }
 

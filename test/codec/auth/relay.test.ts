@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import {
   openPass,
-  PASS_LIFE_MS,
+  PASS_TTL_MS,
   proveFor,
   readRelayFrame,
   signPass,
@@ -20,7 +20,7 @@ const key = () => generateKeyPairSync('ed25519').privateKey;
 const publicOf = (privateKey: KeyObject) => fingerprintOf(privateKey);
 const [cluster, ann, bob, eve] = [key(), key(), key(), key()];
 const nonce = Uint8Array.from(randomBytes(32));
-const pass = (clusterKey = cluster, expires_at = PASS_LIFE_MS) =>
+const pass = (clusterKey = cluster, expires_at = PASS_TTL_MS) =>
   signPass({ call: 'a'.repeat(32), user_id: 'bob', between: [publicOf(bob), publicOf(ann)], expires_at }, clusterKey);
 
 function refuses(why: string, open: () => unknown): void {
@@ -38,9 +38,9 @@ test('both of the two keys are let in, each as its own side; nobody else, no oth
     open({ ...proveFor(pass(), nonce, eve), key: proveFor(pass(), nonce, ann).key }),
   );
   refuses('another cluster', () => open(proveFor(pass(eve), nonce, ann)));
-  refuses('too late', () => open(proveFor(pass(), nonce, ann), nonce, PASS_LIFE_MS + CLOCK_SKEW_MS + 1));
+  refuses('too late', () => open(proveFor(pass(), nonce, ann), nonce, PASS_TTL_MS + CLOCK_SKEW_MS + 1));
   assert.is(
-    open(proveFor(pass(), nonce, ann), nonce, PASS_LIFE_MS + CLOCK_SKEW_MS).side,
+    open(proveFor(pass(), nonce, ann), nonce, PASS_TTL_MS + CLOCK_SKEW_MS).side,
     1,
     'by a clock that is a minute ahead',
   );

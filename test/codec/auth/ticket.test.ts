@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { CLOCK_SKEW_MS, openTicket, signTicket, TICKET_BYTES_MAX, type Ticket } from '../../../codec/auth/ticket.ts';
 import { isMtError } from '../../../codec/errors.ts';
-import { TICKET_LIFE_MS } from '../../../codec/limits.ts';
+import { TICKET_TTL_MS } from '../../../codec/limits.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
 import { fc } from '../../harness/fast-check.ts';
 
@@ -19,7 +19,7 @@ const TICKET: Ticket = {
   file_name: 'é名.bin'.normalize('NFC'),
   manifest_hash: new Uint8Array(32).fill(5),
   not_before: NOW,
-  expires_at: NOW + TICKET_LIFE_MS,
+  expires_at: NOW + TICKET_TTL_MS,
 };
 
 function refused(bytes: Uint8Array, says: string, nowMs = NOW, accepted: KeyObject[] = keys): void {

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { CAUSES, causeOf, plainText, plainWords, prefixed, worded } from '../../../codec/causes/causes.ts';
+import { CAUSES, causeOf, plainText, plainWords, prefixed, withCause } from '../../../codec/causes/causes.ts';
 import { bareErrorSchema, errorWireSchema, MtError, noQuorum, withCommand } from '../../../codec/errors.ts';
 import { decodePeerFrame } from '../../../codec/peer/peer-messages.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
@@ -31,7 +31,7 @@ test('no argument is reworded', () => {
 });
 
 test('an error keeps its cause and its command between programs, and its released fields their meaning', () => {
-  const reason = worded('It is locked', 'ask_to_unlock', { user: 'ann' });
+  const reason = withCause('It is locked', 'ask_to_unlock', { user: 'ann' });
   const wire = sent(MtError.fromWire(sent(new MtError('LOCKED', reason, withCommand('See: ', 'mt list_locks lab')))));
   assert.equal(wire, { code: 'LOCKED', suggestion: 'See: mt list_locks lab', command: 'mt list_locks lab', ...reason });
   assert.equal(plainWords(wire), { message: 'It is locked', advice: 'Ask ann to unlock it.' });

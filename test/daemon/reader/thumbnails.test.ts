@@ -4,7 +4,7 @@ import { setImmediate as settled } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMostlyPictures } from '../../../codec/http/pictures.ts';
-import { FairTurns } from '../../../daemon/reader/fair-turns.ts';
+import { FairSemaphore } from '../../../daemon/reader/fair-semaphore.ts';
 import { readFrames, writeFrame } from '../../../daemon/reader/thumbnail-frames.ts';
 
 const test = suite('thumbnails');
@@ -25,7 +25,7 @@ test('frames arrive whole wherever the stream is cut, and a large one is refused
 });
 
 test('requesters take turns, none holds all, and a job that is aborted leaves the queue', async () => {
-  const turns = new FairTurns({ total: 3, each: 2 });
+  const turns = new FairSemaphore({ total: 3, each: 2 });
   const begun = new Map<string, () => void>();
   const gone = new AbortController();
   const add = (name: string, signal = new AbortController().signal) =>

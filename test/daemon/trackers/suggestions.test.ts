@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fileRefusal } from '../../../cluster/state/base/quoting.ts';
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { System } from '../../../codec/system/base/kind.ts';
 import { withLocalSuggestion } from '../../../daemon/trackers/suggestions.ts';
@@ -24,7 +24,7 @@ test('names are quoted for this system, and flags come before --', () => {
   for (const [name, system, first, second] of cases) {
     const refusal = fileRefusal(
       'NO_SUCH_FILE',
-      worded('gone', 'file_removed', { group: 'lab', file: name, version: '2' }),
+      withCause('gone', 'file_removed', { group: 'lab', file: name, version: '2' }),
     );
     const sent = MtError.fromWire(refusal.toWire());
     assert.is((withLocalSuggestion(sent, system) as MtError).suggestion, sentence(first, second));

@@ -187,7 +187,7 @@ test(
     )) as [Guest, Guest, Guest, Guest, Guest];
     await laptop.ok('login', 'revoked', 'pw-revoked');
     const acts: [what: string, loser: Guest, act: () => Promise<unknown>][] = [
-      ['logout', gone, () => gone.member.rpc.call('logout', gone.member.speaker)],
+      ['logout', gone, () => gone.member.rpc.call('logout', gone.member.requester)],
       ['revoke_session', revoked, () => laptop.ok('revoke_session', revoked.member.session)],
       ['leave_group', leaver, () => leaver.member.leaveGroup('lab')],
       ['remove_member', removed, () => alice.ok('remove_member', 'lab', 'removed')],
@@ -237,8 +237,8 @@ test(
     await alice.ok('transfer_ownership', 'lab', 'owner');
     await getsContent(gone, removed, carol);
     relay.cut();
-    await gone.member.rpc.call('logout', gone.member.speaker);
-    const remove = { ...owner.speaker, group_id: 'lab', user_id: 'removed' };
+    await gone.member.rpc.call('logout', gone.member.requester);
+    const remove = { ...owner.requester, group_id: 'lab', user_id: 'removed' };
     await owner.rpc.call('remove_member', remove);
     carol.leecher.say(encodePeerFrame('ticket', [(await carol.member.locate('lab', 'f')).ticket]));
     const before = gone.leecher.contentBytes;

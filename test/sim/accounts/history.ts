@@ -169,7 +169,7 @@ class History {
   #makeCode(): void {
     const session = this.#someSession();
     if (!session) return;
-    const { text, hashed } = this.#drawCode();
+    const { text, hashed } = this.#generateCode();
     if (this.#random.chance(0.7)) {
       ok(this.trackers.run(session.key, session.token, 'create_login_code', hashed));
       this.#addLoginCode(text, this.#model.accounts.get(session.user)!, session, HOUR_MS);
@@ -205,16 +205,16 @@ class History {
     const account = this.#model.accounts.get(session.user)!;
     const old_password = this.#typedPassword(account);
     const new_password = this.#newPassword();
-    const { text, hashed } = this.#drawCode();
+    const { text, hashed } = this.#generateCode();
     const params = { session: session.token, old_password, new_password, login_code: hashed };
     await this.#send('password', session.key, 'change_password', params, () => {
       const isAdmitted = this.#model.isLoggedIn(session) && old_password === account.password;
       const apply = () => {
         this.#model.setPassword(account, new_password);
         // A new operator replaces a drawn password first, and must still be able to set up an app that counts.
-        const isOfKey = this.#model.sessionsOfKey.has(session);
-        const isRenewed = session.kind === 'browser' && (isOfKey || this.#model.isProtected(account));
-        this.#addLoginCode(text, account, null, isRenewed ? 300_000 : 0, isOfKey);
+        const isByClusterKey = this.#model.sessionsOfKey.has(session);
+        const isRenewed = session.kind === 'browser' && (isByClusterKey || this.#model.isProtected(account));
+        this.#addLoginCode(text, account, null, isRenewed ? 300_000 : 0, isByClusterKey);
       };
       return { isAdmitted, apply: isAdmitted ? apply : () => {} };
     });
@@ -364,15 +364,15 @@ class History {
     return this.#passwords.at(-1)!;
   }
 
-  #drawCode() {
+  #generateCode() {
     const drawn = { id: hex(this.#bytes(6)), secret: this.#bytes(16) };
     const text = encodeInvitation({ ...drawn, trackers: [ADDRESS], fingerprint: fingerprintOf('cluster') });
     return { text, hashed: { id: drawn.id, secret_hash: hashSecret(drawn) } };
   }
 
-  #addLoginCode(text: string, account: Account, madeBy: LoginCode['madeBy'], lifeMs: number, isOfKey = false): void {
+  #addLoginCode(text: string, account: Account, madeBy: LoginCode['madeBy'], lifeMs: number, isByClusterKey = false): void {
     this.#secrets.push(hex(decodeInvitation(text).secret), text);
-    this.#model.loginCodes.push({ text, account, madeBy, endsAtMs: this.#nowMs + lifeMs, isOfKey, hasEnded: false });
+    this.#model.loginCodes.push({ text, account, madeBy, endsAtMs: this.#nowMs + lifeMs, isByClusterKey, hasEnded: false });
   }
 
   #someSession(): Session | undefined {

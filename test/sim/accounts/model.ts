@@ -26,7 +26,7 @@ export interface LoginCode {
   readonly madeBy: Session | null;
   readonly endsAtMs: number;
   /** The cluster key has made it, or it renews a session from such a code. */
-  readonly isOfKey: boolean;
+  readonly isByClusterKey: boolean;
   hasEnded: boolean;
 }
 
@@ -98,7 +98,7 @@ export class Model {
       apply: (token) => {
         spend();
         if (this.sessions.get(key)?.token !== token) this.sessions.set(key, { user, key, kind, token });
-        if (loginCode?.isOfKey) this.sessionsOfKey.add(this.sessions.get(key)!);
+        if (loginCode?.isByClusterKey) this.sessionsOfKey.add(this.sessions.get(key)!);
         if (kind === 'computer') this.accounts.get(user)!.knownKeys.add(key);
       },
     });

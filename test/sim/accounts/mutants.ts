@@ -1,11 +1,11 @@
 // Known ways around a second factor, by the promise that each breaks. The histories must catch every one.
 import { huntAll, type Mutant } from '../../harness/mutants.ts';
 
-const PROOFS = 'cluster/state/rules/accounts/proofs.ts';
+const PROOFS = 'cluster/state/rules/accounts/factor-checks.ts';
 const ACCOUNTS = 'cluster/state/rules/accounts/accounts.ts';
 const APP = 'cluster/state/rules/accounts/second-factor.ts';
 const ACCESS = 'cluster/state/access/second-factor.ts';
-const OPERATORS = 'cluster/state/rules/cluster/operators.ts';
+const OPERATORS = 'cluster/state/rules/cluster/admin.ts';
 
 // biome-ignore format: one row for each bug
 const BUGS: readonly (readonly [name: string, file: string, find: string, replace: string])[] = [
@@ -16,7 +16,7 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ["a login code outlives its maker's session", ACCESS, "terms.session === '' ||", 'true ||'],
   ['a login code outlives the password', ACCESS, 'terms.user.password.version <= terms.index', 'true'],
   ["a drive's password change makes a login code", ACCOUNTS, "gateway?.kind === 'browser'", 'gateway !== null'],
-  ["any browser's password change makes a login code", ACCOUNTS, 'isProtected(tx.state, user) || proof.isOfKey', 'true'],
+  ["any browser's password change makes a login code", ACCOUNTS, 'isProtected(tx.state, user) || proof.isByClusterKey', 'true'],
   ['a login code outlives a restore', 'cluster/state/rules/gateway/links.ts', 'tx.state.factors.allCodes()', '[]'],
   ["an earlier app's verdict counts", PROOFS, 'code?.version !== app.version || code.match', 'code === undefined || code.match'],
   ['a code of two steps ago counts', 'codec/auth/one-time-code.ts', '[-1, 0, 1]', '[-2, -1, 0, 1]'],
@@ -34,7 +34,7 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   // Changing the app needs the app.
   ['a second `on` needs no code', APP, 'if (replaced) requireCode', 'if (false) requireCode'],
   ['`off` needs no code', APP, '    requireCode(tx, app, code)(tx.session());\n', ''],
-  ['a reset of the password removes the app', OPERATORS, 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);', 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);\n    tx.state.factors.removeAppOf(user);'],
+  ['a reset of the password removes the app', OPERATORS, 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);', 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);\n    tx.state.factors.removeAuthenticatorOf(user);'],
   ['a reset of the password keeps known computers', OPERATORS, 'tx.state.version >= FACTOR_SINCE', 'false'],
   // What ends when protection starts.
   ['the policy ends nothing', 'cluster/state/rules/cluster/cluster.ts', 'if (more.requires_second_factor)', 'if (false)'],

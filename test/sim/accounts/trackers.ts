@@ -4,7 +4,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { accountHandlers } from '../../../cluster/node/server/accounts.ts';
 import type { Caller, ServerContext } from '../../../cluster/node/server/context.ts';
 import { invitationHandlers } from '../../../cluster/node/server/invitations.ts';
-import { operatorHandlers } from '../../../cluster/node/server/operator-server.ts';
+import { operatorHandlers } from '../../../cluster/node/server/admin-server.ts';
 import { secondFactorHandlers } from '../../../cluster/node/server/second-factor.ts';
 import { clusterKeyOf } from '../../../cluster/node/transport/tls.ts';
 import type { Applied, Command, PasswordHash } from '../../../cluster/state/log/types.ts';

@@ -6,7 +6,7 @@ import { encodeCommand, stampCommand } from '../../../cluster/state/log/commands
 import type { Command, Reply } from '../../../cluster/state/log/types.ts';
 import { credentials } from '../../../cluster/state/lookups.ts';
 import { versionsOf } from '../../../cluster/state/tree/versions.ts';
-import { INVITATION_LIFE_MS_MAX } from '../../../codec/limits.ts';
+import { INVITATION_TTL_MS_MAX } from '../../../codec/limits.ts';
 import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
 import { type GroupOutput, INVITATION_USES, type SimInput } from './groups-model.ts';
 import type { Operation } from './linearizability.ts';
@@ -315,7 +315,7 @@ function commandOf(input: SimInput): [type: string, payload: object] {
     case 'invite':
       return [
         'invite',
-        { invitation_id, secret_hash, group_id, uses: INVITATION_USES, life_ms: INVITATION_LIFE_MS_MAX },
+        { invitation_id, secret_hash, group_id, uses: INVITATION_USES, life_ms: INVITATION_TTL_MS_MAX },
       ];
     case 'enter':
       return ['accept_invitation', { invitation_id, secret_hash }];

@@ -1,7 +1,7 @@
 // Scripted cases of files that wait for `mt sync --confirm` after a purge, or below a .gitignore that cannot be applied whole.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { worded } from '../../../codec/causes/causes.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
 import { GITIGNORE_BYTES_MAX } from '../../../daemon/folder/rules/gitignore.ts';
@@ -105,7 +105,7 @@ playPurge('a watch names the file, and offers no --confirm', async (script) => {
   await restart(script);
   const trouble = {
     file: 'settings/key',
-    ...worded(`${MESSAGES.purged}. ${MESSAGES.waitsInWatch}`, 'needs_confirmation', { why: MESSAGES.purged }),
+    ...withCause(`${MESSAGES.purged}. ${MESSAGES.waitsInWatch}`, 'needs_confirmation', { why: MESSAGES.purged }),
   };
   assert.equal([published(script), bob.status().troubles], [['docs/f'], [trouble]]);
 });

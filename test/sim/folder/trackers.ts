@@ -199,7 +199,7 @@ export class Trackers {
   }
 
   isMember(name: string): boolean {
-    return this.world.state.groups.get('g')!.memberOrSeat(name) !== undefined;
+    return this.world.state.groups.get('g')!.memberOrStore(name) !== undefined;
   }
 
   /** Whether the group needs the content, and did not say otherwise when this computer gave it up. */

@@ -1,9 +1,9 @@
 // Accounts and sessions: which users exist, which daemon is logged in as which user, and its address. The receiving tracker has already
 // hashed or checked the password. A check counts here only if the password has not changed since.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
-import { countFailure, forgive, requireNoWait } from '../../access/attempts.ts';
+import { countFailure, resetFailures, requireNotThrottled } from '../../access/attempts.ts';
 import { isSuspended } from '../../access/operator.ts';
 import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -11,7 +11,7 @@ import { toHex } from '../../base/bytes.ts';
 import {
   CLOSED_SINCE,
   DEVICES_PER_USER_MAX,
-  LOGIN_CODE_LIFE_MS,
+  LOGIN_CODE_TTL_MS,
   SESSIONS_PER_USER_MAX,
   USERS_MAX,
 } from '../../base/limits.ts';
@@ -21,14 +21,14 @@ import type { State } from '../../model/state.ts';
 import { browsersOf, logInBrowser } from './browser-sessions.ts';
 import { endSession } from './end-session.ts';
 import { addLoginCode } from './login-codes.ts';
-import { requireProof } from './proofs.ts';
+import { requireSecondFactor } from './factor-checks.ts';
 
 export const accountRules = {
   create_user(tx, { user_id, password }) {
     if (tx.state.users.has(user_id)) {
       throw new MtError(
         'USER_EXISTS',
-        worded(`The user ${user_id} already exists`, 'name_in_use'),
+        withCause(`The user ${user_id} already exists`, 'name_in_use'),
         withCommand('If this is you, log in with: ', `mt login ${user_id}`, '. If not, choose another name.'),
       );
     }
@@ -59,7 +59,7 @@ export const accountRules = {
   /** Always an error: it was one. */
   login_failed(tx, { user_id, remote, invitation_id: invitationId, visitor }) {
     const attempt = { userId: user_id, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor };
-    requireNoWait(tx.state, attempt);
+    requireNotThrottled(tx.state, attempt);
     countFailure(tx.state, attempt);
     tx.emit({ type: 'login_failed', user_id, remote });
     throw badCredentials();
@@ -87,11 +87,11 @@ export const accountRules = {
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     tx.emit({ type: 'password_changed', user_id: user.id });
-    if (payload.login_code && gateway?.kind === 'browser' && (isProtected(tx.state, user) || proof.isOfKey)) {
+    if (payload.login_code && gateway?.kind === 'browser' && (isProtected(tx.state, user) || proof.isByClusterKey)) {
       addLoginCode(tx, user, payload.login_code, {
         session: '',
-        lifeMs: LOGIN_CODE_LIFE_MS.renewal,
-        isOfKey: proof.isOfKey,
+        lifeMs: LOGIN_CODE_TTL_MS.renewal,
+        isByClusterKey: proof.isByClusterKey,
       });
     }
     const { length } = tx.state.appPasswords.of(user.id);
@@ -113,18 +113,18 @@ export function logIn(
   const { state } = tx;
   const { user_id: userId, remote, browser } = payload;
   const attempt = { userId, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor: browser?.visitor };
-  requireNoWait(state, attempt);
+  requireNotThrottled(state, attempt);
   const user = state.users.get(payload.user_id);
   if (user === undefined || user.password.version !== payload.password_version) throw badCredentials();
   if (isSuspended(state, user))
     throw new MtError('FORBIDDEN', `The account ${user.id} is suspended`, 'Ask whoever runs the server.');
   if (state.sessions.has(payload.session)) throw new MtError('PROTOCOL', 'This session id is in use');
-  const spendProof = isNew ? null : requireProof(tx, user, payload);
+  const spendProof = isNew ? null : requireSecondFactor(tx, user, payload);
   if (browser) {
     const session = logInBrowser(tx, user, payload, browser);
     tx.by = user.id;
     spendProof?.(session);
-    forgive(state, attempt);
+    resetFailures(state, attempt);
     return { session: session.id, epoch: session.epoch };
   }
   const { fingerprint } = attempt;
@@ -138,7 +138,7 @@ export function logIn(
   // Another of the user's sessions has named this key as the holder of an upload.
   const spool = user.daemons.get(fingerprint)?.session;
   if (spool) endSession(tx, spool, 'renewed');
-  forgive(state, attempt);
+  resetFailures(state, attempt);
   const { host, port } = payload.address;
   const session = new Session(payload.session, state.daemonOf(user, fingerprint), tx.now, host, port, tx.index);
   state.addSession(session);
@@ -161,7 +161,7 @@ export function requireRoomForUser({ users, version }: State): void {
   if (users.size < USERS_MAX || version < 2) return;
   throw new MtError(
     'FORBIDDEN',
-    worded(`No more accounts can be created: there are ${users.size}`, 'raisable'),
+    withCause(`No more accounts can be created: there are ${users.size}`, 'raisable'),
     withCommand('Ask the people who run the trackers to remove some: ', 'mt trackerd users remove <user_id>'),
   );
 }
@@ -191,7 +191,7 @@ function sessionToEvict(user: User): Session | null {
   if (oldest !== null) return oldest;
   throw new MtError(
     'FORBIDDEN',
-    worded(
+    withCause(
       `You are already logged in at ${SESSIONS_PER_USER_MAX} daemons, the most that are allowed`,
       'too_many_logins',
     ),

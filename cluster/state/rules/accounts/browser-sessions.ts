@@ -1,7 +1,7 @@
 // Browser and WebDAV sessions. Each is a session like a computer's, bound to a key of its own, but it expires and counts against a limit
 // of its own, so that it never logs a computer out.
 import { MtError } from '../../../../codec/errors.ts';
-import { BROWSER_LIFE_MS, BROWSERS_PER_USER_MAX, WEBDAV_LIFE_MS } from '../../../../codec/limits.ts';
+import { BROWSER_TTL_MS, BROWSERS_PER_USER_MAX, WEBDAV_TTL_MS } from '../../../../codec/limits.ts';
 import type { BrowserLogin } from '../../../../codec/tracker/gateway-rpc.ts';
 import type { Delegate } from '../../access/guards.ts';
 import type { Transaction } from '../../access/transaction.ts';
@@ -21,7 +21,7 @@ export function logInBrowser(tx: Transaction, user: User, login: Payloads['login
   if (own.length >= BROWSERS_PER_USER_MAX) endSession(tx, own.find(({ online }) => !online) ?? own[0]!, 'revoked');
   const { host, port } = login.address;
   const session = new Session(login.session, state.daemonOf(user, fingerprint), tx.now, host, port, tx.index);
-  const endsAt = tx.elapsed + (kind === 'browser' ? BROWSER_LIFE_MS : WEBDAV_LIFE_MS);
+  const endsAt = tx.elapsed + (kind === 'browser' ? BROWSER_TTL_MS : WEBDAV_TTL_MS);
   session.gateway = { kind, name, endsAt, isInherited: false };
   state.addSession(session);
   tx.emit({ type: 'logged_in', user_id: user.id, fingerprint });

@@ -2,8 +2,8 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import type { Named } from '../../../../codec/tracker/people-api.ts';
-import { requireGroup, requireManager, requireNotBarred } from '../../access/guards.ts';
-import { hasCountingApp } from '../../access/operator.ts';
+import { requireGroup, requireManager, requireNotRetired } from '../../access/guards.ts';
+import { hasOperatorAuthenticator } from '../../access/operator.ts';
 import { requireNamed } from '../../access/people.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
@@ -14,11 +14,11 @@ export const displayNameRules = {
   set_display_name(tx, { of, display_name }) {
     const { daemon } = tx.session();
     requireNamed(tx.state, of);
-    const isOperator = hasCountingApp(tx.state, daemon.user);
+    const isOperator = hasOperatorAuthenticator(tx.state, daemon.user);
     if (of.kind === 'group') {
       const group = requireGroup(tx.state, of.id);
       if (!isOperator) requireManager(group, daemon.user);
-      requireNotBarred(group, daemon);
+      requireNotRetired(group, daemon);
     } else if (!isOperator && (of.kind === 'server' || of.id !== daemon.user.id)) {
       throw new MtError(
         'FORBIDDEN',

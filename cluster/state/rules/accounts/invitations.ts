@@ -6,15 +6,15 @@
 //
 // One that is over still tells who came in by it before: joining twice ends as joining once.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
-import { requireNoWait } from '../../access/attempts.ts';
+import { requireNotThrottled } from '../../access/attempts.ts';
 import {
-  isBarred,
+  isRetiredFrom,
   manages,
   requireGroup,
   requireManager,
-  requireNotBarred,
+  requireNotRetired,
   requireTreeRules,
 } from '../../access/guards.ts';
 import { groupFieldsOf, invitationsInto, isOver } from '../../access/open-invitations.ts';
@@ -27,7 +27,7 @@ import { Exclusion, type Group, Invitation, Member, type User } from '../../mode
 import type { State } from '../../model/state.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireUnusedKey } from './browser-sessions.ts';
-import { appPasswordNeeded } from './proofs.ts';
+import { appPasswordNeeded } from './factor-checks.ts';
 
 export const invitationRules = {
   invite(tx, payload) {
@@ -35,7 +35,7 @@ export const invitationRules = {
     const { daemon } = tx.session();
     for (const group of groupsOfInvitation(tx.state, payload)) {
       requireManager(group, daemon.user);
-      requireNotBarred(group, daemon);
+      requireNotRetired(group, daemon);
     }
     return addInvitation(tx, daemon.user, payload);
   },
@@ -51,7 +51,7 @@ export const invitationRules = {
         withCommand('See which you have made: ', 'mt invitations'),
       );
     }
-    if (managed.length > 0 && managed.every((group) => isBarred(group, daemon))) requireNotBarred(managed[0]!, daemon);
+    if (managed.length > 0 && managed.every((group) => isRetiredFrom(group, daemon))) requireNotRetired(managed[0]!, daemon);
     endInvitation(tx, invitation);
     return {};
   },
@@ -72,7 +72,7 @@ export const invitationRules = {
     if (known === undefined || !isIn(invitation, known)) requireAdmits(state, invitation, login.user_id);
     if (known === undefined && password !== null) {
       const { user_id: userId, remote, browser } = login;
-      requireNoWait(state, { userId, fingerprint: tx.actor.fingerprint!, remote, visitor: browser?.visitor });
+      requireNotThrottled(state, { userId, fingerprint: tx.actor.fingerprint!, remote, visitor: browser?.visitor });
       if (browser) requireUnusedKey(state, known, browser.fingerprint);
       if (browser?.kind === 'webdav' && state.policy.requiresSecondFactor) throw appPasswordNeeded();
       requireRoomForUser(state);
@@ -118,7 +118,7 @@ export function requireInvitation(state: State, id: string, secretHash: string):
   if (invitation !== undefined && invitation.secretHash === secretHash) return invitation;
   throw new MtError(
     'INVALID_INVITATION',
-    worded('This invitation does not exist or has ended', 'ask_for_invitation'),
+    withCause('This invitation does not exist or has ended', 'ask_for_invitation'),
     withCommand(
       'Ask for a new one: its maker runs ',
       'mt invite',
@@ -138,7 +138,7 @@ export function requireUsable(state: State, invitation: Invitation, nowMs = 0): 
   if (!isOver(invitation, state.elapsed, nowMs)) return;
   throw new MtError(
     'INVALID_INVITATION',
-    worded(usesLeft > 0 ? 'This invitation has expired' : 'This invitation was used up', 'ask_for_invitation'),
+    withCause(usesLeft > 0 ? 'This invitation has expired' : 'This invitation was used up', 'ask_for_invitation'),
     withCommand('Ask for a new one: its maker runs ', 'mt invite', '.'),
   );
 }
@@ -150,7 +150,7 @@ function requireAdmits(state: State, invitation: Invitation, userId: string): vo
   const groupIds = invitation.groups.map(({ id }) => id);
   throw new MtError(
     'INVALID_INVITATION',
-    worded(
+    withCause(
       `This invitation no longer admits ${userId}: it was made before ${userId} was removed from ${groupIds.join(' or ')} or given another role`,
       'ask_for_invitation',
     ),

@@ -3,24 +3,24 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
-import { requireNotBarred } from '../../access/guards.ts';
+import { requireNotRetired } from '../../access/guards.ts';
 import { isUsable } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import { LOGIN_CODE_LIFE_MS, LOGIN_CODES_PER_USER_MAX } from '../../base/limits.ts';
+import { LOGIN_CODE_TTL_MS, LOGIN_CODES_PER_USER_MAX } from '../../base/limits.ts';
 import type { User } from '../../model/records.ts';
 import { LoginCode, type LoginCodeTerms } from '../../model/second-factors.ts';
 import type { State } from '../../model/state.ts';
-import { groupsOf } from '../../queries/departures.ts';
+import { groupsOf } from '../../queries/offboarding.ts';
 
 export const loginCodeRules = {
   create_login_code(tx, code) {
     const { id: session, daemon } = tx.session();
     // A new login lifts a group's bar, so the barred computer must not supply the proof for it.
-    for (const group of groupsOf(daemon.user)) requireNotBarred(group, daemon);
+    for (const group of groupsOf(daemon.user)) requireNotRetired(group, daemon);
     if (tx.state.factors.code(code.id)) throw new MtError('PROTOCOL', 'This login code id is in use');
-    addLoginCode(tx, daemon.user, code, { session, lifeMs: LOGIN_CODE_LIFE_MS.own, isOfKey: false });
-    return { expires_at: tx.now + LOGIN_CODE_LIFE_MS.own };
+    addLoginCode(tx, daemon.user, code, { session, lifeMs: LOGIN_CODE_TTL_MS.own, isByClusterKey: false });
+    return { expires_at: tx.now + LOGIN_CODE_TTL_MS.own };
   },
 } satisfies Partial<Rules>;
 
@@ -29,7 +29,7 @@ export function addLoginCode(
   tx: Transaction,
   user: User,
   { id, secret_hash }: HashedCode,
-  { session, lifeMs, isOfKey }: Pick<LoginCodeTerms, 'session' | 'isOfKey'> & { readonly lifeMs: number },
+  { session, lifeMs, isByClusterKey }: Pick<LoginCodeTerms, 'session' | 'isByClusterKey'> & { readonly lifeMs: number },
 ): void {
   const { state } = tx;
   if (state.factors.code(id)) return;
@@ -45,7 +45,7 @@ export function addLoginCode(
     session,
     endsAt: tx.elapsed + lifeMs,
     expiresAt: tx.now + lifeMs,
-    isOfKey,
+    isByClusterKey,
   };
   state.factors.addCode(new LoginCode(terms));
   tx.emit({ type: 'login_code_made', user_id: user.id });

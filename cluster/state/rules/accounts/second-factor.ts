@@ -1,6 +1,6 @@
 // Turning an account's authenticator app on and off, and what ends when an account becomes protected.
 
-import { hasCountingApp } from '../../access/operator.ts';
+import { hasOperatorAuthenticator } from '../../access/operator.ts';
 import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -12,7 +12,7 @@ import { badCredentials } from './accounts.ts';
 import { browsersOf } from './browser-sessions.ts';
 import { endSession } from './end-session.ts';
 import { withdrawLoginCodes } from './login-codes.ts';
-import { requireCode } from './proofs.ts';
+import { requireCode } from './factor-checks.ts';
 
 export const secondFactorRules = {
   /** Computers stay logged in, so that nobody's folder stops. Their user is told which they are. */
@@ -21,15 +21,15 @@ export const secondFactorRules = {
     const own = tx.session();
     const { user } = own.daemon;
     if (user.password.version !== password_version) throw badCredentials();
-    const replaced = state.factors.appOf(user);
+    const replaced = state.factors.authenticatorOf(user);
     if (replaced) requireCode(tx, replaced, code)(own);
     const role = state.operators.roleOf(user);
-    if (role && (own.proof.isOfKey || hasCountingApp(state, user))) state.operators.setAppVersion(role, tx.index);
+    if (role && (own.proof.isByClusterKey || hasOperatorAuthenticator(state, user))) state.operators.setAuthenticatorVersion(role, tx.index);
     const app = new Authenticator(user, toHex(secret), tx.index);
     app.lastStep = replaced?.secret === app.secret ? Math.max(step, replaced.lastStep) : step;
     app.recoveryHashes = recovery_hashes.map(toHex);
     state.factors.setApp(app);
-    state.addProof(own, { appVersion: app.version, codeAt: tx.elapsed });
+    state.addProof(own, { authenticatorVersion: app.version, codeAt: tx.elapsed });
     for (const browser of browsersOf(user)) {
       if (browser !== own || browser.gateway!.kind === 'webdav') endSession(tx, browser, 'revoked');
     }
@@ -43,10 +43,10 @@ export const secondFactorRules = {
   second_factor_off(tx, { password_version, code }) {
     const { user } = tx.session().daemon;
     if (user.password.version !== password_version) throw badCredentials();
-    const app = tx.state.factors.appOf(user);
+    const app = tx.state.factors.authenticatorOf(user);
     if (app === undefined) return {};
     requireCode(tx, app, code)(tx.session());
-    tx.state.factors.removeAppOf(user);
+    tx.state.factors.removeAuthenticatorOf(user);
     tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'off' });
     return {};
   },

@@ -139,7 +139,7 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
     const actor = causes.get(event) ?? by;
     // A spool ends with this reason too, but only an account itself can log out.
     if (event.type === 'session_ended' && event.reason === 'logout' && actor !== event.user_id) continue;
-    const isOfKey = command.actor.fingerprint === null && command.type !== 'expire' && command.type !== 'upgrade';
+    const isByClusterKey = command.actor.fingerprint === null && command.type !== 'expire' && command.type !== 'upgrade';
     writer.add({
       type: event.type,
       actor,
@@ -152,7 +152,7 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
       detail: {
         ...detailOf(event, names),
         ...(event.type === 'logged_in' && login.detail),
-        ...(isOfKey && actor === '' && { cluster_key: true }),
+        ...(isByClusterKey && actor === '' && { cluster_key: true }),
         ...circumstancesOf(state, command, event, retiredName),
       },
     });

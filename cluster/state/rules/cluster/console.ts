@@ -3,9 +3,9 @@
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
-import { requireComputer, requireGroup, requireNotBarred } from '../../access/guards.ts';
+import { requireComputer, requireGroup, requireNotRetired } from '../../access/guards.ts';
 import {
-  hasCountingApp,
+  hasOperatorAuthenticator,
   isSuspended,
   requireNoOperator,
   requireOperator,
@@ -14,36 +14,36 @@ import {
 import { requirePerson } from '../../access/people.ts';
 import { needsLoginCode } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import { LOGIN_CODE_LIFE_MS } from '../../base/limits.ts';
+import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Session, User } from '../../model/records.ts';
-import { grantsAfterTheft, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/departures.ts';
+import { grantsAfterTheft, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/offboarding.ts';
 import { storedOf } from '../../queries/store-queries.ts';
 import { browsersOf } from '../accounts/browser-sessions.ts';
 import { endAppPasswords } from '../accounts/end-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { addInvitation, endInvitationsOf, groupsOfInvitation } from '../accounts/invitations.ts';
 import { addLoginCode } from '../accounts/login-codes.ts';
-import { requireCode } from '../accounts/proofs.ts';
+import { requireCode } from '../accounts/factor-checks.ts';
 import { endLink, suspendLink } from '../gateway/links.ts';
 import { addMember, requireOutside } from '../groups/additions.ts';
 import { endsOnlyAppPassword, retireOwn } from '../groups/computers.ts';
 import { handOver, removeMember } from '../groups/groups.ts';
 import { giveRole } from '../groups/roles.ts';
 import { storeRules } from '../groups/store.ts';
-import { removeUser, resetPassword, resetSecondFactor } from './operators.ts';
+import { removeUser, resetPassword, resetSecondFactor } from './admin.ts';
 import { resume, suspend } from './suspensions.ts';
 
-const OF_CONSOLE = { session: '', lifeMs: LOGIN_CODE_LIFE_MS.operator, isOfKey: false } as const;
+const BY_OPERATOR = { session: '', lifeMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: false } as const;
 
-export const consoleRules = {
+export const operatorRules = {
   operator_confirm(tx, { code }) {
-    const session = operatorIn(tx);
-    requireCode(tx, tx.state.factors.appOf(session.daemon.user)!, code)(session);
+    const session = requireOperatorSession(tx);
+    requireCode(tx, tx.state.factors.authenticatorOf(session.daemon.user)!, code)(session);
     return {};
   },
 
   operator_suspend(tx, { user_id }) {
-    operatorIn(tx);
+    requireOperatorSession(tx);
     suspend(tx, requireNoOperator(tx.state, user_id));
     return {};
   },
@@ -51,7 +51,7 @@ export const consoleRules = {
   /** A thief may have logged a browser in, invited somebody, or linked to any file. */
   operator_forget(tx, { user_id, fingerprint, stolen }) {
     const { state } = tx;
-    const own = operatorIn(tx).daemon.user;
+    const own = requireOperatorSession(tx).daemon.user;
     const user = user_id === own.id ? own : requireNoOperator(state, user_id);
     if (!endsOnlyAppPassword(tx, user, fingerprint, null)) retireOwn(tx, requireComputer(user, fingerprint, null));
     if (!stolen) return {};
@@ -64,7 +64,7 @@ export const consoleRules = {
   },
 
   operator_revoke_link(tx, { link_id }) {
-    operatorIn(tx);
+    requireOperatorSession(tx);
     const link = tx.state.gateway.links.get(link_id);
     if (link === undefined) {
       throw new MtError(
@@ -78,7 +78,7 @@ export const consoleRules = {
   },
 
   operator_remove_member(tx, { group_id, user_id, yes }) {
-    const session = operatorIn(tx);
+    const session = requireOperatorSession(tx);
     const group = requireGroup(tx.state, group_id);
     if (planLeaving(tx.state, group, user_id, NO_VIEWER).unnamed !== undefined) {
       requireRecentCode(tx.state, session);
@@ -89,7 +89,7 @@ export const consoleRules = {
   },
 
   operator_add_member(tx, { group_id, user_id, role }) {
-    const author = confirmedIn(tx).daemon.user;
+    const author = requireStepUp(tx).daemon.user;
     const group = requireGroup(tx.state, group_id);
     const user = requirePerson(tx.state, user_id);
     if (role === null) requireOutside(group, user);
@@ -109,31 +109,31 @@ export const consoleRules = {
     else if (role !== 'owner') giveRole(tx, member, asMember);
     if (role === 'owner' && user !== group.owner) {
       // An operator may invite into any group.
-      handOver(tx, group.members.get(user.id)!, { keepsInvitations: hasCountingApp(tx.state, group.owner) });
+      handOver(tx, group.members.get(user.id)!, { keepsInvitations: hasOperatorAuthenticator(tx.state, group.owner) });
     }
     return {};
   },
 
   operator_invite(tx, payload) {
-    const { daemon } = confirmedIn(tx);
-    for (const group of groupsOfInvitation(tx.state, payload)) requireNotBarred(group, daemon);
+    const { daemon } = requireStepUp(tx);
+    for (const group of groupsOfInvitation(tx.state, payload)) requireNotRetired(group, daemon);
     return addInvitation(tx, daemon.user, payload);
   },
 
   operator_store(tx, payload) {
-    confirmedIn(tx);
+    requireStepUp(tx);
     storeRules.admit_group(tx, payload);
     return { stored: storedOf(tx.state, requireGroup(tx.state, payload.group_id))! };
   },
 
   operator_resume(tx, { user_id, login_code }) {
-    const user = confirmedTarget(tx, user_id);
+    const user = requireStepUpTarget(tx, user_id);
     resume(tx, user);
     return addCodeIfNeeded(tx, user, login_code);
   },
 
   operator_remove(tx, { user_id, successor: successorId, yes }) {
-    const user = confirmedTarget(tx, user_id);
+    const user = requireStepUpTarget(tx, user_id);
     const successor = requireSuccessor(tx.state, user, successorId);
     const { groups } = planRemoval(tx.state, user, successor, NO_VIEWER);
     if (!yes && groups.some(({ ends, unnamed }) => ends || unnamed !== undefined)) throw lossNotAccepted(user_id);
@@ -142,32 +142,32 @@ export const consoleRules = {
   },
 
   operator_reset_password(tx, { user_id, login_code, ...password }) {
-    const user = confirmedTarget(tx, user_id);
+    const user = requireStepUpTarget(tx, user_id);
     return { ...resetPassword(tx, user, password), ...addCodeIfNeeded(tx, user, login_code) };
   },
 
   operator_reset_second_factor(tx, { user_id, login_code }) {
-    const user = confirmedTarget(tx, user_id);
+    const user = requireStepUpTarget(tx, user_id);
     resetSecondFactor(tx, user);
-    addLoginCode(tx, user, login_code, OF_CONSOLE);
+    addLoginCode(tx, user, login_code, BY_OPERATOR);
     return {};
   },
 } satisfies Partial<Rules>;
 
-function operatorIn(tx: Transaction): Session {
+function requireOperatorSession(tx: Transaction): Session {
   tx.session();
   return requireOperator(tx.state, tx.actor);
 }
 
-function confirmedIn(tx: Transaction): Session {
-  const session = operatorIn(tx);
+function requireStepUp(tx: Transaction): Session {
+  const session = requireOperatorSession(tx);
   requireRecentCode(tx.state, session);
   return session;
 }
 
 /** The account is checked first, so that nobody types a code for a command that would be refused. */
-function confirmedTarget(tx: Transaction, userId: string): User {
-  const session = operatorIn(tx);
+function requireStepUpTarget(tx: Transaction, userId: string): User {
+  const session = requireOperatorSession(tx);
   const user = requireNoOperator(tx.state, userId);
   requireRecentCode(tx.state, session);
   return user;
@@ -175,7 +175,7 @@ function confirmedTarget(tx: Transaction, userId: string): User {
 
 function addCodeIfNeeded(tx: Transaction, user: User, code: HashedCode): { has_code: boolean } {
   const has_code = needsLoginCode(tx.state, user);
-  if (has_code) addLoginCode(tx, user, code, OF_CONSOLE);
+  if (has_code) addLoginCode(tx, user, code, BY_OPERATOR);
   return { has_code };
 }
 

@@ -5,7 +5,7 @@ import { isSuspended } from '../../access/operator.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { SuspendedAccount } from '../../model/operators.ts';
 import type { User } from '../../model/records.ts';
-import { computersOf, groupsOf, linksOf, recordOnlyCopies } from '../../queries/departures.ts';
+import { computersOf, groupsOf, linksOf, recordOnlyCopies } from '../../queries/offboarding.ts';
 import { endAppPasswords } from '../accounts/end-app-passwords.ts';
 import { endInvitationsOf } from '../accounts/invitations.ts';
 import { withdrawLoginCodes } from '../accounts/login-codes.ts';

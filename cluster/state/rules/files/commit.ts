@@ -1,6 +1,6 @@
 // The command `commit` (codec/tracker/tree-rpc.ts): a folder's report, its steps, and what it holds, in one atomic log entry.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { isProtectedFrom } from '../../access/access.ts';
@@ -68,7 +68,7 @@ export const commitRules = {
     const folder = known ?? newFolder(tx, group, daemon, report.id);
     const publishers = new Set<User>([makerIn(group, daemon.user)]);
     // A reader publishes nothing, so what happens on its disk concerns no link and no app password.
-    if (commit.replaced && isExposed(state, group) && !group.memberOrSeat(daemon.user.id)!.isReader)
+    if (commit.replaced && isExposed(state, group) && !group.memberOrStore(daemon.user.id)!.isReader)
       noteReplaced(
         tx,
         group,
@@ -238,7 +238,7 @@ function wentBack(): MtError {
 function replacedGroup({ id }: Group): MtError {
   return new MtError(
     'NO_SUCH_GROUP',
-    worded(`The group ${id} was deleted, and another group has its name now`, 'group_ended', { group: id }),
+    withCause(`The group ${id} was deleted, and another group has its name now`, 'group_ended', { group: id }),
     withCommand('To sync with the new one: ', `mt sync ${id} <directory>`),
   );
 }

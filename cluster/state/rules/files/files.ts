@@ -2,7 +2,7 @@
 // a daemon that is still downloading is a sharer in part. Content never comes here, only what the manifest says. What follows from a
 // file's having versions is in versions.ts.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { pathOfFileName } from '../../../../codec/group-path.ts';
 import { isValidFileName } from '../../../../codec/ids.ts';
@@ -65,7 +65,7 @@ export const fileRules = {
     if (listed.content.manifestHash !== manifestHash) {
       throw fileRefusal(
         'FILE_EXISTS',
-        worded(
+        withCause(
           `The group ${group.id} already has a different file named "${listed.name}", published by ${listed.publisher.id}`,
           'file_exists',
           { group: group.id, file: listed.name },
@@ -136,7 +136,7 @@ export const fileRules = {
     if (!hasCopies(all, target)) {
       throw fileRefusal(
         'NO_SEEDERS',
-        worded(`Nobody has version ${target.version} of "${file_name}" any more`, 'version_lost', {
+        withCause(`Nobody has version ${target.version} of "${file_name}" any more`, 'version_lost', {
           group: group.id,
           file: file_name,
         }),
@@ -227,7 +227,7 @@ export const fileRules = {
     if (!hasMetadataRoom(tx.state, user, file.content)) {
       throw new MtError(
         'FORBIDDEN',
-        worded(`The trackers have no room for more files of ${user.id}`, 'server_limit'),
+        withCause(`The trackers have no room for more files of ${user.id}`, 'server_limit'),
         `Choose another member, or ask ${user.id} to remove files that nobody needs.`,
       );
     }
@@ -372,7 +372,7 @@ export function tellVersion(
 function conflict({ group, name, version, by }: File): MtError {
   return fileRefusal(
     'VERSION_CONFLICT',
-    worded(
+    withCause(
       `"${name}" in "${group.id}" was replaced meanwhile: ${by} published version ${version}, which this daemon has not had`,
       'replaced_meanwhile',
       { group: group.id, file: name, user: by },
@@ -383,7 +383,7 @@ function conflict({ group, name, version, by }: File): MtError {
 function nameTaken({ group, name, by }: File): MtError {
   return fileRefusal(
     'FILE_EXISTS',
-    worded(`"${group.id}" now has a different file "${name}", published by ${by}`, 'name_reused', {
+    withCause(`"${group.id}" now has a different file "${name}", published by ${by}`, 'name_reused', {
       group: group.id,
       file: name,
     }),
@@ -393,7 +393,7 @@ function nameTaken({ group, name, by }: File): MtError {
 function noSuchVersion({ group, name, version }: File, asked: number | null): MtError {
   return fileRefusal(
     'NO_SUCH_FILE',
-    worded(
+    withCause(
       asked === null
         ? `"${name}" in "${group.id}" has no earlier version that could be restored`
         : `"${name}" in "${group.id}" has no version ${asked}; the newest is ${version}`,
@@ -445,7 +445,7 @@ function contentOf(
   const file = requireFile(tx.state, group, payload.file_name);
   throw fileRefusal(
     'NO_SUCH_FILE',
-    worded(
+    withCause(
       `"${file.name}" in ${group.id} is a different file now, published by ${file.publisher.id}`,
       'different_file',
       { group: group.id, file: file.name },
@@ -458,7 +458,7 @@ function requireRoom(tx: Transaction, daemon: Daemon): void {
   if (daemon.user.shareCount < filesPerUser) return;
   throw new MtError(
     'FORBIDDEN',
-    worded(`You already share ${daemon.user.shareCount} files, and at most ${filesPerUser} are allowed`, 'raisable'),
+    withCause(`You already share ${daemon.user.shareCount} files, and at most ${filesPerUser} are allowed`, 'raisable'),
     withCommand('Stop sharing some of them: ', 'mt stop_share <group_id> <file_name>'),
   );
 }

@@ -12,7 +12,7 @@ import type { File } from '../../model/entry.ts';
 import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { Lock } from '../../model/tree-records.ts';
-import { membersGroup, type OfGroup, type PageParams } from '../../queries/queries.ts';
+import { membersGroup, type GroupParams, type PageParams } from '../../queries/queries.ts';
 import { lockRowOf, removeLock, withFiles } from '../../tree/lock-records.ts';
 import { touchEntry } from '../../tree/tree.ts';
 import { requireEditor } from '../../tree/versions.ts';
@@ -95,7 +95,7 @@ export function endLocksOf(tx: Transaction, { tree }: Group, user: User): void {
   );
 }
 
-export function listLocks(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
+export function listLocks(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
   const size = Math.min(limit, LOCKS_PER_PAGE_MAX);
   const locks = withFiles(state, [...(membersGroup(state, actor, group_id).tree?.locks.values() ?? [])]);
   const page = locks.filter(({ file }) => after === null || file.path > after).slice(0, size);

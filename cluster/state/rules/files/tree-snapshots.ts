@@ -1,6 +1,6 @@
 // Named snapshots of a group's tree. A snapshot is only a pinned revision (timeline.ts), so taking one costs the same for any tree.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { SnapshotEntry } from '../../../../codec/tracker/rewind-rpc.ts';
 import { manages, requireTreeRules } from '../../access/guards.ts';
@@ -12,7 +12,7 @@ import { startJob } from '../../model/jobs.ts';
 import type { State } from '../../model/state.ts';
 import { TreeSnapshot } from '../../model/tree-records.ts';
 import { PINNED_SPANS_MAX } from '../../old-rules/count-limits.ts';
-import type { OfGroup } from '../../queries/queries.ts';
+import type { GroupParams } from '../../queries/queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireSnapshot, sourceOf } from '../../queries/timeline-queries.ts';
 import { syncedGroup } from '../../queries/tree-queries.ts';
 import { pinnedBytesOf } from '../../tree/expiry.ts';
@@ -48,7 +48,7 @@ export const snapshotRules = {
     if (!hasOldRules(state) && pinnedBytesOf(group) > state.policy.historyPerGroup) {
       throw new MtError(
         'FORBIDDEN',
-        worded(`The snapshots of ${group.id} take all the room that the trackers have for its history`, 'server_limit'),
+        withCause(`The snapshots of ${group.id} take all the room that the trackers have for its history`, 'server_limit'),
         withCommand(
           `First remove one with: ${remove}. Or ask the people who run the trackers for more: `,
           'mt trackerd limits --history-per-group SIZE',
@@ -89,7 +89,7 @@ export function addSnapshot(state: State, snapshot: TreeSnapshot): void {
 export function listSnapshotEntries(
   state: State,
   actor: Actor,
-  { group_id, name, after }: OfGroup & { readonly name: string; readonly after: string | null },
+  { group_id, name, after }: GroupParams & { readonly name: string; readonly after: string | null },
 ) {
   const group = syncedGroup(state, actor, group_id);
   const { revision } = requireSnapshot(group, name);

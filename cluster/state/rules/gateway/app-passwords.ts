@@ -3,7 +3,7 @@
 // It ends when it is retired, or the computer or browser that made it; when its user's password changes, or the user leaves the group; when
 // its directory is deleted or replaced; when its time is over; and in a new cluster.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
@@ -35,7 +35,7 @@ export const appPasswordRules = {
       const advice = withCommand('Whoever runs the trackers starts one with: ', 'mt gateway');
       throw new MtError(
         'FORBIDDEN',
-        worded('An app password needs a gateway, and the trackers know of none', 'no_gateway'),
+        withCause('An app password needs a gateway, and the trackers know of none', 'no_gateway'),
         advice,
       );
     }
@@ -67,7 +67,7 @@ export const appPasswordRules = {
 } satisfies Partial<Rules>;
 
 /** After each command, so that no rule about accounts, members or the tree has to know of app passwords. */
-export function endForfeitedAppPasswords(tx: Transaction): void {
+export function revokeUnauthorizedAppPasswords(tx: Transaction): void {
   const { appPasswords } = tx.state;
   for (const event of [...tx.events]) {
     if (event.type === 'password_changed') endAppPasswords(tx, appPasswords.of(event.user_id));

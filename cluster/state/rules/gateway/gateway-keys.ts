@@ -4,7 +4,7 @@
 // with its hash. A member may read all of the group anyway. A sender who is confined to a directory, and who made up the manifest, would get
 // any content whose manifest it knows or guesses. So only a recorded gateway, which hashes the bytes that it received, publishes for one.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { GatewayKeys } from '../../model/gateway-records.ts';
 import type { State } from '../../model/state.ts';
@@ -36,7 +36,7 @@ export function unknownGateway(): MtError {
   );
   return new MtError(
     'FORBIDDEN',
-    worded("The trackers do not know the gateway's key, so it cannot take uploads", 'unknown_gateway'),
+    withCause("The trackers do not know the gateway's key, so it cannot take uploads", 'unknown_gateway'),
     advice,
   );
 }

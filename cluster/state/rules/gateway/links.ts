@@ -9,7 +9,7 @@
 // recovery. Any link is when its maker is suspended or removed, or its computer is reported as stolen.
 // link-targets.ts has what happens to it when its entry is deleted, moved or replaced.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
@@ -20,7 +20,7 @@ import {
   type LinkMode,
   type SuspendedLinks,
 } from '../../../../codec/tracker/link-api.ts';
-import { countFailure, requireNoWait } from '../../access/attempts.ts';
+import { countFailure, requireNotThrottled } from '../../access/attempts.ts';
 import { manages, mayLink, requireManager } from '../../access/guards.ts';
 import { isSuspended } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -62,7 +62,7 @@ export const linkRules = {
       const advice = withCommand('Whoever runs the trackers starts one with: ', 'mt gateway');
       throw new MtError(
         'FORBIDDEN',
-        worded('A link needs a gateway, and the trackers know of none', 'no_gateway'),
+        withCause('A link needs a gateway, and the trackers know of none', 'no_gateway'),
         advice,
       );
     }
@@ -83,7 +83,7 @@ export const linkRules = {
   /** Always an error, as `login_failed`. */
   unlock_failed(tx, { link_id, remote, visitor }) {
     const attempt = { userId: `/${link_id}`, fingerprint: tx.actor.fingerprint!, remote, visitor };
-    requireNoWait(tx.state, attempt);
+    requireNotThrottled(tx.state, attempt);
     countFailure(tx.state, attempt);
     throw new MtError('BAD_CREDENTIALS', 'The password is wrong');
   },
@@ -169,7 +169,7 @@ export const linkRules = {
 } satisfies Partial<Rules>;
 
 /** After each command, so that no rule about members has to know of links. An ended link does not return with the right. */
-export function endForfeitedLinks(tx: Transaction): void {
+export function revokeUnauthorizedLinks(tx: Transaction): void {
   const { state } = tx;
   for (const event of [...tx.events]) {
     if (event.type === 'group_ended') state.gateway.setPolicy(new LinkPolicy(event.group_id, 'members'));

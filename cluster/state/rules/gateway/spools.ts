@@ -5,7 +5,7 @@ import type { Address } from '../../../../codec/ids.ts';
 import { SPOOLED_PATHS_MAX, type SpoolClaim } from '../../../../codec/tracker/gateway-rpc.ts';
 import { SPOOL_NAME } from '../../../../codec/tracker/link-api.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
-import { isBarred, requireGroup, requireMember } from '../../access/guards.ts';
+import { isRetiredFrom, requireGroup, requireMember } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { compareText } from '../../base/ordered.ts';
@@ -26,7 +26,7 @@ import { countsAsGateway } from './gateway-keys.ts';
 /** The spools of one user. Anybody with an upload link can bring a key, so visitors leave room for the user's own uploads. */
 const SPOOLS_MAX = { member: 64, visitor: 32 } as const;
 
-interface OfSpool {
+interface SpoolParams {
   readonly user_id: string;
   readonly group_id: string;
 }
@@ -79,7 +79,7 @@ export function openSpool(
   { fingerprint, address }: Payloads['upload']['holder'],
 ): Session {
   const known = findSpool(tx.state, fingerprint, user.id);
-  const isUsable = known && !isBarred(group, known.daemon) && !known.gateway!.isInherited;
+  const isUsable = known && !isRetiredFrom(group, known.daemon) && !known.gateway!.isInherited;
   const spool = isUsable ? known : renewSpool(tx, user, { fingerprint, address }, false);
   if (!spool.online) setOnline(tx, spool, address);
   return spool;
@@ -116,23 +116,23 @@ export function handOverSpools(tx: Transaction, group: Group, { from, to }: { fr
     if (session?.gateway?.kind !== 'spool') continue;
     state.tidy();
     const tallies = talliesHeld(state, group, daemon);
-    if (tallies.length === 0 || !hasRoomForHeir(state, to, fingerprint)) continue;
+    if (tallies.length === 0 || !hasQuotaForNextOwner(state, to, fingerprint)) continue;
     const address = addressOf(session);
     const known = findSpool(state, fingerprint, to.id);
-    const isUsable = known && !isBarred(group, known.daemon);
-    const heir = isUsable ? known : renewSpool(tx, to, { fingerprint, address }, true);
-    if (session.online && !heir.online) setOnline(tx, heir, address);
+    const isUsable = known && !isRetiredFrom(group, known.daemon);
+    const nextOwner = isUsable ? known : renewSpool(tx, to, { fingerprint, address }, true);
+    if (session.online && !nextOwner.online) setOnline(tx, nextOwner, address);
     for (const { sharers, kind, count } of tallies) {
       state.countShares(daemon, -count, kind === 'file');
-      if (!state.sharerSets.get(sharers).has(heir.daemon)) state.countShares(heir.daemon, count, kind === 'file');
+      if (!state.sharerSets.get(sharers).has(nextOwner.daemon)) state.countShares(nextOwner.daemon, count, kind === 'file');
     }
     for (const id of new Set(tallies.map(({ sharers }) => sharers))) {
-      state.sharerSets.replace(state.sharerSets.get(id), daemon, heir.daemon);
+      state.sharerSets.replace(state.sharerSets.get(id), daemon, nextOwner.daemon);
     }
   }
 }
 
-function hasRoomForHeir(state: State, user: User, fingerprint: string): boolean {
+function hasQuotaForNextOwner(state: State, user: User, fingerprint: string): boolean {
   try {
     requireRoomForSpool(state, user, fingerprint, 'visitor');
     return true;
@@ -186,7 +186,7 @@ function releaseAtKey(tx: Transaction, group: Group, { fingerprint }: Daemon, ha
 }
 
 /** @throws MtError NOT_LOGGED_IN, NO_SUCH_GROUP, NOT_MEMBER */
-export function requireSpool(state: State, fingerprint: string, { user_id, group_id }: OfSpool) {
+export function requireSpool(state: State, fingerprint: string, { user_id, group_id }: SpoolParams) {
   const daemon = findSpool(state, fingerprint, user_id)?.daemon;
   if (!daemon) throw new MtError('NOT_LOGGED_IN', `This gateway holds no uploads of ${user_id}`);
   const group = requireGroup(state, group_id);
@@ -195,7 +195,7 @@ export function requireSpool(state: State, fingerprint: string, { user_id, group
 }
 
 /** The result of `check_spooled`, without the ticket. It names no file but those that the gateway holds. */
-export function checkSpooled(state: State, fingerprint: string, params: OfSpool & { hashes: readonly Uint8Array[] }) {
+export function checkSpooled(state: State, fingerprint: string, params: SpoolParams & { hashes: readonly Uint8Array[] }) {
   const { daemon, group } = requireSpool(state, fingerprint, params);
   const actor = delegateOf(daemon.user, fingerprint);
   const { retired_at, pinned } = checkContents(state, actor, params);

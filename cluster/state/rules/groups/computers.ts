@@ -17,7 +17,7 @@ import type { ResultOf } from '../../log/types.ts';
 import { removeKeeper } from '../../model/keepers.ts';
 import { type Daemon, type Group, keyOfDaemon, Retirement, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { otherManagedGroups } from '../../queries/departures.ts';
+import { otherManagedGroups } from '../../queries/offboarding.ts';
 import { removeFolder } from '../../tree/folders.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { withdrawLoginCodes } from '../accounts/login-codes.ts';

@@ -1,6 +1,6 @@
 // Groups: creating them, asking to join, accepting, leaving. When a membership ends, the member's shares in this group end too.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type LastCopies, pathChecksum } from '../../../../codec/tracker/last-copies.ts';
 import { OPERATORS_SINCE } from '../../../../codec/tracker/logged-commands.ts';
@@ -13,7 +13,7 @@ import {
   requireOwner,
   requireTreeRules,
 } from '../../access/guards.ts';
-import { heirOf } from '../../access/heirs.ts';
+import { nextOwnerOf } from '../../access/next-owner.ts';
 import { invitationsInto } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
@@ -23,7 +23,7 @@ import { Group, Member, Request } from '../../model/records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
 import { lastCopiesOf } from '../../queries/computer-queries.ts';
 import type { Alone } from '../../queries/copy-queries.ts';
-import { linksOf, otherManagedGroups } from '../../queries/departures.ts';
+import { linksOf, otherManagedGroups } from '../../queries/offboarding.ts';
 import { changeTree, raiseRevision, treeOf } from '../../tree/tree.ts';
 import { requireFreeId, requireFreeName, setDisplayName } from '../accounts/display-names.ts';
 import { endInvitation, endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
@@ -33,7 +33,7 @@ import { handOverSpools } from '../gateway/spools.ts';
 import { dissolve } from './dissolving.ts';
 import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
-import { chooseAtCreation, endSeat } from './store.ts';
+import { chooseAtCreation, removeStoreMember } from './store.ts';
 
 export const groupRules = {
   create_group(tx, { group_id, team, display_name, store }) {
@@ -43,7 +43,7 @@ export const groupRules = {
     if (state.groups.has(group_id)) {
       throw new MtError(
         'GROUP_EXISTS',
-        worded(`The group ${group_id} already exists`, 'name_in_use'),
+        withCause(`The group ${group_id} already exists`, 'name_in_use'),
         withCommand('Ask to join it with ', `mt join_group ${group_id}`, ', or choose another name.'),
       );
     }
@@ -51,7 +51,7 @@ export const groupRules = {
     if (user.ownedGroups >= groupsPerUser) {
       throw new MtError(
         'FORBIDDEN',
-        worded(`You already own ${user.ownedGroups} groups, and at most ${groupsPerUser} are allowed`, 'raisable'),
+        withCause(`You already own ${user.ownedGroups} groups, and at most ${groupsPerUser} are allowed`, 'raisable'),
         withCommand(
           'Leave one that you no longer need (',
           'mt leave_group <group_id>',
@@ -180,13 +180,13 @@ export const groupRules = {
   },
 } satisfies Partial<Rules>;
 
-interface OfMember {
+interface MemberParams {
   readonly group_id: string;
   readonly user_id: string;
 }
 
 /** The pending request that the owner or an admin decides on. */
-function requireRequest(tx: Transaction, { group_id, user_id }: OfMember): Request {
+function requireRequest(tx: Transaction, { group_id, user_id }: MemberParams): Request {
   const { user } = tx.session().daemon;
   const group = requireGroup(tx.state, group_id);
   requireManager(group, user);
@@ -236,15 +236,15 @@ export function removeMember(tx: Transaction, member: Member): void {
 export function endMembership(tx: Transaction, member: Member, removed: boolean): void {
   const { state } = tx;
   const { group, user } = member;
-  if (group.members.size === 1) endSeat(tx, group);
+  if (group.members.size === 1) removeStoreMember(tx, group);
   endInvitationsInto(tx, group, user);
   endLocksOf(tx, group, user);
   state.removeMember(member);
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
   tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
-  const heir = (group.owner === user && heirOf(state, group)) || group.owner;
-  if (heir !== user) handOverSpools(tx, group, { from: user, to: heir });
+  const nextOwner = (group.owner === user && nextOwnerOf(state, group)) || group.owner;
+  if (nextOwner !== user) handOverSpools(tx, group, { from: user, to: nextOwner });
   if (hasOldRules(state)) endSharesSingly(tx, group, user);
   else endShares(tx, group, user);
   if (group.members.size === 0) {
@@ -254,9 +254,9 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
     dissolve(state, group);
     tx.emit({ type: 'group_ended', group_id: group.id });
   } else if (group.owner === user) {
-    setRole(tx, group.members.get(heir.id)!, 'member');
-    state.setOwner(group, heir);
+    setRole(tx, group.members.get(nextOwner.id)!, 'member');
+    state.setOwner(group, nextOwner);
     raiseRevision(state, group);
-    tx.emit({ type: 'owner_changed', group_id: group.id, user_id: heir.id, previous: user.id });
+    tx.emit({ type: 'owner_changed', group_id: group.id, user_id: nextOwner.id, previous: user.id });
   }
 }

@@ -23,7 +23,7 @@ import { retireOwn } from './computers.ts';
 import { removeSharers } from './leaving.ts';
 
 /** Of the files that only the store has, a refusal names this many. */
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 /** Nothing is ever compared with it. */
 const NO_PASSWORD = { n: 0, r: 0, p: 0, salt: '', hash: '', version: 0 };
 
@@ -80,8 +80,8 @@ export const storeRules = {
     if (!on && !force) requireOtherCopies(state, [group]);
     telling(tx, group, () => {
       choiceToChange(state, group).isDeclined = !on;
-      if (!on) endSeat(tx, group);
-      else if (group.storeChoice!.isAdmitted || state.policy.byInvitation) giveSeat(tx, group);
+      if (!on) removeStoreMember(tx, group);
+      else if (group.storeChoice!.isAdmitted || state.policy.byInvitation) addStoreMember(tx, group);
     });
     return { stored: storedOf(state, group)! };
   },
@@ -97,7 +97,7 @@ export const storeRules = {
       const advice = withCommand('Stop the server, and give it one: ', 'mt server start --store DIR');
       throw new MtError('NEEDS_ATTENTION', 'The server has no store', advice);
     }
-    telling(tx, group, () => giveSeat(tx, group));
+    telling(tx, group, () => addStoreMember(tx, group));
     return {};
   },
 } satisfies Partial<Rules>;
@@ -105,16 +105,16 @@ export const storeRules = {
 /** For a new team group. Without a store or a refusal it changes nothing, as under earlier rules. */
 export function chooseAtCreation(tx: Transaction, group: Group, isWanted: boolean): void {
   if (!isWanted) choiceToChange(tx.state, group).isDeclined = true;
-  else if (tx.state.policy.byInvitation) giveSeat(tx, group);
+  else if (tx.state.policy.byInvitation) addStoreMember(tx, group);
 }
 
 /** Does nothing without a seat. */
-export function endSeat(tx: Transaction, group: Group): void {
+export function removeStoreMember(tx: Transaction, group: Group): void {
   const { state } = tx;
-  const { seat } = group;
-  if (seat === null) return;
-  const { user } = seat;
-  state.removeMember(seat);
+  const { storeMember } = group;
+  if (storeMember === null) return;
+  const { user } = storeMember;
+  state.removeMember(storeMember);
   endKeeping(state, group, user);
   removeSharers(state, group, user.daemons.items(), null);
   state.setEpoch(group, tx.index);
@@ -144,7 +144,7 @@ function addAccount(tx: Transaction, beside: string): StoreAccount {
   const folders = [...state.users.values()].flatMap(({ daemons }) => daemons.get(beside)?.folders ?? []);
   const received = new Set(folders.filter(({ mode }) => receives(mode)).map(({ group }) => group));
   for (const group of state.groupsInOrder.values())
-    if (group.tree?.team && !group.storeChoice?.isDeclined && !received.has(group)) giveSeat(tx, group);
+    if (group.tree?.team && !group.storeChoice?.isDeclined && !received.has(group)) addStoreMember(tx, group);
   return account;
 }
 
@@ -157,9 +157,9 @@ function freeName({ users }: State): string {
 }
 
 /** Does nothing without a store, or if it has one. */
-function giveSeat(tx: Transaction, group: Group): void {
+function addStoreMember(tx: Transaction, group: Group): void {
   const { state } = tx;
-  if (state.store === null || group.seat !== null) return;
+  if (state.store === null || group.storeMember !== null) return;
   const { user } = state.store;
   choiceToChange(state, group).isAdmitted = true;
   state.addMember(new Member(group, user, tx.index));
@@ -188,7 +188,7 @@ function requireTeam({ id, tree }: Group): void {
 
 /** @throws MtError NEEDS_ATTENTION */
 function requireOtherCopies(state: State, groups: Iterable<Group>): void {
-  const { only_copies: copies, unnamed } = storeCopiesIn(state, groups, NAMED_MAX);
+  const { only_copies: copies, unnamed } = storeCopiesIn(state, groups, LISTED_MAX);
   if (copies === undefined) return;
   const names = copies.map(({ group_id, path }) => `"${path}" in ${group_id}`).join(', ');
   throw new MtError(

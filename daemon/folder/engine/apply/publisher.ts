@@ -1,6 +1,6 @@
 // Collects the reconciler's steps for the group into one commit, and records the trackers' answer in the rows.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { parentOf } from '../../../../codec/group-path.ts';
 import {
@@ -239,7 +239,7 @@ export class Publisher {
       // A limit refuses the rest of the batch too, and finding that out step by step would cost a commit for each.
       const alike = queue.slice(index).filter(({ step }) => step.op === refused.step.op);
       const all = unpacking ? [unpacking] : reason === 'limit' ? alike : [refused];
-      const why = reason === 'limit' ? worded(message, 'over_limit') : { message };
+      const why = reason === 'limit' ? withCause(message, 'over_limit') : { message };
       const problem = { code: 'FORBIDDEN', ...why, retry: 'tracker' } as const;
       for (const { paths } of all) trees.update(paths[0]!, { state: 'problem', problem });
     }

@@ -31,26 +31,26 @@ export interface LinkCopyParts {
 export class LinkKeeping {
   readonly #parts: LinkCopyParts;
   readonly #linkId: string;
-  readonly #inTurn: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly #serialized: <T>(work: () => Promise<T>) => Promise<T>;
   #leftBytes: number;
   /** What the archive's limit leaves; null until the first batch. */
   #roomBytes: number | null = null;
 
-  /** @param inTurn runs work between two rounds of the engine, and makes it durable. */
+  /** @param serialized runs work between two rounds of the engine, and makes it durable. */
   constructor(
     parts: LinkCopyParts,
     link: { id: string; bytesMax: number },
-    inTurn: <T>(work: () => Promise<T>) => Promise<T>,
+    serialized: <T>(work: () => Promise<T>) => Promise<T>,
   ) {
     this.#parts = parts;
     this.#linkId = link.id;
     this.#leftBytes = link.bytesMax;
-    this.#inTurn = inTurn;
+    this.#serialized = serialized;
   }
 
   /** @returns those of the contents that the archive has now. A folder that has failed keeps none. */
   keep(hashes: readonly string[]): Promise<ReadonlySet<string>> {
-    return this.#inTurn(() => this.#keep([...new Set(hashes)])).catch(() => new Set());
+    return this.#serialized(() => this.#keep([...new Set(hashes)])).catch(() => new Set());
   }
 
   async #keep(hashes: readonly string[]): Promise<ReadonlySet<string>> {

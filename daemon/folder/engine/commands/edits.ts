@@ -11,13 +11,13 @@ import { printable } from '../../../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { originalOf } from '../../../system/conflict-name.ts';
 import { fileError, isErrno } from '../../../system/disk-error.ts';
-import { hasContent, isLitter, isSame, type Row } from '../../core/entries.ts';
+import { hasContent, isOsMetadata, isSame, type Row } from '../../core/entries.ts';
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { DEBOUNCE_MS } from '../base/debounce.ts';
 import type { Parts } from '../round/parts.ts';
-import type { Turns } from '../round/turns.ts';
-import { deleteLitter } from '../scan/litter.ts';
+import type { TaskQueue } from '../round/task-queue.ts';
+import { deleteOsMetadata } from '../scan/os-metadata.ts';
 import type { ArchiveFate } from '../store/archive-store.ts';
 
 /** How long a change waits for the round that publishes it. Its outcome does not depend on that. */
@@ -26,12 +26,12 @@ const WRITE_BITS = 0o222;
 
 export class Edits {
   readonly #parts: Parts;
-  readonly #turns: Turns;
+  readonly #tasks: TaskQueue;
   readonly #isMoving: () => boolean;
 
-  constructor(parts: Parts, turns: Turns, isMoving: () => boolean) {
+  constructor(parts: Parts, tasks: TaskQueue, isMoving: () => boolean) {
     this.#parts = parts;
-    this.#turns = turns;
+    this.#tasks = tasks;
     this.#isMoving = isMoving;
   }
 
@@ -90,7 +90,7 @@ export class Edits {
     const deadlineMs = clock.monotonicMs() + 2 * DEBOUNCE_MS;
     const isUnsettled = ({ space }: Parts): boolean => space.trees.get(path).local?.kind === 'unsettled';
     while ((await this.#edit([path], isUnsettled)) && clock.monotonicMs() < deadlineMs)
-      await this.#turns.nextChange(ROUND_MS_MAX);
+      await this.#tasks.nextChange(ROUND_MS_MAX);
   }
 
   /** Moves `source` to the folder's disk for `use`, and back if that fails. */
@@ -155,7 +155,7 @@ export class Edits {
         const { local, remote, state } = row;
         const isSynced = local && state !== 'ignored' && (hasContent(local) || local.kind === 'link');
         if (local?.kind === 'directory') removeIfEmpty(parts, row.path);
-        else if (isLitter(row)) continue;
+        else if (isOsMetadata(row)) continue;
         else if (state === 'ignored' || (local && !isSynced && local.kind !== 'unsettled')) outcome.kept++;
         else if (hasContent(remote) && (!local || !policy.mayRemove(remote!))) outcome.others.push(row.path);
         else if (isSynced) discard(parts, row);
@@ -175,7 +175,7 @@ export class Edits {
     if (this.#isMoving() || this.#parts.space.fullScanCount === 0) {
       throw new MtError('NEEDS_ATTENTION', 'The folder is still being scanned or moved', 'Try again in a moment.');
     }
-    const outcome = await this.#turns.change(async () => {
+    const outcome = await this.#tasks.change(async () => {
       const { scanner, preconditions } = this.#parts;
       const scan = (): Promise<void> => {
         for (const path of paths) scanner.request(path, true);
@@ -189,7 +189,7 @@ export class Edits {
       return done;
     });
     if ('error' in outcome) throw explain(outcome.error, paths[0]!);
-    await this.#turns.nextChange(ROUND_MS_MAX);
+    await this.#tasks.nextChange(ROUND_MS_MAX);
     return outcome.result;
   }
 }
@@ -259,7 +259,7 @@ function requireVersion(parts: Parts, path: string, sha1: string): Row {
 }
 
 function removeIfEmpty({ space }: Parts, path: string): void {
-  deleteLitter(space, path);
+  deleteOsMetadata(space, path);
   try {
     space.disk.removeDirectory(space.diskPath(path));
   } catch (error) {

@@ -1,6 +1,6 @@
 // Runs a folder's move in the background, and repeats it after a failure. Commands stay responsive while a large folder is copied.
 import type { Loop } from '../round/loop.ts';
-import type { Turns } from '../round/turns.ts';
+import type { TaskQueue } from '../round/task-queue.ts';
 import { Relocation } from './relocate.ts';
 
 /** An attempt compares everything that was copied before, so attempts take at most this share of the time. */
@@ -8,7 +8,7 @@ const RETRY_SHARE = 1 / 10;
 
 export class MoveRunner {
   readonly #loop: Loop;
-  readonly #turns: Turns;
+  readonly #tasks: TaskQueue;
   readonly #onFailure: (error: unknown) => void;
   #abort = new AbortController();
   /** The part of an attempt that touches files and rows. */
@@ -16,9 +16,9 @@ export class MoveRunner {
   #isRunning = false;
   #retryAtMs = 0;
 
-  constructor(loop: Loop, turns: Turns, onFailure: (error: unknown) => void) {
+  constructor(loop: Loop, tasks: TaskQueue, onFailure: (error: unknown) => void) {
     this.#loop = loop;
-    this.#turns = turns;
+    this.#tasks = tasks;
     this.#onFailure = onFailure;
   }
 
@@ -59,7 +59,7 @@ export class MoveRunner {
     const beganMs = this.#loop.space.clock.monotonicMs();
     this.#isRunning = true;
     try {
-      const relocation = new Relocation(this.#loop, this.#turns, ports, signal);
+      const relocation = new Relocation(this.#loop, this.#tasks, ports, signal);
       this.#work = relocation.run();
       await this.#work;
       await ports.onMoved(from);

@@ -22,14 +22,14 @@ import { extrasTest } from '../bundles/contents.ts';
 import { renewIndex } from '../bundles/copies.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
 import type { Loop } from '../round/loop.ts';
-import type { Turns } from '../round/turns.ts';
+import type { TaskQueue } from '../round/task-queue.ts';
 import type { MovePorts } from '../workspace/engine-ports.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export class Relocation {
   readonly #loop: Loop;
-  readonly #turns: Turns;
+  readonly #tasks: TaskQueue;
   readonly #space: Workspace;
   readonly #from: MoveSource;
   readonly #source: RealDisk;
@@ -40,11 +40,11 @@ export class Relocation {
   /** A keeper's files whose name is taken at the new place, by where they wait for the archive. */
   readonly #displaced = new Map<string, Row>();
 
-  constructor(loop: Loop, turns: Turns, { diskAt }: MovePorts, signal: AbortSignal) {
+  constructor(loop: Loop, tasks: TaskQueue, { diskAt }: MovePorts, signal: AbortSignal) {
     const { record } = loop.space;
     const from = record.movingFrom!;
     this.#loop = loop;
-    this.#turns = turns;
+    this.#tasks = tasks;
     this.#space = loop.space;
     this.#from = from;
     this.#source = diskAt({ path: from.path, inode: BigInt(from.inode) });
@@ -70,7 +70,7 @@ export class Relocation {
     await this.#source.open();
     await this.#target.open();
     makeDirectoryOnce(this.#target, this.#space.stagingDirectory);
-    await this.#turns.change(async () => {
+    await this.#tasks.change(async () => {
       await this.#space.disk.open();
       this.#loop.unconfirmBases();
       // The new directory may have old copies of files that the group has removed.
@@ -80,7 +80,7 @@ export class Relocation {
     if (this.#from.isWhole) await this.#moveAll('');
     else await this.#moveSynced();
     await this.#mover.flush();
-    await this.#turns.change(() => this.#storeStamps(archived));
+    await this.#tasks.change(() => this.#storeStamps(archived));
     await this.#mover.deleteCopied();
     this.#removeDirectories();
     await this.#mover.flush();

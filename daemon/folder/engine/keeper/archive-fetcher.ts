@@ -11,7 +11,7 @@ import { explainFailure } from '../../rules/failures.ts';
 import type { Archive } from '../archive/archive.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
 import type { Parts } from '../round/parts.ts';
-import type { Turns } from '../round/turns.ts';
+import type { TaskQueue } from '../round/task-queue.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Item } from './inventory.ts';
@@ -28,16 +28,16 @@ interface Job {
 export class ArchiveFetcher {
   readonly #space: Workspace;
   readonly #archive: Archive;
-  readonly #turns: Turns;
+  readonly #tasks: TaskQueue;
   readonly #onEnd: (item: Item, error: MtError | null) => void;
   /** By hash, in the order of priority. */
   #queue = new Map<string, Item>();
   readonly #jobs = new Set<Job>();
 
-  constructor({ space, archive }: Parts, turns: Turns, onEnd: (item: Item, error: MtError | null) => void) {
+  constructor({ space, archive }: Parts, tasks: TaskQueue, onEnd: (item: Item, error: MtError | null) => void) {
     this.#space = space;
     this.#archive = archive;
-    this.#turns = turns;
+    this.#tasks = tasks;
     this.#onEnd = onEnd;
   }
 
@@ -96,7 +96,7 @@ export class ArchiveFetcher {
     let errorOf: (item: Item) => MtError | null;
     try {
       const errors = await this.#fetch(job.items, staged, signal);
-      await this.#turns.change(() => {
+      await this.#tasks.change(() => {
         signal.throwIfAborted();
         for (const [item, content] of staged) this.#adopt(item, content);
       });

@@ -19,7 +19,7 @@ import type { Quota } from '../../rules/policy.ts';
 import { isKeeper } from '../../rules/settings.ts';
 import { findLosses } from '../apply/lost-versions.ts';
 import type { Parts } from '../round/parts.ts';
-import type { Turns } from '../round/turns.ts';
+import type { TaskQueue } from '../round/task-queue.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Eviction } from './admissions.ts';
 import { Admissions } from './admissions.ts';
@@ -50,7 +50,7 @@ export class Keeper {
   shortfall = NO_SHORTFALL;
   readonly #space: Workspace;
   readonly #parts: Parts;
-  readonly #turns: Turns;
+  readonly #tasks: TaskQueue;
   readonly #isMoving: () => boolean;
   readonly #admissions: Admissions;
   readonly #archiveFetcher: ArchiveFetcher;
@@ -74,9 +74,9 @@ export class Keeper {
   #routineAtMs = 0;
   #disk = { revision: -1, untilMs: 0, isShort: false };
 
-  constructor(parts: Parts, turns: Turns, isMoving: () => boolean) {
+  constructor(parts: Parts, tasks: TaskQueue, isMoving: () => boolean) {
     this.#space = parts.space;
-    this.#turns = turns;
+    this.#tasks = tasks;
     this.#isMoving = isMoving;
     this.#schedule = new Schedule(parts.space.clock, () => void this.#run());
     this.#parts = parts;
@@ -86,7 +86,7 @@ export class Keeper {
       isBehind: () => this.#isBehind(),
       lack: () => this.#lack(),
     });
-    this.#archiveFetcher = new ArchiveFetcher(parts, turns, (item, error) => this.#onFetched(item, error));
+    this.#archiveFetcher = new ArchiveFetcher(parts, tasks, (item, error) => this.#onFetched(item, error));
     parts.space.signal.addEventListener('abort', () => {
       this.#schedule.cancel();
       parts.space.ports.sharedDisk?.leave(this.#tenant);
@@ -237,7 +237,7 @@ export class Keeper {
     const { revision } = this.#space.db.progress;
     for await (const page of trackers.listVersions()) listing.push(...page);
     const mayApply = (): boolean => this.#mayPlan() && this.#space.record === record;
-    const isFinal = await this.#turns.change(async () => mayApply() && (await this.#apply(listing)));
+    const isFinal = await this.#tasks.change(async () => mayApply() && (await this.#apply(listing)));
     const isStale = revision !== this.#space.db.progress.revision && this.#space.trees.has('deferred');
     if (!isFinal || isStale) return this.#followUp();
     this.#planned = requested;

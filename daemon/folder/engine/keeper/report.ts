@@ -1,6 +1,6 @@
 // Computes the figures of `mt show_kept` and of the keeper's metrics.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import type { Reason } from '../../../../codec/errors.ts';
 import type { Row } from '../../core/entries.ts';
 import type { Loss } from '../apply/lost-versions.ts';
@@ -56,5 +56,5 @@ export function describeShortfall({ short, isDiskFull, sourceless }: Shortfall):
   ];
   const message = reasons.join('. ');
   if (short > 0) return { message, cause: isDiskFull ? 'disk_full' : 'over_quota', args: { count: String(short) } };
-  return sourceless > 0 ? worded(message, 'no_source') : null;
+  return sourceless > 0 ? withCause(message, 'no_source') : null;
 }

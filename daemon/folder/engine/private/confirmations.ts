@@ -7,7 +7,7 @@
 //
 // The last two are problems of their rows, and marks remember them, so that they follow the renames of other members.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import type { Waiting } from '../../../../codec/control/folder-api.ts';
 import type { Reason } from '../../../../codec/errors.ts';
 import type { PurgeVerdict } from '../../../../codec/tracker/purge-rpc.ts';
@@ -160,7 +160,7 @@ export class Confirmations {
   #withAdvice(why: string): Reason {
     const { groupId, mode } = this.#space.record;
     const advice = mode === 'send' ? MESSAGES.waitsInWatch : MESSAGES.waitsForConfirm(groupId);
-    return worded(`${why}. ${advice}`, 'needs_confirmation', { why });
+    return withCause(`${why}. ${advice}`, 'needs_confirmation', { why });
   }
 }
 

@@ -71,7 +71,7 @@ export class Scanner {
   }
 
   /** Whether a scan of the whole folder is requested and has not begun. A missing entry may turn up in it. */
-  get isFullScanOwed(): boolean {
+  get isFullScanPending(): boolean {
     return this.#requests.has('');
   }
 
@@ -349,7 +349,7 @@ export class Scanner {
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
     // A removal may wait for this refused name (strays.ts), and no event may have told where it is now.
     const isStrayGone = row.local?.kind === 'problem' && !local && !this.#space.fullScan.isRunning;
-    if (isStrayGone && !this.isFullScanOwed && this.#mayRemoveSoon()) this.request('', true);
+    if (isStrayGone && !this.isFullScanPending && this.#mayRemoveSoon()) this.request('', true);
     // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
     const wasFile = row.remote?.kind === 'file' || row.marks.incoming !== undefined;
     const mayBeMoved = wasFile && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;

@@ -458,7 +458,7 @@ export class Trees implements TreeView {
   }
 
   /** As `isBehind`, without the rows that may be the user's own changes. */
-  isFetchOwed(): boolean {
+  isFetchPending(): boolean {
     const where = `state <> 'synced' AND state IN ('problem', 'queued', 'queued-large', 'fetching') AND behind = 1`;
     return this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
   }

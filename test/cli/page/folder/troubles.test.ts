@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { troublesOf } from '../../../../cli/page/folder/troubles.ts';
-import { because, troubleOf, worded } from '../../../../codec/causes/causes.ts';
+import { because, troubleOf, withCause } from '../../../../codec/causes/causes.ts';
 import { unreached } from '../../../../codec/causes/unreached.ts';
 import { MtError, noQuorum, type Reason } from '../../../../codec/errors.ts';
 import { NoSeeders } from '../../../../daemon/fetch/reasons.ts';
@@ -24,7 +24,7 @@ const shown = (troubles: (Reason & { file: string | null })[], isServerDown = fa
   troublesOf({ troubles }, isServerDown);
 
 test('each cause has its remedy', () => {
-  const retired = new MtError('FORBIDDEN', worded('', 'retired', { group: 'lab' }));
+  const retired = new MtError('FORBIDDEN', withCause('', 'retired', { group: 'lab' }));
   for (const [reason, severity, remedy] of [
     [failure(errno('ENOENT')), 'stopped', 'locate'],
     [failure(new FolderMissing()), 'stopped', 'locate'],

@@ -14,13 +14,13 @@ test('what is left of a share holds until a heartbeat says otherwise, and each c
   const leases = new Leases((session, group, name) => told.push(`${session} ${group} ${name}`));
   leases.heartbeat('s', 1, { downloads: [file('d', 3)], shortfalls: [file('a/b', 0), file('c', 5)] }, 0);
   assert.is(leases.piecesOf('s', 'g', 'd'), 3);
-  assert.is(leases.shortfallOf('s', 'g', 'a/b'), 0);
-  assert.is(leases.shortfallOf('s', 'g', 'd'), null, 'a download is no shortfall');
-  assert.is(leases.shortfallOf('t', 'g', 'c'), null);
+  assert.is(leases.missingPiecesOf('s', 'g', 'a/b'), 0);
+  assert.is(leases.missingPiecesOf('s', 'g', 'd'), null, 'a download is no shortfall');
+  assert.is(leases.missingPiecesOf('t', 'g', 'c'), null);
   leases.heartbeat('s', 1, { downloads: [], shortfalls: [file('c', 6)] }, 0);
   leases.heartbeat('s', 1, { downloads: [], shortfalls: [file('c', 6)] }, 0);
   leases.heartbeat('s', 1, { downloads: [], shortfalls: [] }, 0);
-  assert.is(leases.shortfallOf('s', 'g', 'c'), null);
+  assert.is(leases.missingPiecesOf('s', 'g', 'c'), null);
   assert.is(leases.piecesOf('s', 'g', 'd'), 0);
   assert.equal(told, ['s g a/b', 's g c', 's g c', 's g a/b', 's g c']);
 });
@@ -30,9 +30,9 @@ test('what is published anew is whole at once, here and with the next report els
   here.heartbeat('s', 1, { downloads: [], shortfalls: [file('a', 0), file('b', 0)] }, 0);
   for (const report of here.takeReports(100, 6)) there.reported(report.leases, report, 0);
   here.noteWhole('s', 'g', 'a');
-  assert.is(here.shortfallOf('s', 'g', 'a'), null);
+  assert.is(here.missingPiecesOf('s', 'g', 'a'), null);
   for (const report of here.takeReports(100, 6)) there.reported(report.leases, report, 0);
-  assert.equal([there.shortfallOf('s', 'g', 'a'), there.shortfallOf('s', 'g', 'b')], [null, 0]);
+  assert.equal([there.missingPiecesOf('s', 'g', 'a'), there.missingPiecesOf('s', 'g', 'b')], [null, 0]);
 });
 
 test('the other trackers hear it, in reports that each fit a message', () => {
@@ -50,15 +50,15 @@ test('the other trackers hear it, in reports that each fit a message', () => {
   );
   for (const report of reports) there.reported(report.leases, report, 0);
   for (const session of ['s', 't', 'u']) {
-    assert.is(there.shortfallOf(session, 'g', 'x'), 0);
-    assert.is(there.shortfallOf(session, 'g', 'y'), 2);
+    assert.is(there.missingPiecesOf(session, 'g', 'x'), 0);
+    assert.is(there.missingPiecesOf(session, 'g', 'y'), 2);
     assert.is(there.piecesOf(session, 'g', 'd'), 1);
   }
   assert.equal(here.takeReports(100, 6), [], 'only news');
   for (let i = 0; i < 5; i++) here.heartbeat(`many-${i}`, 1, { downloads: [], shortfalls: [] }, 0);
   assert.is(here.takeReports(2, 6).length, 3);
   there.reported([['s', 1]], { progress: [], shortfalls: [] }, 0);
-  assert.is(there.shortfallOf('s', 'g', 'x'), null, 'whole again');
+  assert.is(there.missingPiecesOf('s', 'g', 'x'), null, 'whole again');
 });
 
 test('the largest report, names as long as they may be, fits a message', () => {

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeptGroups } from '../../../../cluster/node/server/kept-groups.ts';
 import type { Applied } from '../../../../cluster/state/log/types.ts';
-import { FILES_NAMED_MAX } from '../../../../codec/limits.ts';
+import { FILES_LISTED_MAX } from '../../../../codec/limits.ts';
 import { until } from '../../harness.ts';
 import { fingerprintOf, ok, World } from '../../state/world.ts';
 
@@ -45,7 +45,7 @@ test('a keeper hears once of what changes in a moment, and of members who come',
   await until('a member who comes may have what is missing', () => heard.length > 3);
   assert.equal(heard[3], 'kim: g null');
 
-  const names = Array.from({ length: FILES_NAMED_MAX + 1 }, (_, i) => `n${i}`);
+  const names = Array.from({ length: FILES_LISTED_MAX + 1 }, (_, i) => `n${i}`);
   for (const name of names) run(world.share('alice', 'g', name));
   await until('more than can be named', () => heard.length > 4);
   assert.equal(heard[4], 'kim: g null');

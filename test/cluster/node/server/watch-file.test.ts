@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { ServerContext } from '../../../../cluster/node/server/context.ts';
 import { watchFile } from '../../../../cluster/node/server/watch-file.ts';
 import type { FileWatcher } from '../../../../cluster/node/server/watch-hub.ts';
-import { PEERS_TOLD_MAX } from '../../../../codec/limits.ts';
+import { PEERS_REPORTED_MAX } from '../../../../codec/limits.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
 import type { CallContext, EventOf } from '../../../../codec/wire/rpc.ts';
 import { fingerprintOf, ok, World } from '../../state/world.ts';
@@ -25,7 +25,7 @@ async function watch(world: World, user: string) {
     state: () => world.state,
     engine: { readBarrier: async () => {} },
     budgets: { streams: { enter: () => () => {} } },
-    leases: { shortfallOf: () => null },
+    leases: { missingPiecesOf: () => null },
     reaches: { of: () => null },
     watches: { addFile },
   } as unknown as ServerContext;
@@ -47,7 +47,7 @@ async function watch(world: World, user: string) {
 }
 
 test('a crowd that comes at once is told of like the one that was there first', async () => {
-  const users = Array.from({ length: PEERS_TOLD_MAX + 50 }, (_, i) => `user-${1000 + i}`);
+  const users = Array.from({ length: PEERS_REPORTED_MAX + 50 }, (_, i) => `user-${1000 + i}`);
   const world = new World().people(...users).group('g', users[0]!, ...users.slice(1));
   ok(world.share(users[0]!, 'g', 'f'));
   const { news, watcher } = await watch(world, users[1]!);
@@ -65,7 +65,7 @@ test('a crowd that comes at once is told of like the one that was there first', 
     [
       [true, 1],
       [false, 3],
-      [true, PEERS_TOLD_MAX],
+      [true, PEERS_REPORTED_MAX],
     ],
   );
 });

@@ -1,10 +1,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Arrival, type ArrivalFacts, decideArrival } from '../../../../daemon/folder/core/arrival.ts';
+import { type Arrival, type ProvisioningFacts, decideProvisioning } from '../../../../daemon/folder/core/arrival.ts';
 
 const test = suite('arrival');
 
-const USUAL: ArrivalFacts = {
+const USUAL: ProvisioningFacts = {
   isStore: false,
   isTeam: true,
   folder: 'none',
@@ -15,7 +15,7 @@ const USUAL: ArrivalFacts = {
   roomBytes: 100,
 };
 
-const CASES: readonly (Partial<ArrivalFacts> & { expect: Arrival })[] = [
+const CASES: readonly (Partial<ProvisioningFacts> & { expect: Arrival })[] = [
   { expect: 'place' },
   { isTeam: false, expect: 'leave' },
   { isTeam: false, isAccepted: true, expect: 'leave' },
@@ -41,6 +41,6 @@ const CASES: readonly (Partial<ArrivalFacts> & { expect: Arrival })[] = [
 ];
 
 for (const { expect, ...facts } of CASES)
-  test(`${JSON.stringify(facts)}: ${expect}`, () => assert.is(decideArrival({ ...USUAL, ...facts }), expect));
+  test(`${JSON.stringify(facts)}: ${expect}`, () => assert.is(decideProvisioning({ ...USUAL, ...facts }), expect));
 
 test.run();

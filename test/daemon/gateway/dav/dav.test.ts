@@ -14,7 +14,7 @@ import { StagedFiles } from '../../../../daemon/gateway/dav/staged-files.ts';
 import { DAV_LIMITS } from '../../../../daemon/gateway/http/limits.ts';
 import { gatewayFiles, openDataDir } from '../../../../daemon/gateway/process/data-dir.ts';
 import { Spool } from '../../../../daemon/gateway/spool/spool.ts';
-import { STAGED_LIFE_MS } from '../../../../daemon/gateway/spool/staging.ts';
+import { STAGED_TTL_MS } from '../../../../daemon/gateway/spool/staging.ts';
 
 const test = suite('daemon/gateway WebDAV');
 const log = pino({ enabled: false });
@@ -83,7 +83,7 @@ test('a full spool drops system files and never temporary ones, and after a day 
   await dav.put('b.part', MIB);
   assert.is(await dav.put('c.part', 2 * MIB).catch(({ code }) => code), 'DISK_FULL');
   assert.equal([dav.names(), dav.spool.staging.senders()], [['a.part', '~$a', 'b.part'], []]);
-  await dav.spool.expireStaged(Date.now() + STAGED_LIFE_MS, signal);
+  await dav.spool.expireStaged(Date.now() + STAGED_TTL_MS, signal);
   assert.equal(
     dav.spool
       .list(undefined, 9)

@@ -13,7 +13,7 @@ import { HAS_DIRECTORY_SYNC } from '../../../../codec/system/files/durable.ts';
 import { gatewayFiles, openDataDir } from '../../../../daemon/gateway/process/data-dir.ts';
 import { Drain } from '../../../../daemon/gateway/spool/drain.ts';
 import { type Incoming, type Publishing, Spool } from '../../../../daemon/gateway/spool/spool.ts';
-import { type NewStaged, STAGED_LIFE_MS } from '../../../../daemon/gateway/spool/staging.ts';
+import { type NewStaged, STAGED_TTL_MS } from '../../../../daemon/gateway/spool/staging.ts';
 import { until } from '../../../harness/until.ts';
 
 const test = suite('daemon/gateway spool');
@@ -242,9 +242,9 @@ test(
   "after a day a partial upload is deleted, and a WebDAV client's file is kept as an upload",
   withSpool(async ({ spool, stored }) => {
     const [partial] = [await stage(spool, 'partial'), await stage(spool, 'temporary', { kind: 'dav' })];
-    await spool.expireStaged(partial.touched_at + STAGED_LIFE_MS - 1, signal);
+    await spool.expireStaged(partial.touched_at + STAGED_TTL_MS - 1, signal);
     assert.is(spool.staging.of('l').length, 2);
-    await spool.expireStaged(Date.now() + STAGED_LIFE_MS, signal);
+    await spool.expireStaged(Date.now() + STAGED_TTL_MS, signal);
     assert.equal([spool.staging.of('l'), spool.list(undefined, 9).map((one) => one.is_published)], [[], [1]]);
     await until(
       'the file is deleted',

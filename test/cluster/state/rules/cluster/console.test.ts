@@ -1,12 +1,12 @@
 // The operator's role: who may call what, and what a suspension, a theft and a removal do.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { consoleHandlers } from '../../../../../cluster/node/server/console.ts';
+import { operatorHandlers } from '../../../../../cluster/node/server/console.ts';
 import { requireRole } from '../../../../../cluster/state/access/operator.ts';
 import { toHex } from '../../../../../cluster/state/base/bytes.ts';
 import { COMMAND_TYPES } from '../../../../../cluster/state/log/commands.ts';
 import type { Actor, Applied, CommandType, Payloads } from '../../../../../cluster/state/log/types.ts';
-import { NO_VIEWER, planForgetting } from '../../../../../cluster/state/queries/departures.ts';
+import { NO_VIEWER, planForgetting } from '../../../../../cluster/state/queries/offboarding.ts';
 import { listLinks } from '../../../../../cluster/state/queries/link-listing.ts';
 import { findLink } from '../../../../../cluster/state/queries/link-queries.ts';
 import { delegateOf } from '../../../../../cluster/state/rules/accounts/browser-sessions.ts';
@@ -57,7 +57,7 @@ class Firm extends World {
 
   /** A right code of the user's app. */
   code(id: string) {
-    const version = this.state.factors.appOf(this.user(id))?.version;
+    const version = this.state.factors.authenticatorOf(this.user(id))?.version;
     return version === undefined ? {} : { code: { kind: 'app', version, match: ++this.#step } as const };
   }
 
@@ -102,7 +102,7 @@ class Firm extends World {
   }
 
   /** A read, through the tracker's handler. */
-  read<M extends keyof typeof consoleHandlers>(
+  read<M extends keyof typeof operatorHandlers>(
     method: M,
     params: object,
     actor = this.actor('ops'),
@@ -114,7 +114,7 @@ class Firm extends World {
       reaches: { of: (session: string) => ({ is_server: session === this.session('dan') }) },
       server: {},
     };
-    const handler = consoleHandlers[method] as (...all: unknown[]) => Promise<Result<TrackerApi, M>>;
+    const handler = operatorHandlers[method] as (...all: unknown[]) => Promise<Result<TrackerApi, M>>;
     return handler(context, actor, { session: actor.session, after: null, limit: 1_000, ...params }, {});
   }
 

@@ -68,22 +68,22 @@ test('under rules 6 it does what release 0.6.0 did', () => {
 
 test('a drawn password is marked until the next one is set', () => {
   const world = World.ofToday();
-  const isDrawn = (): boolean => {
+  const isGenerated = (): boolean => {
     const hash = hashHex(world.state);
     world.restart();
     assert.is(hashHex(world.state), hash);
-    return world.state.users.get('ann')!.hasDrawnPassword;
+    return world.state.users.get('ann')!.hasGeneratedPassword;
   };
   ok(world.runCluster('add_user', { user_id: 'ann', password: passwordOf('first'), is_drawn: true }));
-  assert.ok(isDrawn());
+  assert.ok(isGenerated());
   ok(reset(world));
-  assert.not.ok(isDrawn());
+  assert.not.ok(isGenerated());
   ok(reset(world, { is_drawn: true }));
   ok(world.login('ann'));
-  assert.ok(isDrawn());
+  assert.ok(isGenerated());
   const password_version = world.state.users.get('ann')!.password.version;
   ok(world.run('ann', 'change_password', { password_version, password: passwordOf('own') }));
-  assert.not.ok(isDrawn());
+  assert.not.ok(isGenerated());
 });
 
 test.run();

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import { peerOf } from '../../../../../cluster/state/lookups.ts';
 import { findFile, locateFile } from '../../../../../cluster/state/queries/locating.ts';
 import { listSeeders } from '../../../../../cluster/state/queries/queries.ts';
-import { PEERS_TOLD_MAX } from '../../../../../codec/limits.ts';
+import { PEERS_REPORTED_MAX } from '../../../../../codec/limits.ts';
 import { contentsOf, shareCountOf } from '../../rows.ts';
 import { ALL, contentOf, fingerprintOf, ok, refused, told, World } from '../../world.ts';
 
@@ -193,13 +193,13 @@ test('a sharer whose file is gone is no seeder, one whose file is damaged is a s
   ok(world.share('carol', 'g', 'f'));
   const bob = world.state.sessionsByFingerprint.get(world.actor('bob').fingerprint!)!.id;
   let left = 0;
-  const shortfallOf = (session: string, group: string, file: string) =>
+  const missingPiecesOf = (session: string, group: string, file: string) =>
     session === bob && group === 'g' && file === 'f' ? left : null;
   const view = () => {
     const alice = world.actor('alice');
-    const { seeders } = world.files('alice', 'g', ALL, shortfallOf).files[0]!;
-    const rows = listSeeders(world.state, alice, { ...F, ...ALL }, () => 0, shortfallOf).seeders;
-    const peers = locateFile(world.state, alice, F, shortfallOf).peers;
+    const { seeders } = world.files('alice', 'g', ALL, missingPiecesOf).files[0]!;
+    const rows = listSeeders(world.state, alice, { ...F, ...ALL }, () => 0, missingPiecesOf).seeders;
+    const peers = locateFile(world.state, alice, F, missingPiecesOf).peers;
     return [
       seeders,
       rows.map(({ user_id, pieces, complete }) => `${user_id} ${pieces} ${complete}`),
@@ -212,7 +212,7 @@ test('a sharer whose file is gone is no seeder, one whose file is damaged is a s
 });
 
 test('of a crowd, each downloader hears of as many as a frame holds: the whole copies first, and not all of the same ones', () => {
-  const users = Array.from({ length: PEERS_TOLD_MAX + 50 }, (_, i) => `user-${1000 + i}`);
+  const users = Array.from({ length: PEERS_REPORTED_MAX + 50 }, (_, i) => `user-${1000 + i}`);
   const world = new World().people(...users).group('g', users[0]!, ...users.slice(1));
   const seeder = users[500]!;
   ok(world.share(seeder, 'g', 'f'));
@@ -220,7 +220,7 @@ test('of a crowd, each downloader hears of as many as a frame holds: the whole c
   const peersOf = (user: string) => locateFile(world.state, world.actor(user), F).peers.map(({ user_id }) => user_id);
   const told = users.map((user) => peersOf(user));
   for (const [at, peers] of told.entries()) {
-    assert.is(new Set(peers).size, PEERS_TOLD_MAX);
+    assert.is(new Set(peers).size, PEERS_REPORTED_MAX);
     assert.not(peers.includes(users[at]!), 'not oneself');
     if (users[at] !== seeder) assert.is(peers[0], seeder);
   }

@@ -384,10 +384,10 @@ test('a daemon finishes the check of a link that has more files than one listing
   const actor = world.actor('bob');
   // The heartbeats of the only holder say that these files were edited.
   const check = async (isEdited: (name: string) => boolean) => {
-    const shortfallOf = (_session: string, _group: string, name: string) => (isEdited(name) ? 0 : null);
-    const { links } = listLinks(world.state, actor, { ...G, from: null, check: true }, shortfallOf);
+    const missingPiecesOf = (_session: string, _group: string, name: string) => (isEdited(name) ? 0 : null);
+    const { links } = listLinks(world.state, actor, { ...G, from: null, check: true }, missingPiecesOf);
     const read = async (_method: string, params: Parameters<typeof listLinkedFiles>[2]) =>
-      listLinkedFiles(world.state, actor, params, shortfallOf);
+      listLinkedFiles(world.state, actor, params, missingPiecesOf);
     const [link] = await checkWhole({ read } as unknown as TrackerClient, 'g', links, {});
     return [links[0]!.partly_checked, link!.partly_checked, link!.state, link!.gone_files];
   };

@@ -5,7 +5,7 @@ import { COMMAND_TYPES } from '../../../../../cluster/state/log/commands.ts';
 import type { Applied } from '../../../../../cluster/state/log/types.ts';
 import { credentials, mayUse } from '../../../../../cluster/state/lookups.ts';
 import { listComputers, listLastCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
-import { everyGroup, everyUser } from '../../../../../cluster/state/queries/operator-queries.ts';
+import { everyGroup, everyUser } from '../../../../../cluster/state/queries/admin-queries.ts';
 import { listMembers } from '../../../../../cluster/state/queries/queries.ts';
 import { history } from '../../../../../cluster/state/queries/version-queries.ts';
 import { safety } from '../../../../harness/safety.ts';

@@ -1,6 +1,6 @@
 // A few turns that requesters take in rotation, so that one with a long queue delays each of the others by one job.
 
-export class FairTurns {
+export class FairSemaphore {
   readonly #limits: { readonly total: number; readonly each: number };
   /** The requester whose turn is next comes first. No set is empty. */
   readonly #waiting = new Map<string, Set<() => void>>();

@@ -6,7 +6,7 @@ import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
 import type { ForgettingPlan, LeavingPlan, RemovalPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { manages, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
-import { heirOf } from '../access/heirs.ts';
+import { nextOwnerOf } from '../access/next-owner.ts';
 import { isOver } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
 import { requirePerson } from '../access/people.ts';
@@ -23,7 +23,7 @@ import type { IsServer } from './receivers.ts';
 import { fileTallies } from './totals.ts';
 
 /** With the longest paths, an answer still fits a frame. */
-const NAMED_MAX = 100;
+const LISTED_MAX = 100;
 
 /** Who looks at a plan. */
 export interface Viewer {
@@ -92,7 +92,7 @@ export function planSuspension(state: State, user: User, viewer: Viewer): Suspen
 /** Call it before the computers are retired. */
 export function recordOnlyCopies(state: State, user: User): RecordedCopies[] {
   const computers = computersOf(user);
-  let room = NAMED_MAX;
+  let room = LISTED_MAX;
   return groupsOf(user).flatMap((group) => {
     const alone = aloneOn(state, group, computers);
     const named = first(alone, room).map(({ name, version }) => [name, version] as const);
@@ -147,15 +147,15 @@ export function planLeaving(state: State, group: Group, userId: string, viewer: 
 export function planRemoval(state: State, user: User, successor: User | null, viewer: Viewer): RemovalPlan {
   const name = makeNamer(viewer);
   const groups = groupsOf(user).map((group) => {
-    const heir = group.owner === user ? (successor ?? heirOf(state, group)) : null;
-    const ends = group.owner === user && heir === null;
+    const nextOwner = group.owner === user ? (successor ?? nextOwnerOf(state, group)) : null;
+    const ends = group.owner === user && nextOwner === null;
     // The spools and the store's seat end only with the group.
     const alone = ends
       ? lastCopiesOf(state, group, { user, fingerprint: null })
       : aloneOn(state, group, computersOf(user));
     return {
       group_id: group.id,
-      new_owner: heir?.id ?? null,
+      new_owner: nextOwner?.id ?? null,
       ends,
       ...name(group, withRecorded(state, group, user, alone)),
       links: linksOf(state, user, [group]).length,
@@ -208,9 +208,9 @@ function withRecorded(state: State, group: Group, user: User, alone: Lost): Lost
   };
 }
 
-/** Names up to NAMED_MAX files over all of its calls, and counts the others. */
+/** Names up to LISTED_MAX files over all of its calls, and counts the others. */
 function makeNamer({ seesPaths }: Viewer): (group: Group, lost: Lost) => Copies {
-  let room = NAMED_MAX;
+  let room = LISTED_MAX;
   return (group, lost) => {
     const only_copies: OnlyCopy[] = first(lost, seesPaths(group) ? room : 0).map(onlyCopyOf);
     room -= only_copies.length;

@@ -12,7 +12,7 @@ let beganMs: number | null = null;
  * Runs `work` as soon as the turn has time for it. Nothing may be awaited between the check and the work, since all
  * other callers check at the same moment.
  */
-export async function inOwnTurn<R>(work: () => R): Promise<R> {
+export async function timeSliced<R>(work: () => R): Promise<R> {
   while (beganMs !== null && performance.now() - beganMs > TURN_MS_MAX) await nextTurn();
   if (beganMs === null) {
     beganMs = performance.now();

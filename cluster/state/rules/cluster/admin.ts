@@ -4,17 +4,17 @@
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { FACTOR_SINCE } from '../../../../codec/tracker/factor-rpc.ts';
 import { OPERATORS_SINCE } from '../../../../codec/tracker/logged-commands.ts';
-import { forgiveUser } from '../../access/attempts.ts';
+import { resetUserFailures } from '../../access/attempts.ts';
 import { findSession, manages, notAPerson, requireGroup } from '../../access/guards.ts';
 import { isOver } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import { LOGIN_CODE_LIFE_MS, RESETS_SINCE } from '../../base/limits.ts';
+import { LOGIN_CODE_TTL_MS, RESETS_SINCE } from '../../base/limits.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
 import type { Link } from '../../model/gateway-records.ts';
 import { Operator } from '../../model/operators.ts';
 import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { groupsOf, linksOf, requireSuccessor } from '../../queries/departures.ts';
+import { groupsOf, linksOf, requireSuccessor } from '../../queries/offboarding.ts';
 import { addUser, requireRoomForUser, storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { endInvitation, endInvitationsOf } from '../accounts/invitations.ts';
@@ -26,9 +26,9 @@ import { endMembership, handOver } from '../groups/groups.ts';
 import { closeAccount, isClosing } from '../groups/leaving.ts';
 import { resume, suspend } from './suspensions.ts';
 
-const OF_KEY = { session: '', lifeMs: LOGIN_CODE_LIFE_MS.operator, isOfKey: true } as const;
+const BY_CLUSTER_KEY = { session: '', lifeMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;
 
-export const operatorRules = {
+export const adminRules = {
   /** Needs no invitation, so a closed cluster gets its first account this way. Again with the same salted hash: nothing changes. */
   add_user(tx, { user_id, password, is_drawn }) {
     const known = tx.state.users.get(user_id);
@@ -40,7 +40,7 @@ export const operatorRules = {
     requireRoomForUser(tx.state);
     addUser(tx, user_id, password);
     if (is_drawn)
-      tx.state.setPassword(tx.state.users.get(user_id)!, storedPassword(password, tx.index), { isDrawn: true });
+      tx.state.setPassword(tx.state.users.get(user_id)!, storedPassword(password, tx.index), { isGenerated: true });
     return {};
   },
 
@@ -57,7 +57,7 @@ export const operatorRules = {
     const user = requireUser(tx.state, user_id);
     if (tx.state.factors.code(login_code.id)) return {};
     resetSecondFactor(tx, user);
-    addLoginCode(tx, user, login_code, OF_KEY);
+    addLoginCode(tx, user, login_code, BY_CLUSTER_KEY);
     return {};
   },
 
@@ -66,7 +66,7 @@ export const operatorRules = {
     const { operators, factors } = tx.state;
     const user = requireUser(tx.state, user_id);
     if (on === (operators.roleOf(user) !== undefined)) return {};
-    if (on) operators.addRole(new Operator(user, factors.appOf(user)?.version ?? 0));
+    if (on) operators.addRole(new Operator(user, factors.authenticatorOf(user)?.version ?? 0));
     else {
       operators.removeRoleOf(user);
       endInvitationsOf(tx, user, ({ groups }) => groups.some((group) => !manages(group, user)));
@@ -86,7 +86,7 @@ export const operatorRules = {
   },
 
   issue_login_code(tx, { user_id, login_code }) {
-    addLoginCode(tx, requireUser(tx.state, user_id), login_code, OF_KEY);
+    addLoginCode(tx, requireUser(tx.state, user_id), login_code, BY_CLUSTER_KEY);
     return {};
   },
 
@@ -119,7 +119,7 @@ export function removeUser(tx: Transaction, user: User, successor: User | null):
     state.removeRequest(request);
     tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
   }
-  forgiveUser(state, user);
+  resetUserFailures(state, user);
   for (const { device } of [...user.daemons.values()]) if (device !== null) state.removeDevice(device);
   state.factors.removeAllOf(user);
   state.operators.removeRoleOf(user);
@@ -149,9 +149,9 @@ export function resetPassword(
 ): ResultOf<'reset_password'> {
   // A spool has no rights, and may hold the only copy of an upload.
   endSessions(tx, user, 'spool');
-  forgiveUser(tx.state, user);
+  resetUserFailures(tx.state, user);
   if (tx.state.version >= FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);
-  tx.state.setPassword(user, storedPassword(password, tx.index), { isDrawn: is_drawn === true });
+  tx.state.setPassword(user, storedPassword(password, tx.index), { isGenerated: is_drawn === true });
   tx.emit({ type: 'password_changed', user_id: user.id });
   return tx.state.version >= RESETS_SINCE ? endInvitationsAndLinks(tx, user) : {};
 }
@@ -160,9 +160,9 @@ export function resetPassword(
 export function resetSecondFactor(tx: Transaction, user: User): void {
   const { state } = tx;
   endSessions(tx, user, 'spool');
-  forgiveUser(state, user);
+  resetUserFailures(state, user);
   forgetLoggedOutComputers(state, user);
-  state.factors.removeAppOf(user);
+  state.factors.removeAuthenticatorOf(user);
   withdrawLoginCodes(state, state.factors.codesOf(user));
   tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'reset' });
 }

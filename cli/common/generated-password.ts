@@ -18,12 +18,12 @@ interface Login {
 export function tryLogin<T>(ask: Ask, login: Login, request: (password: string) => Promise<T>): Promise<T> {
   return tryPassword(login.password, async (accepted) => {
     const answer = await request(accepted);
-    if (login.password.askAgain) await replaceIfDrawn(ask, login, accepted);
+    if (login.password.askAgain) await replaceIfGenerated(ask, login, accepted);
     return answer;
   });
 }
 
-async function replaceIfDrawn(ask: Ask, login: Login, old_password: string): Promise<void> {
+async function replaceIfGenerated(ask: Ask, login: Login, old_password: string): Promise<void> {
   const status = await ask('password_status', {}).catch(unanswered);
   if (!status?.is_drawn) return;
   process.stderr.write('This password was given to you. Choose one of your own now.\n');
@@ -31,12 +31,12 @@ async function replaceIfDrawn(ask: Ask, login: Login, old_password: string): Pro
   process.stderr.write('Password changed.\n');
 }
 
-async function askUntilGood({ user_id: userId, signal }: Login, drawn: string): Promise<string> {
+async function askUntilGood({ user_id: userId, signal }: Login, generated: string): Promise<string> {
   for (;;) {
     try {
       const source = { fromStdin: false, noInput: false, isNew: true, userId, signal };
       const { text } = await readPassword('New password: ', source);
-      if (text === drawn) throw unchangedPassword();
+      if (text === generated) throw unchangedPassword();
       return text;
     } catch (error) {
       if (!isMtError(error, 'INVALID_ARGUMENT')) throw error;

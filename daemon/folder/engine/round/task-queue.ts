@@ -5,7 +5,7 @@ import type { Timer } from '../../ports/clock.ts';
 import { explainFailure } from '../../rules/failures.ts';
 import type { Loop } from './loop.ts';
 
-export class Turns {
+export class TaskQueue {
   readonly #loop: Loop;
   readonly #round: () => Promise<void>;
   readonly #queue = fastq.promise((work: () => Promise<unknown>) => work(), 1);

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { unchangedPassword } from '../../../codec/text/new-password.ts';
 import { AnswerError, ask } from '../api/server.ts';
-import { setDrawnPassword } from '../state/drawn-password.ts';
+import { setGeneratedPassword } from '../state/generated-password.ts';
 import { userId } from '../state/store.ts';
 import { attempt, forgetErrors } from '../widgets/notices.tsx';
 import { type Around, PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
@@ -17,7 +17,7 @@ interface Props {
   readonly children: ComponentChildren;
 }
 
-export function DrawnPasswordView({ given, around = (work) => work(), children }: Props) {
+export function GeneratedPasswordView({ given, around = (work) => work(), children }: Props) {
   const [before, setBefore] = useState(given ?? '');
   const [after, setAfter] = useState('');
   const form = useRef<HTMLFormElement>(null);
@@ -27,7 +27,7 @@ export function DrawnPasswordView({ given, around = (work) => work(), children }
     if (after === before) throw new AnswerError(unchangedPassword().toWire());
     await requireNewPassword(after, userId.value);
     await around(() => ask('change_password', { old_password: before, new_password: after }));
-    setDrawnPassword(null);
+    setGeneratedPassword(null);
   };
   const { isBusy, submit } = useSubmit(() => attempt(change, 'Your password has been changed.'));
   return (

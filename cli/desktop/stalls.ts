@@ -15,7 +15,7 @@ const DELAYS_MS: Partial<Record<Condition['state'], number>> = {
 };
 
 /** Times are Unix ms. */
-export interface Standstill {
+export interface Stall {
   /** Of its folder; null for the whole computer. */
   readonly path: string | null;
   readonly cause: string;
@@ -25,25 +25,25 @@ export interface Standstill {
   readonly announcedMs: number | null;
 }
 
-export class Standstills {
-  #known: readonly Standstill[];
+export class Stalls {
+  #known: readonly Stall[];
   #observedMs = Number.NEGATIVE_INFINITY;
   /** When this program started, or the computer last woke up. */
   #awakeSinceMs = 0;
 
   /** @param stored an earlier run's `lasting`. */
-  constructor(stored: readonly Standstill[] = []) {
+  constructor(stored: readonly Stall[] = []) {
     this.#known = stored;
   }
 
   /** What must outlast a restart, since a computer that is shut down each evening never runs for a day. */
-  get lasting(): Standstill[] {
+  get lasting(): Stall[] {
     return this.#known.filter(({ delayMs }) => delayMs === DAY_MS);
   }
 
   /** The user was away since then. What was announced meanwhile is due again, if it still holds. */
   repeatSince(awayAtMs: number): void {
-    const isMissed = ({ announcedMs }: Standstill): boolean => announcedMs !== null && announcedMs >= awayAtMs;
+    const isMissed = ({ announcedMs }: Stall): boolean => announcedMs !== null && announcedMs >= awayAtMs;
     this.#known = this.#known.map((one) => (isMissed(one) ? { ...one, announcedMs: null } : one));
   }
 
@@ -53,7 +53,7 @@ export class Standstills {
     this.#observedMs = nowMs;
     const absent = new Set(this.#known);
     const due = new Set<string>();
-    const current = standstillsIn(observation).map(({ path, cause, state, text, advice, isBlocked }): Standstill => {
+    const current = stallsIn(observation).map(({ path, cause, state, text, advice, isBlocked }): Stall => {
       const known = this.#known.find((other) => other.path === path && other.cause === cause);
       if (known) absent.delete(known);
       const delayMs = isBlocked ? MINUTE_MS : DELAYS_MS[state]!;
@@ -66,12 +66,12 @@ export class Standstills {
       if (isDue) due.add(`${text}. ${advice}`);
       return { path, cause, delayMs, sinceMs, announcedMs: isDue ? nowMs : announcedMs };
     });
-    this.#known = [...current, ...[...absent].flatMap((standstill) => remainderOf(standstill, observation) ?? [])];
+    this.#known = [...current, ...[...absent].flatMap((stall) => remainderOf(stall, observation) ?? [])];
     return [...due];
   }
 }
 
-function standstillsIn(observation: Observation): (Condition & Pick<Standstill, 'path' | 'cause'>)[] {
+function stallsIn(observation: Observation): (Condition & Pick<Stall, 'path' | 'cause'>)[] {
   if (typeof observation === 'string') {
     const condition = summarize(observation);
     return [{ ...condition, path: null, cause: condition.state }];
@@ -85,10 +85,10 @@ function standstillsIn(observation: Observation): (Condition & Pick<Standstill, 
 }
 
 /** What to remember of a standstill that this observation does not show. */
-function remainderOf(standstill: Standstill, observation: Observation): Standstill | null {
-  if (standstill.path === null) return null;
-  if (typeof observation === 'string') return standstill;
+function remainderOf(stall: Stall, observation: Observation): Stall | null {
+  if (stall.path === null) return null;
+  if (typeof observation === 'string') return stall;
   // A folder with a stuck file reports `syncing` during each other edit, which must not cause a new notification.
-  const isUnresolved = observation.some(({ path, status }) => path === standstill.path && status !== 'up_to_date');
-  return isUnresolved && standstill.announcedMs !== null ? { ...standstill, sinceMs: null } : null;
+  const isUnresolved = observation.some(({ path, status }) => path === stall.path && status !== 'up_to_date');
+  return isUnresolved && stall.announcedMs !== null ? { ...stall, sinceMs: null } : null;
 }

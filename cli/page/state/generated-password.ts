@@ -6,34 +6,34 @@ import { userId } from './store.ts';
 /** Holds the user's name, so that reloading the page does not skip the change. A computer that a script has logged in is not asked. */
 const STORAGE_KEY = 'mini-torrent drawn password';
 
-interface DrawnPassword {
+interface GeneratedPassword {
   readonly userId: string;
   /** In memory only. */
   readonly given?: string;
 }
 
 /** It concerns only the user whom it names. */
-export const drawnPassword = signal<DrawnPassword | null>(null);
+export const generatedPassword = signal<GeneratedPassword | null>(null);
 
-export function setDrawnPassword(drawn: DrawnPassword | null): void {
-  drawnPassword.value = drawn;
-  if (drawn === null) localStorage.removeItem(STORAGE_KEY);
-  else localStorage.setItem(STORAGE_KEY, drawn.userId);
+export function setGeneratedPassword(generated: GeneratedPassword | null): void {
+  generatedPassword.value = generated;
+  if (generated === null) localStorage.removeItem(STORAGE_KEY);
+  else localStorage.setItem(STORAGE_KEY, generated.userId);
 }
 
 /** After a login. A server that does not answer, or is older, demands no change. */
-export async function checkDrawnPassword(login: DrawnPassword): Promise<void> {
+export async function checkGeneratedPassword(login: GeneratedPassword): Promise<void> {
   try {
-    setDrawnPassword((await ask('password_status', {})).is_drawn ? login : null);
+    setGeneratedPassword((await ask('password_status', {})).is_drawn ? login : null);
   } catch (error) {
     if (!(error instanceof AnswerError)) throw error;
   }
 }
 
 /** Resumes an unfinished change. */
-export function followDrawnPassword(): void {
+export function followGeneratedPassword(): void {
   userId.subscribe((user) => {
-    const isDue = user !== null && drawnPassword.peek() === null && localStorage.getItem(STORAGE_KEY) === user;
-    if (isDue) void checkDrawnPassword({ userId: user });
+    const isDue = user !== null && generatedPassword.peek() === null && localStorage.getItem(STORAGE_KEY) === user;
+    if (isDue) void checkGeneratedPassword({ userId: user });
   });
 }

@@ -8,12 +8,12 @@ import { isSuspended } from './operator.ts';
  * The longest-standing of the other members; null if there is none. A reader inherits only a group of readers, and a
  * suspended account only if everybody is suspended. It scans every member: 100,000 take a few milliseconds.
  */
-export function heirOf(state: State, group: Group): User | null {
+export function nextOwnerOf(state: State, group: Group): User | null {
   const rankOf = ({ user, isReader }: Member): number => (isSuspended(state, user) ? 2 : 0) + (isReader ? 1 : 0);
   const isBefore = (a: Member, b: Member): boolean => (rankOf(a) - rankOf(b) || a.joined - b.joined) < 0;
-  let heir: Member | undefined;
+  let nextOwner: Member | undefined;
   for (const member of group.members.values()) {
-    if (member.user !== group.owner && (heir === undefined || isBefore(member, heir))) heir = member;
+    if (member.user !== group.owner && (nextOwner === undefined || isBefore(member, nextOwner))) nextOwner = member;
   }
-  return heir?.user ?? null;
+  return nextOwner?.user ?? null;
 }

@@ -13,7 +13,7 @@ export function everyUser(state: State, { after, limit }: PageParams, nowMs: num
       user_id: user.id,
       groups: user.ownedGroups,
       memberships: user.groups.size,
-      app: state.factors.appOf(user) !== undefined,
+      app: state.factors.authenticatorOf(user) !== undefined,
       operator: state.operators.roleOf(user) !== undefined,
       suspended_at: state.operators.suspensionOf(user)?.at ?? null,
       files: user.shareCount,

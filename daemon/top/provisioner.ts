@@ -8,7 +8,7 @@ import { orNull } from '../../codec/or-null.ts';
 import { CAN_HOLD } from '../../codec/system/files/open-files.ts';
 import { hasTopMarker, tagStoredDirectory, untagStoredDirectory } from '../../codec/system/files/top-folder.ts';
 import type { OwnGroup } from '../../codec/tracker/people-api.ts';
-import { type ArrivalFacts, decideArrival } from '../folder/core/arrival.ts';
+import { type ProvisioningFacts, decideProvisioning } from '../folder/core/arrival.ts';
 import { hasMarker } from '../folder/disk/root.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { Folders } from '../folder/service/folders.ts';
@@ -24,7 +24,7 @@ const STORED_MODE = 0o700;
 /** As for a directory that `mt sync` creates. */
 const SYNCED_MODE = CAN_HOLD ? 0o777 : 0o700;
 
-export interface ArrivalParts {
+export interface ProvisionerParts {
   readonly client: TrackerClient;
   readonly folders: Folders;
   readonly modes: Modes;
@@ -51,15 +51,15 @@ export interface Outcome {
   readonly leftovers: readonly Pick<TaggedDirectory, 'group_id' | 'path'>[];
 }
 
-export class Arrivals {
-  readonly #parts: ArrivalParts;
+export class Provisioner {
+  readonly #parts: ProvisionerParts;
   readonly #account: Account;
   readonly #top: TopSetting;
   readonly #wait: CallSettings;
   /** What the groups that have just arrived are going to fetch. */
   #claimedBytes = 0;
 
-  constructor(parts: ArrivalParts, account: Account, top: TopSetting, wait: CallSettings) {
+  constructor(parts: ProvisionerParts, account: Account, top: TopSetting, wait: CallSettings) {
     this.#parts = parts;
     this.#account = account;
     this.#top = top;
@@ -70,9 +70,9 @@ export class Arrivals {
   async run(acceptedId: string | null): Promise<Outcome> {
     const account = this.#account;
     const waiting: WaitingGroup[] = [];
-    if (account.isStore) await this.#inTurn(() => this.#runOnlyStored());
+    if (account.isStore) await this.#serialized(() => this.#runOnlyStored());
     for (const group of hasTopMarker(this.#top.path) ? account.groups : []) {
-      const waits = await this.#inTurn(() => this.#consider(group, group.group_id === acceptedId)).catch(
+      const waits = await this.#serialized(() => this.#consider(group, group.group_id === acceptedId)).catch(
         (error: unknown) => waitingRow(group, 'error', 0, toMtError(error)),
       );
       if (waits) waiting.push(waits);
@@ -81,9 +81,9 @@ export class Arrivals {
   }
 
   /** Between the user's commands, and only while the user is the same. */
-  #inTurn<T>(work: () => Promise<T>): Promise<T | null> {
+  #serialized<T>(work: () => Promise<T>): Promise<T | null> {
     const { folders } = this.#parts;
-    return folders.inTurn(async () => (folders.userId === this.#account.userId ? await work() : null));
+    return folders.serialized(async () => (folders.userId === this.#account.userId ? await work() : null));
   }
 
   /** The folder of a group without a seat would ask the trackers for ever. It keeps its base, for the day when the seat returns. */
@@ -106,7 +106,7 @@ export class Arrivals {
       isMeasured && (await client.read('directory_totals', { group_id: group.group_id, path: '' }, this.#wait));
     const sizeBytes = totals ? totals.size : 0;
     const room = isMeasured ? await roomAt(this.#top.path) : null;
-    const arrival = decideArrival({
+    const arrival = decideProvisioning({
       isStore,
       isTeam: group.team,
       folder,
@@ -125,7 +125,7 @@ export class Arrivals {
     return null;
   }
 
-  #placeOf(folder: Folder): ArrivalFacts['folder'] {
+  #placeOf(folder: Folder): ProvisioningFacts['folder'] {
     const { record } = folder;
     if (!hasMarker(record.path, record) && hasMarker(this.#pathInTop(folder), record)) return 'moved';
     if (!record.isArrived) return 'own';

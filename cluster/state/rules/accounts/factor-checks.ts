@@ -2,7 +2,7 @@
 // The receiving tracker has compared a typed code, and logs only its verdict. These rules decide whether that still
 // counts, so a code works once, also when several trackers receive it at the same time.
 
-import { worded } from '../../../../codec/causes/causes.ts';
+import { withCause } from '../../../../codec/causes/causes.ts';
 import { type Advice, MtError, type Reason, withCommand } from '../../../../codec/errors.ts';
 import { isKnownDevice } from '../../access/attempts.ts';
 import { findLoginCode, isBlocked, isProtected, requireLoginCode, wrongCountOf } from '../../access/second-factor.ts';
@@ -24,7 +24,7 @@ const BLOCKED = `After ${WRONG_CODES_MAX} wrong codes, your app's codes are bloc
  * Call it only after the password was accepted.
  * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS, INVALID_INVITATION. A wrong code is then counted.
  */
-export function requireProof(tx: Transaction, user: User, login: Payloads['login']): Spend {
+export function requireSecondFactor(tx: Transaction, user: User, login: Payloads['login']): Spend {
   const { state } = tx;
   const { browser, code, login_code: shown } = login;
   // A drive sends its password with every request, so its session would turn one code into lasting access.
@@ -34,11 +34,11 @@ export function requireProof(tx: Transaction, user: User, login: Payloads['login
     const loginCode = requireLoginCode(state, found, user.id, tx.elapsed);
     return (session) => {
       state.factors.spendCode(loginCode);
-      if (loginCode.terms.isOfKey) state.addProof(session, { isOfKey: true });
+      if (loginCode.terms.isByClusterKey) state.addProof(session, { isByClusterKey: true });
     };
   }
   if (!isProtected(state, user)) return NOTHING_TO_SPEND;
-  const app = state.factors.appOf(user);
+  const app = state.factors.authenticatorOf(user);
   // The caller has proved its own key by TLS. A gateway only names a browser's.
   const isKnown = !browser && isKnownDevice(state, { userId: user.id, fingerprint: tx.actor.fingerprint! });
   if (isKnown) return (app && spendingOf(tx, app, code)) ?? NOTHING_TO_SPEND;
@@ -68,7 +68,7 @@ function spendingOf(tx: Transaction, app: Authenticator, code: CodeVerdict | und
   const isFresh = kind === 'app' ? match > app.lastStep && !isBlocked(app) : Boolean(app.recoveryHashes[match]);
   if (!isFresh) return null;
   return (session) => {
-    tx.state.addProof(session, { appVersion: app.version, codeAt: tx.elapsed });
+    tx.state.addProof(session, { authenticatorVersion: app.version, codeAt: tx.elapsed });
     tx.state.records.update(app);
     if (!isBlocked(app)) app.wrongCount = 0;
     if (kind === 'app') app.lastStep = match;
@@ -120,7 +120,7 @@ export function wrongAppCode(what: string): MtError {
 
 function loginCodeNeeded(): MtError {
   return needed(
-    worded(
+    withCause(
       'This server requires a second factor, and your account has no authenticator app. So a new computer or browser needs a login code',
       'login_code_needed',
     ),

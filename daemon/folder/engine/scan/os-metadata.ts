@@ -2,27 +2,27 @@
 
 import { lastName } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
-import { isLitter } from '../../core/entries.ts';
+import { isOsMetadata } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** RFC 1740, appendix B. */
 const APPLE_DOUBLE_MAGIC = Buffer.from([0x00, 0x05, 0x16, 0x07]);
 
 /** Deletes nothing if the directory has any other entry, and so stays. */
-export function deleteLitter(space: Workspace, directory: string): void {
+export function deleteOsMetadata(space: Workspace, directory: string): void {
   const { disk, trees } = space;
-  const litter = trees.children(directory).filter(isLitter);
-  if (litter.length === 0) return;
-  const present = litter.filter(
-    ({ path }) => disk.stat(space.diskPath(path))?.kind === 'file' && hasLitterContent(space, space.diskPath(path)),
+  const osMetadata = trees.children(directory).filter(isOsMetadata);
+  if (osMetadata.length === 0) return;
+  const present = osMetadata.filter(
+    ({ path }) => disk.stat(space.diskPath(path))?.kind === 'file' && hasOsMetadataContent(space, space.diskPath(path)),
   );
   if (disk.list(space.diskPath(directory)).length !== present.length) return;
   for (const { path } of present) disk.unlink(space.diskPath(path));
-  for (const { path } of litter) trees.update(path, { local: null, state: 'dirty' });
+  for (const { path } of osMetadata) trees.update(path, { local: null, state: 'dirty' });
 }
 
 /** For a file with a name of litter. A user may call a file `._notes.txt` too, so such a name counts only for an AppleDouble file. */
-export function hasLitterContent({ disk }: Workspace, diskPath: string): boolean {
+export function hasOsMetadataContent({ disk }: Workspace, diskPath: string): boolean {
   try {
     return (
       !lastName(diskPath).startsWith('._') ||

@@ -5,21 +5,21 @@ import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../..
 import { AUDIT_SINCE } from '../../../codec/tracker/audit-rpc.ts';
 import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
-import { hasCountingApp } from '../../state/access/operator.ts';
+import { hasOperatorAuthenticator } from '../../state/access/operator.ts';
 import { needsLoginCode } from '../../state/access/second-factor.ts';
 import { hasOldRules, RESETS_SINCE } from '../../state/base/limits.ts';
 import type { CommandType, Payloads, ResultOf } from '../../state/log/types.ts';
 import type { Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
-import { planRemoval, planSuspension, requireSuccessor } from '../../state/queries/departures.ts';
-import { everyGroup, everyUser } from '../../state/queries/operator-queries.ts';
+import { planRemoval, planSuspension, requireSuccessor } from '../../state/queries/offboarding.ts';
+import { everyGroup, everyUser } from '../../state/queries/admin-queries.ts';
 import { storedOf } from '../../state/queries/store-queries.ts';
-import { requireUser } from '../../state/rules/cluster/operators.ts';
+import { requireUser } from '../../state/rules/cluster/admin.ts';
 import { requireRules, resultOf } from './commands.ts';
 import { isServerIn } from './console.ts';
 import type { ServerContext } from './context.ts';
-import { drawLoginCode } from './login-codes.ts';
+import { generateLoginCode } from './login-codes.ts';
 
 type Method =
   | 'store_code'
@@ -44,9 +44,9 @@ type Call = Pick<CallContext, 'timeoutMs'>;
 
 /** The password hashing queue has a lane per address, and this one for operators. */
 const OPERATOR = 'operator';
-const STORE_CODE_LIFE_MS = 3_600_000;
+const STORE_CODE_TTL_MS = 3_600_000;
 
-export function operatorHandlers(context: () => ServerContext): Pick<Handlers<AdminApi>, Method> {
+export function adminHandlers(context: () => ServerContext): Pick<Handlers<AdminApi>, Method> {
   const read = async <T>({ timeoutMs }: Call, query: (from: ServerContext) => T): Promise<T> => {
     await context().engine.readBarrier(timeoutMs);
     return query(context());
@@ -60,7 +60,7 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
     user_id: string,
     { timeoutMs }: Call,
   ) => {
-    const { hashed, issued } = drawLoginCode(context());
+    const { hashed, issued } = generateLoginCode(context());
     await proposeForCluster(context(), type, { user_id, login_code: hashed }, timeoutMs);
     return issued;
   };
@@ -77,7 +77,7 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
   return {
     set_operator: async ({ user_id, on }, call) => {
       await change('set_operator', { user_id, on }, call);
-      const app = await read(call, ({ state }) => hasCountingApp(state(), requireUser(state(), user_id)));
+      const app = await read(call, ({ state }) => hasOperatorAuthenticator(state(), requireUser(state(), user_id)));
       return { app, ...(on && { login_code: await withNewCode('issue_login_code', user_id, call) }) };
     },
     suspend_user: async ({ user_id }, call) => {
@@ -115,7 +115,7 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
       return { ...(await change('remove_group', payload, call)), ...copies };
     },
     store_code: async (params, call) => {
-      await change('store_code', { ...params, life_ms: STORE_CODE_LIFE_MS }, call);
+      await change('store_code', { ...params, life_ms: STORE_CODE_TTL_MS }, call);
       return read(call, ({ state }) => ({ user_id: state().store!.user.id }));
     },
     admit_group: async (payload, call) => {
