@@ -1,6 +1,7 @@
 // The one table of errors: each has a stable code and an exit number, and travels over the wire in both directions. Every program throws
 // MtError for a mistake of a user or a peer. A broken invariant of our own is an AssertionError and ends the process.
 import * as v from 'valibot';
+import { PROTOCOL_SINCE } from './versions.ts';
 
 /** Exit number of each code. Codes are stable: programs rely on them. */
 export const EXIT_OF = {
@@ -81,10 +82,6 @@ const CODES_OF_VERSION_1: ReadonlySet<string> = new Set(
     'CANCELLED CLOSED'
   ).split(' '),
 );
-/** From this protocol version on, a program accepts unknown error codes. */
-const ANY_CODE_SINCE = 2;
-/** Earlier programs would end with exit number 1 at SECOND_FACTOR_NEEDED, and their gateway would answer 503. */
-export const SECOND_FACTOR_PROTOCOL = 8;
 
 /** Why something has failed: a sentence for a terminal, and a cause with its arguments for programs (codec/causes/causes.ts). */
 export interface Reason {
@@ -144,7 +141,7 @@ export class MtError extends Error {
     const { message, suggestion, command } = this;
     const { cause, args } = this.reason;
     const wire = { code, message, ...(suggestion !== undefined && { suggestion }) };
-    if (version < ANY_CODE_SINCE) return wire;
+    if (version < PROTOCOL_SINCE.unknownErrorCodes) return wire;
     return { ...wire, ...(cause && { cause }), ...(args && { args }), ...(command && { command }) };
   }
 
@@ -160,8 +157,8 @@ function adviceOf({ suggestion, command }: Pick<ErrorWire, 'suggestion' | 'comma
 
 /** Maps a code to one that this protocol version accepts. */
 export function codeFor(code: ErrorCode, version: number): ErrorCode {
-  if (code === 'SECOND_FACTOR_NEEDED' && version < SECOND_FACTOR_PROTOCOL) return 'BAD_CREDENTIALS';
-  if (version >= ANY_CODE_SINCE || CODES_OF_VERSION_1.has(code)) return code;
+  if (code === 'SECOND_FACTOR_NEEDED' && version < PROTOCOL_SINCE.secondFactor) return 'BAD_CREDENTIALS';
+  if (version >= PROTOCOL_SINCE.unknownErrorCodes || CODES_OF_VERSION_1.has(code)) return code;
   return EXIT_OF[code] === EXIT_OF.OVERLOADED ? 'OVERLOADED' : 'FORBIDDEN'; // keeps whether it is retryable
 }
 

@@ -3,18 +3,6 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/**
- * The protocol versions this build speaks; each conversation's hello carries them. 1: release 0.1.0, which refuses whatever it does not
- * know. 2: error codes, fields and values that only a newer program knows are ignored (codec/wire/lenient.ts). 3: long lists are packed
- * (codec/wire/columns.ts). 4: groups are trees (codec/tracker/tree-rpc.ts), so a file name may stand for a long or hidden path.
- * 5: the requests and fields of release 0.4.0. 6: those of release 0.5.0. 7: those of release 0.6.0. 8: those of release 0.7.0.
- */
-export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 8;
-/** A program of an earlier protocol version would drop `team` and create an ordinary group. */
-export const TEAMS_SINCE = 4;
-/** The first protocol version whose daemons know long and hidden paths. */
-export const TREE_PROTOCOL_MIN = 4;
 
 /** Longest user or group id, in characters (all ASCII). */
 export const ID_LENGTH_MAX = 64;
@@ -178,5 +166,3 @@ export const LEASE_MS = 15_000;
 /** How often a daemon sends a heartbeat, and how often trackers report live daemons to the leader. */
 export const HEARTBEAT_MS = 3_000;
 export const LEASE_REPORT_MS = 1_000;
-/** The protocol that brought `check_folder`, paced heartbeats and busy signals between trackers. */
-export const CROWD_PROTOCOL = 6;

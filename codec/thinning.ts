@@ -1,8 +1,7 @@
 // Ranks earlier versions for thinning. Trackers and archives use the same rule, which is part of the log's rules.
 import { RETIRED_MS } from './limits.ts';
+import { HOUR_MS, DAY_MS } from './time.ts';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 const HOURLY_MS = 2 * DAY_MS;
 
 /** When a version became current and when it was replaced, in Unix ms. */

@@ -2,7 +2,6 @@ import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { idSchema, requireId } from '../../codec/ids.ts';
-import { TEAMS_SINCE } from '../../codec/limits.ts';
 import { displayNameProblem, tidyDisplayName } from '../../codec/text/display-name.ts';
 import { proposedId } from '../../codec/text/proposed-id.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -10,6 +9,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { nextFolderLines } from '../common/next-folder.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 import { quoted } from '../render/quoted.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 export default class CreateGroup extends BaseCommand {
   static override description = `Creates a group. You become its owner and its first member.
@@ -30,7 +30,7 @@ With --team, the group is set up for a shared folder: every member may edit ever
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(CreateGroup);
     const group_id = requireNewId(args.group_id);
-    if (flags.team && (await this.client()).protocolVersion < TEAMS_SINCE) {
+    if (flags.team && (await this.client()).protocolVersion < PROTOCOL_SINCE.teams) {
       const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
       throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --team', suggestion);
     }

@@ -3,7 +3,6 @@ import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
-import { TEAMS_SINCE } from '../../codec/limits.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import { HISTORY_START } from '../../codec/tracker/file-reads.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
@@ -15,6 +14,7 @@ import { entryExists, isAtOrBelow, withPath } from '../input/group-paths.ts';
 import { type Burst, burstsOf, describeBurst } from '../render/bursts.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime, historyStartText } from '../render/units.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 type Page = Result<ControlApi, 'history'>;
 
@@ -46,7 +46,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     const options = { allowTop: true, includeRemoved: true };
     const typed = args.file_name === undefined ? null : await this.readPath(group_id, args.file_name, options);
     const path = typed?.path ?? '';
-    const wantsRevisions = !this.globals.json && (await this.client()).protocolVersion >= TEAMS_SINCE;
+    const wantsRevisions = !this.globals.json && (await this.client()).protocolVersion >= PROTOCOL_SINCE.teams;
     let hasUnnamed = false;
     const read = async (file_name: string | null, after: string | null): Promise<Page> => {
       const pages: Page['events'][] = [];

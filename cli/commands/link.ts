@@ -14,14 +14,7 @@ import {
 } from '../../codec/limits.ts';
 import { parseCount, parseDays, parseRoom } from '../../codec/text/typed-size.ts';
 import { LINE_BREAK } from '../../codec/text/typed-text.ts';
-import {
-  LINK_ID_LENGTH,
-  LIVE_LINKS_PROTOCOL,
-  type LinkMakers,
-  type LinkRow,
-  linkIdSchema,
-  linkMakersSchema,
-} from '../../codec/tracker/link-api.ts';
+import { LINK_ID_LENGTH, type LinkMakers, type LinkRow, linkIdSchema, linkMakersSchema } from '../../codec/tracker/link-api.ts';
 import { ignoredUploadsOf } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -45,6 +38,7 @@ import { quoted } from '../render/quoted.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
 import { whyUnreachable } from '../server/current-status.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 const COLUMNS = [
   { left: 'LINK', whole: true },
@@ -195,7 +189,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   }
 
   async #list(group_id: string): Promise<void> {
-    const mayCheck = (await this.client()).protocolVersion >= LIVE_LINKS_PROTOCOL;
+    const mayCheck = (await this.client()).protocolVersion >= PROTOCOL_SINCE.liveLinks;
     const request = { group_id, timeout_ms: this.timeoutMs, ...(mayCheck && { check: 'thorough' as const }) };
     const { allow, ...listed } = await this.ask('list_links', request, { unbounded: true });
     const ignored_uploads = mayCheck ? await ignoredUploadsOf(this.ask.bind(this), group_id) : [];

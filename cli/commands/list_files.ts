@@ -2,13 +2,13 @@ import * as Flags from '@oclif/core/flags';
 import { type FilesPage, filesIn, pageOf } from '../../codec/control/control-versions.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
-import { PACKED_SINCE } from '../../codec/wire/columns.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { withGroupPath } from '../input/group-paths.ts';
 import { Listing } from '../render/table.ts';
 import { formatSize, formatTime, shortHash } from '../render/units.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 const SHA1_DIGITS = 40;
 const COLUMNS = [
@@ -74,7 +74,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
     const { protocolVersion } = client;
     const pages = {
       ...(protocolVersion > 1 && { in_pages: true }),
-      ...(protocolVersion >= PACKED_SINCE && { brief: isBrief }),
+      ...(protocolVersion >= PROTOCOL_SINCE.packedColumns && { brief: isBrief }),
     };
     const params = { ...which, ...pages };
     const { files } = await this.ask('list_files', params, { onEvent: take });

@@ -9,12 +9,12 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { INVITATION_GROUPS_MAX, INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
 import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
-import { NAMES_PROTOCOL } from '../../codec/tracker/people-api.ts';
 import type { Params, Result } from '../../codec/wire/rpc-types.ts';
 import { groupIdsOf } from '../render/people.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
 import { formatTime, plural } from '../render/units.ts';
 import { OperatorCommand } from './operator-command.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 export const INVITE_ARGS = {
   group_id: Args.string({
@@ -45,7 +45,7 @@ export abstract class InvitingCommand extends OperatorCommand {
     const [group_id = null, ...further_groups] = new Set(args.group_id?.map((typed) => requireId('group', typed)));
     if (further_groups.length >= INVITATION_GROUPS_MAX)
       throw new MtError('INVALID_ARGUMENT', `An invitation is for at most ${INVITATION_GROUPS_MAX} groups`);
-    if (further_groups.length > 0 && (await this.client()).protocolVersion < NAMES_PROTOCOL) {
+    if (further_groups.length > 0 && (await this.client()).protocolVersion < PROTOCOL_SINCE.displayNames) {
       const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
       throw new MtError('DAEMON_VERSION', 'The running daemon is too old to invite to several groups', suggestion);
     }

@@ -2,9 +2,8 @@
 import * as v from 'valibot';
 import { isPolicyAdvice, warningTitle } from '../../codec/causes/server-warnings.ts';
 import type { Health } from '../../codec/tracker/health.ts';
+import { MINUTE_MS, DAY_MS } from '../../codec/time.ts';
 
-const MINUTE_MS = 60_000;
-const DAY_MS = 24 * 60 * MINUTE_MS;
 /** These also appear while the server restarts a program, or an operator admits a group. */
 const BRIEF = ['HEALTH_UNKNOWN', 'NOT_RUNNING', 'NOT_STORED', 'CERTIFICATE'];
 const BRIEF_MS = MINUTE_MS;

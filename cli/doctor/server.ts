@@ -1,7 +1,6 @@
 // The checks of `mt doctor` for a computer on which `mt server` has run: its programs, its store and its backups.
 
 import { formatDuration, formatSize } from '../render/units.ts';
-import { DAY_MS } from '../server/backup-names.ts';
 import { currentStatus, furtherWarnings } from '../server/current-status.ts';
 import { damageWarnings, readDocument } from '../server/files.ts';
 import { measure } from '../server/measures.ts';
@@ -11,6 +10,7 @@ import { withStoreWarnings } from '../server/store-warnings.ts';
 import { checkAccounts } from './accounts.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 import { checkOffsiteCopy } from './offsite.ts';
+import { DAY_MS } from '../../codec/time.ts';
 
 /** One daily backup may be late. */
 const BACKUP_AGE_MS_GOOD = 2 * DAY_MS;

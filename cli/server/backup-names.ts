@@ -13,7 +13,6 @@ interface Backup {
 
 /** Many changes in a day must not push out the daily ones. */
 const KEPT_COUNT: Readonly<Record<BackupKind, number>> = { daily: 7, change: 1 };
-export const DAY_MS = 24 * 3_600_000;
 
 const NAME = /^mt-server-(\w+)-(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)Z-(daily|change)\.backup(\.unfinished.*)?$/;
 

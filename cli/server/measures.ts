@@ -6,9 +6,9 @@ import { orNull } from '../../codec/or-null.ts';
 import { stateDir } from '../../codec/system/base/places.ts';
 import { blockBytesOf, freeBytes } from '../../codec/system/files/disks.ts';
 import { formatSize, formatTime } from '../render/units.ts';
-import { DAY_MS } from './backup-names.ts';
 import { defaultGatewayDir, readDocument } from './files.ts';
 import { type FullStatus, RESTART, type ServerStatus, type ServerWarning } from './status.ts';
+import { DAY_MS } from '../../codec/time.ts';
 
 /** A disk is almost full below this share of its size, unless it has this many bytes free. The store stops at half of those. */
 const LOW_SHARE = 0.05;

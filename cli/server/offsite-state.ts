@@ -1,7 +1,7 @@
 // What the server stores about its off-site copies (cli/server/offsite/), and when the next one is due.
 import * as v from 'valibot';
 import { backoffMs } from '../../codec/backoff.ts';
-import { DAY_MS } from './backup-names.ts';
+import { DAY_MS } from '../../codec/time.ts';
 import { storedErrorSchema } from './status.ts';
 
 /** Any member can change access, so this bounds the copies that members cause. */

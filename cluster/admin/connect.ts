@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { closing } from '../../codec/closing.ts';
 import { ADMIN_NUMBER, type AdminApi, adminApi } from '../../codec/cluster/admin-api.ts';
-import { isMtError, MtError, SECOND_FACTOR_PROTOCOL } from '../../codec/errors.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import { pagesOf } from '../../codec/pages.ts';
@@ -18,6 +18,7 @@ import { openClusterKey } from '../process/cluster-key.ts';
 import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { needsNewerTrackers } from '../state/access/guards.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /** From the first dial to the last answer. A membership change may wait for another one. */
 export const ADMIN_MS = 15_000;
@@ -100,7 +101,7 @@ function usualInfoFiles(env: NodeJS.ProcessEnv): string[] {
 
 /** An older tracker would call the request malformed. @throws MtError PROTOCOL_VERSION */
 export function requireProtocol8({ version }: AdminConnection, what: string): void {
-  if (version < SECOND_FACTOR_PROTOCOL) throw needsNewerTrackers(what);
+  if (version < PROTOCOL_SINCE.secondFactor) throw needsNewerTrackers(what);
 }
 
 /** Every account. */

@@ -9,10 +9,8 @@ import {
 } from '../../codec/cluster/tracker-channel.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
-import { PACE_SINCE } from '../../codec/tracker/pace.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
-import { SEEN_AT_SINCE } from '../state/base/limits.ts';
 import type { Payloads } from '../state/log/payloads.ts';
 import type { StateEvent } from '../state/log/types.ts';
 import { onlineSessions } from '../state/lookups.ts';
@@ -49,6 +47,7 @@ import { WatchHub } from './server/watch-hub.ts';
 import { TreeWatches } from './server/watch-tree.ts';
 import type { Channels } from './transport/channels.ts';
 import type { ClusterKey } from './transport/tls.ts';
+import { RULES_SINCE } from '../../codec/versions.ts';
 
 /** A planned stop waits this long for another leader, and for answers under way. */
 const HAND_OVER_MS = 500;
@@ -269,7 +268,7 @@ export class Member {
   }
 
   #everySecond(): void {
-    if (this.engine.state.version >= PACE_SINCE) this.leases.count(onlineSessions(this.engine.state));
+    if (this.engine.state.version >= RULES_SINCE.pacedHeartbeats) this.leases.count(onlineSessions(this.engine.state));
     this.#reportLeases();
     this.#reportReaches();
     if (this.engine.isLeader) void this.#expire(this.#expiredSessions());
@@ -323,7 +322,7 @@ export class Member {
     const { state } = this.engine;
     const nowMs = performance.now();
     const expired = this.leases.expired(onlineSessions(state), nowMs);
-    if (state.version < SEEN_AT_SINCE) return expired;
+    if (state.version < RULES_SINCE.lastSeen) return expired;
     return expired.map((lease) => {
       const silentMs = this.leases.silentMs(lease.session, nowMs);
       if (silentMs !== null) return { ...lease, seen_at: Math.max(0, Math.round(this.medianClock.nowMs() - silentMs)) };

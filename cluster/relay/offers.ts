@@ -6,11 +6,11 @@ import { ADMIN_NUMBER, adminApi } from '../../codec/cluster/admin-api.ts';
 import { toMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { ClusterClock } from '../../codec/service/cluster-clock.ts';
-import { ONE_PORT_PROTOCOL } from '../../codec/tracker/reach.ts';
 import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
 import { OFFER_MS } from '../node/presence/relays.ts';
 import { type ClusterKey, dial, makeIdentity } from '../node/transport/tls.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 export interface OfferOptions {
   /** By their numbers. */
@@ -40,7 +40,7 @@ export async function offerRelay({ trackers, key, at, tracker, clock, log, signa
         });
         signal.addEventListener('abort', () => connection.close(), { once: true });
         await connection.ready;
-        const shared = tracker !== undefined && connection.version >= ONE_PORT_PROTOCOL && { tracker };
+        const shared = tracker !== undefined && connection.version >= PROTOCOL_SINCE.onePort && { tracker };
         while (!signal.aborted) {
           const { now } = await connection.call('offer_relay', { ...at(), ...shared }, { timeoutMs: OFFER_MS });
           clock.heard(now);

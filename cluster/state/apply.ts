@@ -4,7 +4,6 @@
  */
 
 import { MtError } from '../../codec/errors.ts';
-import { FACTOR_SINCE } from '../../codec/tracker/factor-rpc.ts';
 import { requireAccess } from './access/access.ts';
 import { admit, forgetIdleClients, registerClient, remember } from './access/clients.ts';
 import { findSession } from './access/guards.ts';
@@ -46,6 +45,7 @@ import { purgeRules } from './rules/groups/purge.ts';
 import { roleRules } from './rules/groups/roles.ts';
 import { storeRules } from './rules/groups/store.ts';
 import { enforceHistoryQuotas } from './tree/expiry.ts';
+import { RULES_SINCE } from '../../codec/versions.ts';
 
 const RULES: Rules = {
   ...accountRules,
@@ -129,7 +129,7 @@ function applyCommand(state: State, command: Command): Applied {
 
 /** It counts whatever its request id is: the caller chooses that id, and learns that the password was wrong in any case. */
 function isWrongGuess({ version }: State, { type }: Command): boolean {
-  return version >= FACTOR_SINCE && (type === 'login_failed' || type === 'unlock_failed');
+  return version >= RULES_SINCE.secondFactor && (type === 'login_failed' || type === 'unlock_failed');
 }
 
 /** Each commit is admitted, checked and answered as if it were an entry of its own. */

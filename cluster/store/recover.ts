@@ -3,7 +3,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../codec/closing.ts';
-import { LIVE_LINKS_SINCE } from '../../codec/tracker/link-api.ts';
 import { encodeMembership } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
 import { encodeCommand } from '../state/log/commands.ts';
@@ -14,6 +13,7 @@ import { ManifestTable } from './manifest-table.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
 import { DATABASE_FILE, MARK_FILE } from './store.ts';
+import { RULES_SINCE } from '../../codec/versions.ts';
 
 export interface NewCluster {
   readonly number: number;
@@ -57,7 +57,7 @@ export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut)
 function firstCommands({ atMs: at, retired = [] }: NewCluster): { kind: 'command'; data: Uint8Array }[] {
   const envelope = { clientId: null, seq: 0, acked: 0, actor: { fingerprint: null, session: null }, at };
   return [
-    encodeCommand({ ...envelope, type: 'upgrade', payload: { version: LIVE_LINKS_SINCE } }),
+    encodeCommand({ ...envelope, type: 'upgrade', payload: { version: RULES_SINCE.liveLinks } }),
     encodeCommand({ ...envelope, type: 'suspend_links', payload: {} }),
     ...retired.map((fingerprint) => encodeCommand({ ...envelope, type: 'retire_key', payload: { fingerprint } })),
   ].map((data) => ({ kind: 'command', data }));

@@ -3,6 +3,7 @@
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
 import { type Warn, warnOnStderr } from './warning.ts';
+import { DAY_MS } from '../time.ts';
 
 const PREFIXES = ['', 'K', 'M', 'G', 'T', 'P'];
 const UNIT = /^(?:([KMGTP])(i|ilo|ega|iga|era|eta)?)?\s?(b|bytes?|bits?)?(ps|\s?\/\s?s(?:ec)?)?$/i;
@@ -13,7 +14,6 @@ const NO_LIMIT = /^(none|off|unlimited|no limit)$/i;
 /** Nobody means fewer bytes than this, so a letter after a smaller number is its unit, not a group or a directory. */
 const BARE_BYTES_MIN = 10_000;
 const COUNT_MAX = 999_999_999;
-const DAY_MS = 24 * 60 * 60_000;
 
 /**
  * Bytes, rounded up: only 0 is 0, which means "no limit" at many places.

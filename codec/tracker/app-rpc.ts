@@ -14,10 +14,8 @@ import { gatewayUrlSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema } from './lock-api.ts';
 import { since } from './since.ts';
 import { ignoreRulesSchema } from './tree-rpc.ts';
+import { RULES_SINCE } from '../versions.ts';
 
-export const APP_PASSWORDS_SINCE = 5;
-/** The log rules that brought passwords that only add, and that record which password wrote a version. */
-export const APP_WRITERS_SINCE = 6;
 
 /** What the maker chooses. */
 export const newAppPasswordEntries = {
@@ -26,7 +24,7 @@ export const newAppPasswordEntries = {
   path: pathTextSchema,
   write: v.boolean(),
   /** It only adds. Send it with `write` false, so that a release that ignores this field makes a password that only reads. */
-  add: since(APP_WRITERS_SINCE, v.optional(v.literal(true))),
+  add: since(RULES_SINCE.appWriters, v.optional(v.literal(true))),
   name: v.pipe(v.string(), v.maxLength(APP_NAME_LENGTH_MAX)),
   /** Null: it does not expire. */
   life_ms: v.nullable(v.pipe(countSchema, v.minValue(1), v.maxValue(APP_PASSWORD_TTL_MS_MAX))),

@@ -6,8 +6,6 @@ import { HOST_LENGTH_MAX } from '../limits.ts';
 import { listing } from './file-reads.ts';
 import { linkIdSchema } from './link-api.ts';
 
-/** The log rules that brought it. */
-export const AUDIT_SINCE = 7;
 export const AUDIT_DAYS_DEFAULT = 400;
 export const auditDaysSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(36_500));
 export const REPORTED_DOWNLOADS_MAX = 256;

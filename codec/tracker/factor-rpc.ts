@@ -4,8 +4,6 @@ import { invitationIdSchema } from '../auth/invitation.ts';
 import { countSchema, passwordSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 
-/** The log rules that brought authenticator apps, recovery codes and login codes. */
-export const FACTOR_SINCE = 7;
 export const RECOVERY_CODE_COUNT = 10;
 /** RFC 4226 §4 demands 128 bits. HMAC-SHA-1 gains nothing from a key that is longer than its block. */
 export const APP_SECRET_SIZE = { min: 16, max: 64 } as const;

@@ -39,11 +39,8 @@ import { confirmerEntries } from './proof.ts';
 import { callSchema, meetingSchema, reachSchema } from './reach.ts';
 import { since } from './since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema } from './tree-rpc.ts';
+import { RULES_SINCE } from '../versions.ts';
 
-/** The log rules that brought the gateway. */
-export const GATEWAY_SINCE = 4;
-/** The log rules under which an operator records a gateway's key. */
-export const GATEWAY_KEYS_SINCE = 5;
 
 /** The address of a browser, as the gateway reports it. It only divides the gateway's own address, for throttling. */
 export const visitorSchema = v.pipe(v.string(), v.regex(/^[0-9a-f.:]{1,45}$/));
@@ -90,8 +87,6 @@ export type LinkView = v.InferOutput<typeof linkViewSchema>;
 
 /** Where peers fetch an upload. */
 export const holderSchema = v.strictObject({ fingerprint: fingerprintSchema, address: addressSchema });
-/** The log rules under which an upload follows a directory's move, keeps a visitor's date, and avoids a name that differs only in case. */
-export const UPLOAD_NAMES_SINCE = 5;
 export const sha1TextSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{40}$/));
 /**
  * `expect`: the revision of the file that the upload replaces; 0 if there must be none. `as_of`: the revision at which `path` was meant,
@@ -103,8 +98,8 @@ export const uploadEntries = {
   expect: countSchema,
   mtime_ms: countSchema,
   holder: holderSchema,
-  as_of: since(UPLOAD_NAMES_SINCE, v.optional(countSchema)),
-  expect_sha1: since(UPLOAD_NAMES_SINCE, v.optional(sha1TextSchema)),
+  as_of: since(RULES_SINCE.uploadNames, v.optional(countSchema)),
+  expect_sha1: since(RULES_SINCE.uploadNames, v.optional(sha1TextSchema)),
 };
 
 const hashesSchema = v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX));
@@ -328,8 +323,6 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
 export const PROOF_FILE_NAME = 'proof';
 /** With two of the longest paths for each, an answer fits a frame. */
 export const SPOOLED_CHECKED_MAX = 64;
-/** The protocol version that brought `list_spool_claims`. */
-export const SPOOL_LISTING_PROTOCOL = 6;
 export const SPOOLED_PATHS_MAX = 2;
 /** With the longest names, a heartbeat's answer fits a frame. */
 export const SYNCED_GROUPS_MAX = 2_000;

@@ -4,10 +4,8 @@ import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { LINK_TTL_MS_MAX, LINK_UPLOAD_FILES_MAX } from '../limits.ts';
 import { since } from './since.ts';
+import { RULES_SINCE } from '../versions.ts';
 
-/** The log rules, and the protocol, that brought live links, suspension and `list_linked_files`. */
-export const LIVE_LINKS_SINCE = 5;
-export const LIVE_LINKS_PROTOCOL = 6;
 
 export const LINK_ID_LENGTH = 12;
 export const linkIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));
@@ -40,7 +38,7 @@ export const newLinkEntries = {
   path: pathTextSchema,
   mode: linkModeSchema,
   /** Not with `fixed`: it follows its entry through moves, and a deletion only suspends it. */
-  live: since(LIVE_LINKS_SINCE, v.optional(v.literal(true))),
+  live: since(RULES_SINCE.liveLinks, v.optional(v.literal(true))),
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(LINK_TTL_MS_MAX)),
   files_max: v.pipe(countSchema, v.maxValue(LINK_UPLOAD_FILES_MAX)),
   bytes_max: countSchema,

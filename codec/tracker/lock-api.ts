@@ -2,11 +2,11 @@
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
+import { HOUR_MS } from '../time.ts';
 
 export const LOCK_HOURS_DEFAULT = 8;
 /** A forgotten lock blocks a team for at most 30 days. */
 export const LOCK_HOURS_MAX = 720;
-export const HOUR_MS = 3_600_000;
 
 /** The roles of `change_role` and `invite`. `make_admin` assigns the third. */
 export const roleSchema = v.picklist(['member', 'reader']);

@@ -21,25 +21,19 @@ import {
 } from '../ids.ts';
 import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import type { Schema } from '../wire/rpc-types.ts';
-import { FACTOR_SINCE, hashedCodeSchema } from './factor-rpc.ts';
+import { hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, pathFields, roleSchema, unlockedSchema } from './lock-api.ts';
-import { addingEntries, displayNameSchema, furtherGroupsSchema, NAMES_SINCE, namingEntries } from './people-api.ts';
+import { addingEntries, displayNameSchema, furtherGroupsSchema, namingEntries } from './people-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
-import { STORE_SINCE, storeCopiesEntries, storedSchema } from './store-api.ts';
+import { storeCopiesEntries, storedSchema } from './store-api.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
+import { RULES_SINCE } from '../versions.ts';
 
-/**
- * The newest rules of the log that this program knows. A cluster follows rules N once every member knows them (cluster/node/membership/upgrade.ts),
- * so that no tracker meets an entry that it cannot apply. The first new command after a release raises it; later ones share the number.
- */
-export const RULES_VERSION = 7;
 
-/** The log rules that brought the operator's role and suspended accounts. */
-export const OPERATORS_SINCE = 7;
 
 export const groupFields = { group_id: idSchema };
 export const memberFields = { group_id: idSchema, user_id: idSchema };
@@ -93,7 +87,7 @@ const invitationEntries = {
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_TTL_MS_MAX)),
   /** Whoever joins by it is a reader. */
   reader: since(3, v.optional(v.literal(true))),
-  further_groups: since(NAMES_SINCE, v.optional(furtherGroupsSchema)),
+  further_groups: since(RULES_SINCE.displayNames, v.optional(furtherGroupsSchema)),
 };
 const invitedSchema = v.strictObject({ expires_at: countSchema });
 
@@ -104,19 +98,19 @@ export const userCommands = {
   create_group: command({
     ...groupFields,
     team: since(3, v.optional(v.boolean())),
-    display_name: since(NAMES_SINCE, v.optional(displayNameSchema)),
-    store: since(STORE_SINCE, v.optional(v.literal(false))),
+    display_name: since(RULES_SINCE.displayNames, v.optional(displayNameSchema)),
+    store: since(RULES_SINCE.store, v.optional(v.literal(false))),
   }),
   /** The owner's choice. Without `force`, it is not turned off while the store has the only copy of a current file. */
   store_group: command(
     { ...groupFields, on: v.boolean(), force: v.optional(v.boolean()) },
-    { since: STORE_SINCE, result: v.strictObject({ stored: storedSchema, ...storeCopiesEntries }) },
+    { since: RULES_SINCE.store, result: v.strictObject({ stored: storedSchema, ...storeCopiesEntries }) },
   ),
   join_group: command(groupFields),
   /** Makes an existing account a member at once. */
-  add_member: command(addingEntries, { since: NAMES_SINCE }),
+  add_member: command(addingEntries, { since: RULES_SINCE.displayNames }),
   /** The user's own, or that of a group that the user manages. */
-  set_display_name: command(namingEntries, { since: NAMES_SINCE }),
+  set_display_name: command(namingEntries, { since: RULES_SINCE.displayNames }),
   accept_request: command(memberFields),
   reject_request: command(memberFields),
   transfer_ownership: command(memberFields),
@@ -171,14 +165,14 @@ const daemonCommands = {
     { since: 4, result: retiredSchema },
   ),
   name_computer: command(
-    { name: v.pipe(v.string(), v.maxLength(64)), version: since(OPERATORS_SINCE, v.optional(releaseSchema)) },
+    { name: v.pipe(v.string(), v.maxLength(64)), version: since(RULES_SINCE.operators, v.optional(releaseSchema)) },
     { since: 4 },
   ),
   /** The daemon generates the secret, so that no tracker sees it before it is used. */
   invite: command(invitationEntries, { since: 2, result: invitedSchema }),
   /** For the caller's own account. As for an invitation, the daemon generates the secret. */
   create_login_code: command(hashedCodeSchema.entries, {
-    since: FACTOR_SINCE,
+    since: RULES_SINCE.secondFactor,
     result: v.strictObject({ expires_at: countSchema }),
   }),
   /** Makes this daemon a partial source while it downloads. */
@@ -208,7 +202,7 @@ const daemonCommands = {
 
 export const grantedRoleSchema = v.picklist(['reader', 'member', 'admin', 'owner']);
 const ofUser = { user_id: idSchema };
-const ofOperator = { since: OPERATORS_SINCE };
+const ofOperator = { since: RULES_SINCE.operators };
 
 /** The commands of an operator's session (operator-rpc.ts). `yes`: although a group ends, or files are lost. */
 const operatorCommands = {

@@ -6,8 +6,6 @@ import { HEARTBEAT_MS, LEASE_MS } from '../limits.ts';
 const DAEMONS_PER_STEP = 1_000;
 /** A heartbeat every 30 s. Routers forget an idle connection after a few minutes. */
 const PACE_MAX = 10;
-/** The rules that brought the pace. Before them the leader may be of an earlier release, and end every lease after LEASE_MS. */
-export const PACE_SINCE = 5;
 /** A lease grows by this many times as much as the pause between two heartbeats. */
 const LEASE_HEARTBEATS = 3;
 

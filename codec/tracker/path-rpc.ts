@@ -11,8 +11,6 @@ import { ofVersion } from './tracker-events.ts';
 /** The most holders in one answer. They are only named in a message. */
 export const HOLDERS_REPORTED_MAX = 100;
 
-/** The protocol version that brought `detailed` rows, `follow_path`, `link_locate_batch`, and an upload's `as_of` and date. */
-export const DETAILS_PROTOCOL = 6;
 
 /** Whether a computer with a complete copy is online, all of them are offline, or there is none. */
 export const availabilitySchema = v.picklist(['online', 'offline', 'gone']);

@@ -6,10 +6,6 @@ import { INVITATION_GROUPS_MAX } from '../limits.ts';
 import { DISPLAY_NAME_LENGTH_MAX, displayNameProblem } from '../text/display-name.ts';
 import { isStoreSchema } from './store-api.ts';
 
-/** The log rules that brought all of this. */
-export const NAMES_SINCE = 7;
-/** An older tracker or daemon would drop an invitation's further groups. */
-export const NAMES_PROTOCOL = 8;
 /** So that a page fits a frame: a group's row may have two names of 256 bytes, and an invitation's 16 ids. */
 export const GROUP_ROWS_MAX = 500;
 export const INVITATION_ROWS_MAX = 300;

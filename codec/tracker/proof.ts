@@ -9,8 +9,6 @@ import type { Api } from '../wire/rpc.ts';
 import { peerSchema } from './reach.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
-/** The protocol version that brought `locate_holders` and feed cursors. */
-export const PROOF_PROTOCOL = 5;
 /** The copies of one `confirm` frame: each takes its path and at most this many bytes more. */
 export const CONFIRM_ITEM_BYTES = 40;
 export const CONFIRM_BYTES_MAX = 16 * 1024;

@@ -17,8 +17,6 @@ import { OTHER_ADDRESSES_MAX } from '../limits.ts';
 import { fileFields } from './logged-commands.ts';
 import { isStoreSchema } from './store-api.ts';
 
-/** The protocol that brought the relay on a tracker's port, and the tunnel. */
-export const ONE_PORT_PROTOCOL = 7;
 
 /** A daemon's further addresses, besides the one in the log. They are leased: each heartbeat repeats them. */
 export const reachSchema = v.strictObject({

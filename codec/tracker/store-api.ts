@@ -3,10 +3,6 @@ import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
 
-/** The log rules that brought the store. */
-export const STORE_SINCE = 7;
-/** Older trackers would ignore that a group's creator declines. */
-export const STORE_PROTOCOL = 8;
 
 /**
  * Of a team group. `on`: the store has a seat in it, and a computer. `off`: its owner has declined. `waiting`: there is no store, or the

@@ -9,6 +9,7 @@ import { countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } f
 import { MANIFEST_BYTES_MAX, MTIME_MS_MIN, TREE_PATH_BYTES_MAX } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
 import { since } from './since.ts';
+import { RULES_SINCE } from '../versions.ts';
 
 /** Steps of one commit, and contents or paths of one list. */
 export const BATCH_ITEMS_MAX = 1_000;
@@ -35,9 +36,6 @@ const into = { parent: since(4, v.optional(countSchema)) };
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
 const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
 
-/** The log rules and the protocol that know a step's `publisher`, `former`, `edited`, `fallback` and `contents`. */
-export const PUBLISHER_SINCE = 5;
-export const PUBLISHER_PROTOCOL = 6;
 
 /** `hash` is the bundle's own for a file that was deleted before it was hashed, and null for a directory. */
 const formerMemberSchema = v.strictObject({ path: groupPathSchema, hash: v.nullable(sha256Schema) });
@@ -57,13 +55,13 @@ export const stepSchema = v.variant('op', [
     manifest: manifestSchema,
     ...attributes,
     /** Of a file that the group had lost. While that user is a member, a new entry is theirs again. */
-    publisher: since(PUBLISHER_SINCE, v.optional(idSchema)),
+    publisher: since(RULES_SINCE.stepPublisher, v.optional(idSchema)),
     /** The content that this one is an edit of, if the group had lost it. It joins the path's past (`check_past`). */
-    former: since(PUBLISHER_SINCE, v.optional(sha256Schema)),
+    former: since(RULES_SINCE.stepPublisher, v.optional(sha256Schema)),
     /** For a new entry: the content that the file last had in the group. If that content is marked as lost at this path, the mark ends. */
-    edited: since(PUBLISHER_SINCE, v.optional(sha256Schema)),
+    edited: since(RULES_SINCE.stepPublisher, v.optional(sha256Schema)),
     /** The content is no edit of the current version. It takes that version's place because no computer is known to have it. */
-    fallback: since(PUBLISHER_SINCE, v.optional(v.literal(true))),
+    fallback: since(RULES_SINCE.stepPublisher, v.optional(v.literal(true))),
   }),
   /** Changes the attributes of a file without making a version. */
   v.strictObject({ op: v.literal('touch'), ...at, ...attributes }),
@@ -73,9 +71,9 @@ export const stepSchema = v.variant('op', [
     ...at,
     ...into,
     /** The deleted and edited members of the bundle that this directory succeeds. They join the pasts of their paths, which must be below it. */
-    former: since(PUBLISHER_SINCE, v.optional(batchOf(formerMemberSchema))),
+    former: since(RULES_SINCE.stepPublisher, v.optional(batchOf(formerMemberSchema))),
     /** What later steps will put into a directory that succeeds a bundle. The step is refused unless the limits leave room for all of it. */
-    contents: since(PUBLISHER_SINCE, v.optional(contentsSchema)),
+    contents: since(RULES_SINCE.stepPublisher, v.optional(contentsSchema)),
   }),
   /** It may replace a symlink or a file. */
   v.strictObject({ op: v.literal('link'), ...at, ...into, target: targetSchema }),
@@ -86,7 +84,7 @@ export const stepSchema = v.variant('op', [
     op: v.literal('remove'),
     ...at,
     /** The content that the user has deleted, if the group had lost it. */
-    former: since(PUBLISHER_SINCE, v.optional(sha256Schema)),
+    former: since(RULES_SINCE.stepPublisher, v.optional(sha256Schema)),
   }),
 ]);
 export type CommitStep = v.InferOutput<typeof stepSchema>;
@@ -296,8 +294,6 @@ export type GroupSettings = v.InferOutput<typeof groupSettingsSchema>;
 /** Since rules 4: the Unix ms from which the trackers have a group's whole history; null if that is the group's creation. */
 export const historySinceSchema = v.optional(v.nullable(countSchema));
 
-/** The protocol that brought `list_past`. */
-export const PAST_PROTOCOL = 8;
 
 const pastPositionSchema = v.strictObject({
   phase: v.picklist(['moves', 'paths']),

@@ -5,8 +5,6 @@
 import * as v from 'valibot';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
 
-/** The first protocol version that accepts packed columns, `manifest_hashes` and `brief`. */
-export const PACKED_SINCE = 3;
 
 export type Row<E extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSchema<E, undefined>>;
 

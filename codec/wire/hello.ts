@@ -3,7 +3,7 @@
 import * as v from 'valibot';
 import { MtError } from '../errors.ts';
 import { countSchema } from '../ids.ts';
-import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../limits.ts';
+import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../versions.ts';
 
 export const versionRangeSchema = v.strictObject({ min: countSchema, max: countSchema });
 export type VersionRange = v.InferOutput<typeof versionRangeSchema>;

@@ -6,11 +6,12 @@ import { isMtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
 import type { Version } from '../../codec/http/version-address.ts';
 import { LINK_KEPT_BYTES_MAX } from '../../codec/limits.ts';
-import { LIVE_LINKS_PROTOCOL, type LinkedFile, type LinkRow } from '../../codec/tracker/link-api.ts';
+import { type LinkedFile, type LinkRow } from '../../codec/tracker/link-api.ts';
 import { IgnoreRules, type Rules } from '../folder/rules/ignore.ts';
 import { hexOf } from '../system/hex.ts';
 import { type CallSettings, COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import type { ControlContext } from './context.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /** A list of paths in the answer ends after this many characters, so that the answer fits a frame. */
 const NAMED_LENGTH_MAX = 50_000;
@@ -101,7 +102,7 @@ export async function ignoredUploadsOf(
   group_id: string,
   wait: CallSettings,
 ): Promise<IgnoredUpload[]> {
-  if ((parts.client.connection?.version ?? 0) < LIVE_LINKS_PROTOCOL) return [];
+  if ((parts.client.connection?.version ?? 0) < PROTOCOL_SINCE.liveLinks) return [];
   const read = (from: string | null) => parts.client.read('list_spooled', { group_id, from }, wait);
   let page = await read(null);
   if (page.paths.length === 0) return [];

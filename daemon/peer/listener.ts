@@ -9,7 +9,7 @@ import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node
 import type { Ticket } from '../../codec/auth/ticket.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import { HANDSHAKE_MS_MAX, PROTOCOL_VERSION_MIN } from '../../codec/limits.ts';
+import { HANDSHAKE_MS_MAX } from '../../codec/limits.ts';
 import { getOrInsert } from '../../codec/maps.ts';
 import {
   decodeCalled,
@@ -30,6 +30,7 @@ import { PEER_CONNECTIONS_DEFAULT } from '../system/listen-defaults.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
 import { PeerLink } from './link/peer-link.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
+import { PROTOCOL_VERSION_MIN } from '../../codec/versions.ts';
 
 /** How long a socket stays open to deliver a refusal. */
 const REFUSAL_LINGER_MS = 1_000;

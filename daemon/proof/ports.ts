@@ -1,10 +1,10 @@
 // Connects the gathering of fresh proof to the trackers and the data plane.
 
 import { nullOn } from '../../codec/errors.ts';
-import { PROOF_PROTOCOL } from '../../codec/tracker/proof.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { ProofTransfers } from '../transfer/folder-ports.ts';
 import type { ProofPorts } from './gather.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 const LOCATE_MS_MAX = 10_000;
 
@@ -17,7 +17,7 @@ export function proofPortsOf(
   return {
     nowMs: Date.now,
     async locate(hashes) {
-      if ((client.connection?.version ?? PROOF_PROTOCOL) < PROOF_PROTOCOL) return null;
+      if ((client.connection?.version ?? PROTOCOL_SINCE.freshProof) < PROTOCOL_SINCE.freshProof) return null;
       const params = { group_id: groupId, hashes: hashes.map((hash) => Buffer.from(hash, 'hex')) };
       const located = client.read('locate_holders', params, { signal, timeoutMs: LOCATE_MS_MAX });
       return await located.catch(nullOn('PROTOCOL_VERSION'));

@@ -2,13 +2,11 @@
 
 import { hostname } from 'node:os';
 import { isMtError, nullOn } from '../../codec/errors.ts';
-import { PROOF_PROTOCOL } from '../../codec/tracker/proof.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
 import type { TrackerClient } from '../trackers/client.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
-/** Older trackers would ignore the release. */
-const VERSION_PROTOCOL = 8;
 
 export function computerName(): string {
   return hostname().slice(0, 64);
@@ -24,7 +22,7 @@ export async function announceName(
   signal: AbortSignal,
 ): Promise<void> {
   const protocol = client.connection?.version ?? 0;
-  if (protocol < PROOF_PROTOCOL) return;
+  if (protocol < PROTOCOL_SINCE.freshProof) return;
   const announce = async (about: { name: string; version?: string }): Promise<void> => {
     const announced = [token, ...Object.values(about)].join(' ');
     if (settings.get('announced_name') === announced) return;
@@ -33,7 +31,7 @@ export async function announceName(
   };
   const name = computerName();
   try {
-    await announce(protocol < VERSION_PROTOCOL ? { name } : { name, version: packageJson.version });
+    await announce(protocol < PROTOCOL_SINCE.releaseReport ? { name } : { name, version: packageJson.version });
   } catch (error) {
     if (!isMtError(error)) throw error;
     if (error.code === 'PROTOCOL_VERSION') await announce({ name }).catch(nullOn());

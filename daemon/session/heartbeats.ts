@@ -10,10 +10,9 @@ import type { Shares } from '../shares/registry.ts';
 import { nextTick } from '../system/ticks.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { Downloads } from '../transfer/ports.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 const BEAT_SOON_MS = 300;
-/** Trackers of release 0.1.0 reject a heartbeat that has the `reach` field. */
-const REACH_VERSION_MIN = 2;
 
 export interface HeartbeatParts {
   readonly client: TrackerClient;
@@ -91,7 +90,7 @@ export class Heartbeats {
     const { client, shares, dataPlane, localAddresses, portCheck } = this.#parts;
     const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
     // While it waits to redial there is no connection, but only trackers that know the field name a pace.
-    const tellsReach = this.#pace > 1 || (client.connection?.version ?? 0) >= REACH_VERSION_MIN;
+    const tellsReach = this.#pace > 1 || (client.connection?.version ?? 0) >= PROTOCOL_SINCE.reach;
     const server = hasOwnTracker(process.env) && { is_server: true as const };
     return {
       epoch,

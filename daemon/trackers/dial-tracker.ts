@@ -9,11 +9,9 @@ import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { withCause } from '../../codec/causes/causes.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress, plainHost } from '../../codec/ids.ts';
-import { HEARTBEAT_MS, PROTOCOL_VERSION_MAX, TEAMS_SINCE } from '../../codec/limits.ts';
+import { HEARTBEAT_MS } from '../../codec/limits.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
 import { mayBeRefusedLocally } from '../../codec/system/network/local-network.ts';
-import { NAMES_PROTOCOL } from '../../codec/tracker/people-api.ts';
-import { STORE_PROTOCOL } from '../../codec/tracker/store-api.ts';
 import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
 import type { Every } from '../../codec/wire/keep-alive.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
@@ -21,6 +19,7 @@ import { connectTcp } from '../system/connect.ts';
 import { openTunnel } from './open-tunnel.ts';
 import type { Route } from './routes.ts';
 import type { ClusterTrust } from './trust.ts';
+import { PROTOCOL_VERSION_MAX, PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /**
  * For a connection without calls. A pending call notices a silent tracker sooner (liveness.ts), and a heartbeat is such a call, so a daemon
@@ -184,9 +183,9 @@ export function explained(error: unknown, { rpc }: TrackerConnection, method: st
 
 /** An older tracker would ignore these fields, and so create an ordinary group or invite to one group only. @throws MtError PROTOCOL_VERSION */
 export function requireKnownFields({ rpc }: TrackerConnection, params: object): void {
-  if ('team' in params && params.team === true && rpc.version < TEAMS_SINCE) throw unknownThere('team groups');
-  if ('store' in params && rpc.version < STORE_PROTOCOL) throw unknownThere("the server's store");
-  if ('further_groups' in params && rpc.version < NAMES_PROTOCOL) throw unknownThere('invitations to several groups');
+  if ('team' in params && params.team === true && rpc.version < PROTOCOL_SINCE.teams) throw unknownThere('team groups');
+  if ('store' in params && rpc.version < PROTOCOL_SINCE.store) throw unknownThere("the server's store");
+  if ('further_groups' in params && rpc.version < PROTOCOL_SINCE.displayNames) throw unknownThere('invitations to several groups');
 }
 
 function unknownThere(what: string): MtError {

@@ -4,13 +4,12 @@ import type { Address } from '../../codec/ids.ts';
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /** A probe's result stays valid for a while. A probe that could not run is repeated sooner. */
 const AGAIN_MS = 10 * 60_000;
 const RETRY_MS = 30_000;
 const ASK_MS_MAX = 6_000;
-/** Trackers of release 0.1.0 dial the address in the log only. */
-const ADDRESS_VERSION_MIN = 2;
 
 export class PortCheck {
   readonly #client: TrackerClient;
@@ -34,7 +33,7 @@ export class PortCheck {
   /** @throws MtError when the trackers cannot be asked. */
   async ask(settings: CallSettings): Promise<Result<TrackerApi, 'dial_back'>> {
     const { host, port } = this.#address();
-    const canTell = (this.#client.connection?.version ?? 0) >= ADDRESS_VERSION_MIN && /^[\d.]+$|:/.test(host);
+    const canTell = (this.#client.connection?.version ?? 0) >= PROTOCOL_SINCE.portCheckAddress && /^[\d.]+$|:/.test(host);
     return this.#client.read('dial_back', canTell ? { address: { host, port } } : {}, settings);
   }
 

@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { until } from '../harness/until.ts';
 import { type Daemon, World } from '../harness/world.ts';
 import { memoryOf, processorMsOf } from './process-costs.ts';
+import { MINUTE_MS } from '../../codec/time.ts';
 
 const { values } = parseArgs({
   options: { files: { type: 'string', default: '100000' }, directories: { type: 'string', default: '1' } },
@@ -22,7 +23,6 @@ const PROMISES = { startMs: 10_000, memoryMib: 200, listMs: 1_000, idleMsPerMinu
 const PREPARE = { timeoutMs: 60_000 + FILES * 50, everyMs: 1_000 };
 /** The last look at the group after a start is over by then, and its garbage is given back. */
 const CALM_MS = 60_000;
-const MINUTE_MS = 60_000;
 const ROUNDS = 5;
 
 async function keptBy(daemon: Daemon): Promise<{ files: number; state: string }> {

@@ -15,13 +15,13 @@ import {
   type TlsIdentity,
 } from '../../codec/auth/identity.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
 import { BATCH_ITEMS_MAX, type CommitStep } from '../../codec/tracker/tree-rpc.ts';
 import { Heartbeats } from '../../daemon/session/heartbeats.ts';
 import type { SettingsStore } from '../../daemon/store/settings-store.ts';
 import { TrackerClient } from '../../daemon/trackers/client.ts';
 import { ClusterTrust } from '../../daemon/trackers/trust.ts';
 import { type TestCluster, until } from './harness.ts';
+import { RULES_VERSION } from '../../codec/versions.ts';
 
 const HOST = '127.0.0.1';
 const PEER_ADDRESS = { host: HOST, port: 1 };

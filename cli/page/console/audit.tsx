@@ -12,8 +12,8 @@ import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { Details, PagedList } from './pages.tsx';
 import { idsMeantBy } from './typed-id.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
-const DAY_MS = 86_400_000;
 const PERIODS = { 7: 'The last 7 days', 31: 'The last 31 days', 366: 'The last year' };
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
 

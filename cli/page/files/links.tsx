@@ -31,11 +31,11 @@ import { Icon } from '../widgets/icons.tsx';
 import { attempt, tell } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
 const REFRESH_MS = 5_000;
 /** The trackers read the files of each fixed link for this. */
 const CHECK_MS = 15_000;
-const DAY_MS = 24 * 60 * 60_000;
 const DAYS_MAX = LINK_TTL_MS_MAX / DAY_MS;
 const KEPT_FOR_30_DAYS = 'If a file is changed or deleted, this link offers the old version for only 30 more days.';
 const MODES: Readonly<Record<LinkMode, string>> = {

@@ -2,11 +2,11 @@
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { formatTime } from '../../render/units.ts';
-import { DAY_MS } from '../backup-names.ts';
 import { readDocument } from '../files.ts';
 import type { FullStatus } from '../status.ts';
 import { readRecord } from './record.ts';
 import { isOverdue, OVERDUE, offsiteStatus } from './status.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
 const LISTED_MAX = 20;
 const FAILURES: Partial<Record<ErrorCode, string>> = {

@@ -1,5 +1,5 @@
 // Decides which copies and snapshots go. Every list of copies here is newest first.
-import { DAY_MS } from '../backup-names.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import { type Catalog, type Copy, type Snapshot, shortId } from './copies.ts';
 
 /**

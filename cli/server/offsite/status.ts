@@ -2,13 +2,13 @@
 import { orNull } from '../../../codec/or-null.ts';
 import { facts } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
-import { DAY_MS } from '../backup-names.ts';
 import { readIntact } from '../files.ts';
 import type { GroupCoverage, OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
 import { sentenceOf } from '../status.ts';
 import { unusedKeysOf } from './address.ts';
 import { isLocked } from './lock.ts';
 import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
 /** One daily copy may fail. */
 const COMPLETE_AGE_MS_MAX = 2 * DAY_MS;

@@ -8,13 +8,12 @@ import type { Address } from '../../../codec/ids.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import type { Channels } from '../transport/channels.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** Another tracker answers in milliseconds. After this, the call proceeds without it. */
 const PASS_MS_MAX = 2_000;
 /** How long to wait for the other trackers once one has reached the daemon. */
 const OTHERS_MS_MAX = 300;
-/** Daemons of release 0.1.0 close a stream that has unknown fields. */
-const VERSION_MIN = 2;
 
 /** A daemon's observed address, and the age of its stream. */
 export interface Heard {
@@ -43,7 +42,7 @@ export class Calls {
     deliver: (call: PeerCall) => void,
   ): () => void {
     const { fingerprint, seen, trackerHost, version } = daemon;
-    if (version() < VERSION_MIN) return () => {};
+    if (version() < PROTOCOL_SINCE.connectionRequests) return () => {};
     const listener = { seen, trackerHost, deliver, sinceMs: performance.now() };
     this.#listeners.set(fingerprint, listener);
     return () => {

@@ -5,7 +5,7 @@
 // waiting ones, such as an eviction or a member's leaving, sends them into the log ahead of itself.
 import { isMtError } from '../../../codec/errors.ts';
 import type { Proposal, Ref } from '../../raft/types.ts';
-import { CROWD_SINCE, REPORTED_CONTENTS_MAX, REPORTS_MAX } from '../../state/base/limits.ts';
+import { REPORTED_CONTENTS_MAX, REPORTS_MAX } from '../../state/base/limits.ts';
 import { decodeCommand, isEncodedAs } from '../../state/log/commands.ts';
 import { encodeForLog } from '../../state/log/gate.ts';
 import type { Command, CommandType, Payloads } from '../../state/log/types.ts';
@@ -13,6 +13,7 @@ import type { Daemon, Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
 import type { Folder } from '../../state/model/tree-records.ts';
 import { receives } from '../../state/tree/folders.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** With fewer online folders, a group's reports cost too little to be worth a delay. */
 const FOLDERS_MIN = 16;
@@ -58,7 +59,7 @@ export class ReportBatches {
 
   /** @param proposals checked commands, in the order of their arrival. @returns those to propose now. */
   pass(proposals: readonly Proposal[], isLeader: boolean, nowMs: number): Proposal[] {
-    const mayWait = isLeader && this.#state().version >= CROWD_SINCE;
+    const mayWait = isLeader && this.#state().version >= RULES_SINCE.batchedReports;
     for (const proposal of proposals) {
       const mayBeReport = mayWait && proposal.sizeBytes <= REPORT_BYTES_MAX && isEncodedAs(proposal.data, 'commit');
       const command = mayBeReport || this.#open.size > 0 ? decodeCommand(proposal.data) : null;

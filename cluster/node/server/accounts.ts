@@ -3,8 +3,7 @@
 
 import { createHmac } from 'node:crypto';
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import { FACTOR_SINCE } from '../../../codec/tracker/factor-rpc.ts';
-import { type BrowserLogin, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
+import { type BrowserLogin } from '../../../codec/tracker/gateway-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
@@ -13,6 +12,7 @@ import type { ClusterKey } from '../transport/tls.ts';
 import { proposeAs, requireRules, type Requester } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** In hex. Enough to tell repeated attempts from different ones. */
 const NAME_DIGEST_LENGTH = 8;
@@ -77,7 +77,7 @@ export async function throughGateway(
   timeoutMs: number,
 ) {
   const { browser } = params;
-  if (browser) await requireRules(context, GATEWAY_SINCE, 'A login through a gateway', timeoutMs);
+  if (browser) await requireRules(context, RULES_SINCE.gateway, 'A login through a gateway', timeoutMs);
   return { browser: browser && { browser }, visitor: browser ? { visitor: browser.visitor } : {} };
 }
 
@@ -86,7 +86,7 @@ const changePassword: Handler<'change_password'> = async (context, caller, param
   const requester = { request, session, fingerprint: caller.fingerprint };
   const { userId, password_version } = await verifyOwn(context, caller, requester, old_password, timeoutMs);
   const password = await context.passwords.hash(new_password, { asker: caller.remote, subject: userId });
-  const renewal = login_code && context.state().version >= FACTOR_SINCE && { login_code };
+  const renewal = login_code && context.state().version >= RULES_SINCE.secondFactor && { login_code };
   return proposeAs(
     context.engine,
     requester,

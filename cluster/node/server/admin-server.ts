@@ -2,12 +2,11 @@
 // tracker serves them.
 
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
-import { AUDIT_SINCE } from '../../../codec/tracker/audit-rpc.ts';
 import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
 import { hasOperatorAuthenticator } from '../../state/access/operator.ts';
 import { needsLoginCode } from '../../state/access/second-factor.ts';
-import { hasOldRules, RESETS_SINCE } from '../../state/base/limits.ts';
+import { hasOldRules } from '../../state/base/limits.ts';
 import type { CommandType, Payloads, ResultOf } from '../../state/log/types.ts';
 import type { Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
@@ -20,6 +19,7 @@ import { requireRules, resultOf } from './commands.ts';
 import { isServerIn } from './console.ts';
 import type { ServerContext } from './context.ts';
 import { generateLoginCode } from './login-codes.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 type Method =
   | 'store_code'
@@ -152,7 +152,7 @@ async function withHash(
   { user_id, password, is_drawn }: Params<AdminApi, 'reset_password'>,
 ): Promise<Payloads['reset_password']> {
   const hash = await passwords.hash(password, { asker: OPERATOR, subject: user_id });
-  return { user_id, password: hash, ...(is_drawn && state().version >= RESETS_SINCE && { is_drawn }) };
+  return { user_id, password: hash, ...(is_drawn && state().version >= RULES_SINCE.passwordResets && { is_drawn }) };
 }
 
 /** Logs nothing if the policy is in force already, so that a tracker that is always started with it also starts on a full disk. */
@@ -175,7 +175,7 @@ function limitsNow({ state }: Log): UserLimits {
     second_factor: policy.requiresSecondFactor ? 'required' : 'optional',
     ...(policy.entriesTotal > 0 && { entries_total: policy.entriesTotal }),
     ...(!hasOldRules(state()) && { history_per_group: policy.historyPerGroup }),
-    ...(state().version >= AUDIT_SINCE && { audit_days: policy.auditDays }),
+    ...(state().version >= RULES_SINCE.audit && { audit_days: policy.auditDays }),
     ...(gateway.url !== null && { gateway_url: gateway.url }),
   };
 }

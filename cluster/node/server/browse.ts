@@ -4,7 +4,6 @@ import type { activityReads } from '../../../codec/tracker/activity-rpc.ts';
 import { browseReads } from '../../../codec/tracker/browse-rpc.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { checkSchema } from '../../../codec/wire/cbor.ts';
-import { TREE_SINCE } from '../../state/model/tree-records.ts';
 import { listActivity, listRecent } from '../../state/queries/activity-queries.ts';
 import { browse } from '../../state/queries/browse-queries.ts';
 import { directoryTotals } from '../../state/queries/totals.ts';
@@ -13,10 +12,11 @@ import { planUndo } from '../../state/queries/undo-plan.ts';
 import { requireRules } from './commands.ts';
 import type { HandlerTable, ServerContext } from './context.ts';
 import { reading } from './tree.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 async function read<R>(context: ServerContext, timeoutMs: number, query: () => R): Promise<R> {
   await context.engine.readBarrier(timeoutMs);
-  await requireRules(context, TREE_SINCE, 'Listing a directory', timeoutMs);
+  await requireRules(context, RULES_SINCE.trees, 'Listing a directory', timeoutMs);
   return timeSliced(query);
 }
 

@@ -1,7 +1,5 @@
 // The methods of an operator's session that are no plain command of the log: listings, plans, and those with a code or a password.
 
-import { AUDIT_SINCE } from '../../../codec/tracker/audit-rpc.ts';
-import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
 import { requireGroup } from '../../state/access/guards.ts';
 import { requireNoOperator, requireOperator, requireRole, seesPaths } from '../../state/access/operator.ts';
 import { toHex } from '../../state/base/bytes.ts';
@@ -28,6 +26,7 @@ import { requireReporter } from '../../state/rules/cluster/audit.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { verdictOn } from './one-time-codes.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 export function isServerIn({ reaches }: ServerContext): IsServer {
   return (session) => reaches.of(session)?.is_server === true;
@@ -62,7 +61,7 @@ const confirm: Handler<'operator_confirm'> = async (
   { request, session, otp },
   { timeoutMs },
 ) => {
-  await requireRules(context, OPERATORS_SINCE, 'An operator', timeoutMs);
+  await requireRules(context, RULES_SINCE.operators, 'An operator', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const requester = { request, session, fingerprint };
   const { user } = requireOperator(context.state(), requester).daemon;
@@ -71,7 +70,7 @@ const confirm: Handler<'operator_confirm'> = async (
 
 const resetPassword: Handler<'operator_reset_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, user_id, login_code } = params;
-  await requireRules(context, OPERATORS_SINCE, 'An operator', timeoutMs);
+  await requireRules(context, RULES_SINCE.operators, 'An operator', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   // Nobody else may make the tracker hash a password.
@@ -87,7 +86,7 @@ const reportDownloads: Handler<'report_downloads'> = async (
   { request, downloads },
   { timeoutMs },
 ) => {
-  await requireRules(context, AUDIT_SINCE, 'The audit trail', timeoutMs);
+  await requireRules(context, RULES_SINCE.audit, 'The audit trail', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   // Nobody else may fill the log.
   requireReporter(context.state(), fingerprint);

@@ -2,10 +2,11 @@
 // nothing before the state machine has counted it.
 
 import { hashRecoveryCode, isBlankCode, isRecoveryCode, stepOfCode } from '../../../codec/auth/one-time-code.ts';
-import { isMtError, MtError, SECOND_FACTOR_PROTOCOL, withCommand } from '../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { fromHex, toHex } from '../../state/base/bytes.ts';
 import type { CodeVerdict } from '../../state/log/payloads.ts';
 import type { Caller, ServerContext } from './context.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** The field of the log entry. It is absent without a code or an app. Call it behind a read barrier. */
 export function verdictOn(
@@ -27,7 +28,7 @@ export function verdictOn(
 /** A `catch` handler for a login. A release up to 0.6.0 cannot send a code, but its `mt join` and its page take a login code. */
 export function adviseOldCaller(caller: Caller): (error: unknown) => never {
   return (error) => {
-    if (caller.version() >= SECOND_FACTOR_PROTOCOL || !isMtError(error, 'SECOND_FACTOR_NEEDED')) throw error;
+    if (caller.version() >= PROTOCOL_SINCE.secondFactor || !isMtError(error, 'SECOND_FACTOR_NEEDED')) throw error;
     throw new MtError(
       'BAD_CREDENTIALS',
       'This account needs a second factor, which this version of mini-torrent cannot send. Log in with a login code, or use an app password for WebDAV',

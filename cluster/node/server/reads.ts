@@ -3,17 +3,11 @@
 
 import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/auth/ticket.ts';
 import { rowsThatFit } from '../../../codec/ids.ts';
-import {
-  CROWD_PROTOCOL,
-  PARTIALS_MAX,
-  SHORTFALLS_MAX,
-  TICKET_TTL_MS,
-  TREE_PROTOCOL_MIN,
-} from '../../../codec/limits.ts';
+import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_TTL_MS } from '../../../codec/limits.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
 import type { peopleReads } from '../../../codec/tracker/people-rpc.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
-import { type Columns, PACKED_SINCE, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
+import { type Columns, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import type { Actor, Reader } from '../../state/log/types.ts';
@@ -41,7 +35,8 @@ import { history, listVersions } from '../../state/queries/version-queries.ts';
 import { listLocks } from '../../state/rules/files/locks.ts';
 import { browseHandlers } from './browse.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
-import { REACH_VERSION_MIN, withReach } from './with-reach.ts';
+import { withReach } from './with-reach.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 type Read<P, R> = (
   context: ServerContext,
@@ -63,7 +58,7 @@ function reading<P, R>(
 }
 
 function actorOf({ fingerprint, version }: Caller, { session }: { session: string }): Reader {
-  return { fingerprint, session, isLegacy: version() < TREE_PROTOCOL_MIN };
+  return { fingerprint, session, isLegacy: version() < PROTOCOL_SINCE.trees };
 }
 
 const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeoutMs }) => {
@@ -74,7 +69,7 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
     return session ? context.leases.piecesOf(session.id, params.group_id, params.file_name) : 0;
   };
   const openOf = (session: string) =>
-    caller.version() < REACH_VERSION_MIN ? {} : { open: context.reaches.of(session)?.open ?? null };
+    caller.version() < PROTOCOL_SINCE.reach ? {} : { open: context.reaches.of(session)?.open ?? null };
   return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.missingPiecesOf, openOf);
 };
 
@@ -99,7 +94,7 @@ function asAsked<F extends string, P, R extends object>(
     const { columns, next } = await list(context, caller, params, call);
     const isAsked = (params as { columns?: boolean }).columns === true;
     const rows = { [field]: isAsked ? [] : toRows(columns) } as Record<F, R[]>;
-    const sent = caller.version() < PACKED_SINCE ? columns : pack(columns);
+    const sent = caller.version() < PROTOCOL_SINCE.packedColumns ? columns : pack(columns);
     return { ...rows, next, ...(isAsked && { columns: sent }) };
   };
 }
@@ -153,7 +148,7 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   // This tracker may be behind by a moment: a session of a later epoch than it knows is kept alive as well.
   const online = epoch > info.epoch || (info.online && epoch === info.epoch);
   const told = { downloads: rowsThatFit(downloads, PARTIALS_MAX), shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX) };
-  const pace = caller.version() < CROWD_PROTOCOL ? 1 : context.leases.pace;
+  const pace = caller.version() < PROTOCOL_SINCE.loadControl ? 1 : context.leases.pace;
   caller.setPace(pace);
   if (online) context.leases.heartbeat(session, epoch, told, performance.now(), pace);
   const answer = { online, now: context.medianClock.nowMs(), ...(pace > 1 && { pace }) };

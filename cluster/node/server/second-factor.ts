@@ -1,7 +1,6 @@
 // Methods that show, set up and remove the caller's authenticator app.
 
 import { stepOfCode } from '../../../codec/auth/one-time-code.ts';
-import { FACTOR_SINCE } from '../../../codec/tracker/factor-rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { factorStatusOf } from '../../state/access/second-factor.ts';
 import { wrongAppCode } from '../../state/rules/accounts/factor-checks.ts';
@@ -9,6 +8,7 @@ import { verifyOwn } from './accounts.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { verdictOn } from './one-time-codes.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const status: Handler<'second_factor_status'> = async (context, { fingerprint }, { session }, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
@@ -18,7 +18,7 @@ const status: Handler<'second_factor_status'> = async (context, { fingerprint },
 
 const turnOn: Handler<'second_factor_on'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password, secret, recovery_hashes } = params;
-  await requireRules(context, FACTOR_SINCE, 'A second factor', timeoutMs);
+  await requireRules(context, RULES_SINCE.secondFactor, 'A second factor', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   const { userId, password_version } = await verifyOwn(context, caller, requester, password, timeoutMs);
   // It shows that the app has the secret, and a usable clock. The code of a repeated request may have aged.
@@ -31,7 +31,7 @@ const turnOn: Handler<'second_factor_on'> = async (context, caller, params, { ti
 
 const turnOff: Handler<'second_factor_off'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password, otp } = params;
-  await requireRules(context, FACTOR_SINCE, 'A second factor', timeoutMs);
+  await requireRules(context, RULES_SINCE.secondFactor, 'A second factor', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   const { userId, password_version } = await verifyOwn(context, caller, requester, password, timeoutMs);
   const payload = { password_version, ...verdictOn(context, userId, otp) };

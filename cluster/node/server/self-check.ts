@@ -17,7 +17,7 @@ import type { DialVerdict } from '../../../codec/tracker/tracker-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { requireSessionInfo } from '../../state/lookups.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
-import { REACH_VERSION_MIN } from './with-reach.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** About the timeout of a peer's own dial. */
 const DIAL_MS_MAX = 3_000;
@@ -41,7 +41,7 @@ const readClocks: Handler<'read_clocks'> = async (context) => {
 
 const dialBack: Handler<'dial_back'> = async (context, caller, params) => {
   const found = await dialCaller(context, caller, params);
-  if (caller.version() < REACH_VERSION_MIN) return found;
+  if (caller.version() < PROTOCOL_SINCE.reach) return found;
   return { ...found, relays: context.relays.registered(performance.now()).length, is_server: context.server !== null };
 };
 

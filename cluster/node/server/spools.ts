@@ -4,15 +4,7 @@ import { hashLinkSecret } from '../../../codec/auth/link-secret.ts';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
-import {
-  GATEWAY_KEYS_SINCE,
-  GATEWAY_SINCE,
-  NO_CONTENT_HASH,
-  PROOF_FILE_NAME,
-  SYNCED_GROUPS_MAX,
-  type spoolPayloads,
-  UPLOAD_NAMES_SINCE,
-} from '../../../codec/tracker/gateway-rpc.ts';
+import { NO_CONTENT_HASH, PROOF_FILE_NAME, SYNCED_GROUPS_MAX, type spoolPayloads } from '../../../codec/tracker/gateway-rpc.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Payloads } from '../../state/log/types.ts';
@@ -28,11 +20,12 @@ import { requireUnlocked } from './links.ts';
 import { ticketFor } from './reads.ts';
 import { runStream, tooSlow } from './watch-stream.ts';
 import { withReach } from './with-reach.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const upload: Handler<'upload'> = async (context, caller, { request, session, ...params }, { timeoutMs }) => {
   const { manifest: bytes, as_of, expect_sha1, ...put } = params;
   const { content, manifest } = attach(bytes);
-  await requireRules(context, GATEWAY_SINCE, 'An upload', timeoutMs);
+  await requireRules(context, RULES_SINCE.gateway, 'An upload', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   if (!isAnswered(context, request)) await requireMember(context, caller, session, put.group_id, timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
@@ -46,7 +39,7 @@ const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, para
   const { content, manifest } = attach(params.manifest);
   await context.engine.readBarrier(timeoutMs);
   if (!isAnswered(context, request)) requireUnlocked(context, pass);
-  await requireRules(context, GATEWAY_SINCE, 'An upload', timeoutMs);
+  await requireRules(context, RULES_SINCE.gateway, 'An upload', timeoutMs);
   const date = mtime_ms !== undefined && hasUploadNames(context) && { mtime_ms };
   const payload = { secret_hash: hashLinkSecret(pass.secret), name, address, ...content, ...date };
   const requester = { request, session: null, fingerprint };
@@ -55,7 +48,7 @@ const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, para
 
 /** Until then, a tracker of the cluster may not know the fields. */
 function hasUploadNames({ state }: ServerContext): boolean {
-  return state().version >= UPLOAD_NAMES_SINCE;
+  return state().version >= RULES_SINCE.uploadNames;
 }
 
 export function attach(bytes: Uint8Array) {
@@ -82,7 +75,7 @@ function logged<T extends keyof typeof spoolPayloads>(type: T): Handler<T> {
 
 const heartbeat: Handler<'gateway_heartbeat'> = async (context, caller, { address, reach }, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
-  await requireRules(context, GATEWAY_SINCE, 'A gateway', timeoutMs);
+  await requireRules(context, RULES_SINCE.gateway, 'A gateway', timeoutMs);
   const { gateway, version } = context.state();
   const spools = gateway.spoolsOf(caller.fingerprint).map((spool) => {
     const online = spool.online && formatAddress(addressOf(spool)) === formatAddress(address);
@@ -96,7 +89,7 @@ const heartbeat: Handler<'gateway_heartbeat'> = async (context, caller, { addres
     now,
     seen: caller.seen,
     gateway_url: gateway.url,
-    ...(version >= GATEWAY_KEYS_SINCE && { is_key_known: gateway.keys?.includes(caller.fingerprint) ?? false }),
+    ...(version >= RULES_SINCE.gatewayKeys && { is_key_known: gateway.keys?.includes(caller.fingerprint) ?? false }),
     ...(synced && synced.length <= SYNCED_GROUPS_MAX && { synced_groups: synced }),
     purge_index: gateway.purgeIndex,
     trackers: context.members(),

@@ -1,7 +1,6 @@
 // The daemons' methods that concern the server's store. The secret of its code is hashed here; the log gets only the hash.
 
 import { hashSecret } from '../../../codec/auth/invitation.ts';
-import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { mayUse } from '../../state/lookups.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
@@ -9,10 +8,11 @@ import { invalidStoreCode, storeWithCode } from '../../state/rules/groups/store.
 import { randomToken } from '../base/tokens.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, invitation_id, secret, address } = params;
-  await requireRules(context, STORE_SINCE, 'The store', timeoutMs);
+  await requireRules(context, RULES_SINCE.store, 'The store', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const secret_hash = hashSecret({ id: invitation_id, secret });
   // A stranger's guesses stay out of the log.
@@ -25,7 +25,7 @@ const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, para
 /** The names are added here, because the state stores each reply. */
 const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, session, ...payload } = params;
-  await requireRules(context, STORE_SINCE, 'The store', timeoutMs);
+  await requireRules(context, RULES_SINCE.store, 'The store', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   const requester = { request, session, fingerprint };

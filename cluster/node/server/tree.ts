@@ -2,16 +2,13 @@
 // manifests and the data from heartbeats.
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
-import { LIVE_LINKS_SINCE } from '../../../codec/tracker/link-api.ts';
-import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
-import { type Commit, PUBLISHER_SINCE, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
+import { type Commit, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { needsProofRules, payloadOfCommit } from '../../state/log/commit-payload.ts';
 import type { Actor } from '../../state/log/types.ts';
 import { samplesWith } from '../../state/model/state.ts';
-import { PROOF_SINCE, TREE_SINCE } from '../../state/model/tree-records.ts';
 import { listPast } from '../../state/queries/past-listing.ts';
 import { locateHolders } from '../../state/queries/proof-queries.ts';
 import { leftOf } from '../../state/queries/queries.ts';
@@ -22,6 +19,7 @@ import { proposeAs, requireMember, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { watchTree } from './watch-tree.ts';
 import { withReach } from './with-reach.ts';
+import { RULES_SINCE, PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 const commit: Handler<'commit'> = async (
   context,
@@ -29,7 +27,7 @@ const commit: Handler<'commit'> = async (
   { request, session, epoch, replaced, ...params },
   { timeoutMs },
 ) => {
-  await requireRules(context, needsProofRules(params) ? PROOF_SINCE : TREE_SINCE, 'A synced folder', timeoutMs);
+  await requireRules(context, needsProofRules(params) ? RULES_SINCE.freshProof : RULES_SINCE.trees, 'A synced folder', timeoutMs);
   await requireMember(context, caller, session, params.group_id, timeoutMs);
   if (epoch !== context.epoch) {
     throw new MtError(
@@ -39,10 +37,10 @@ const commit: Handler<'commit'> = async (
     );
   }
   if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
-  const steps = context.state().version < PUBLISHER_SINCE ? stepsBeforeRules5(params.steps) : params.steps;
+  const steps = context.state().version < RULES_SINCE.stepPublisher ? stepsBeforeRules5(params.steps) : params.steps;
   // Older rules cannot log it, and links then behave as released. This tracker may only be behind with the upgrade.
-  if (replaced && context.state().version < LIVE_LINKS_SINCE) await context.engine.readBarrier(timeoutMs);
-  const told = context.state().version >= LIVE_LINKS_SINCE && { replaced };
+  if (replaced && context.state().version < RULES_SINCE.liveLinks) await context.engine.readBarrier(timeoutMs);
+  const told = context.state().version >= RULES_SINCE.liveLinks && { replaced };
   const payload = payloadOfCommit({ ...params, ...told, steps, evict: withoutDamaged(context, caller, params) });
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
@@ -82,19 +80,19 @@ export function reading<P, R>(query: (context: ServerContext, actor: Actor, para
     { timeoutMs }: Pick<CallContext, 'timeoutMs'>,
   ): Promise<R> => {
     await context.engine.readBarrier(timeoutMs);
-    await requireRules(context, TREE_SINCE, 'A synced folder', timeoutMs);
+    await requireRules(context, RULES_SINCE.trees, 'A synced folder', timeoutMs);
     return timeSliced(() => query(context, { fingerprint, session: params.session }, params));
   };
 }
 
 /** Daemons of earlier releases refuse a time before 1970. */
 export function withTimesFor<T extends { mtime_ms: number | null }>(caller: Caller, rows: T[]): T[] {
-  if (caller.version() >= PROOF_PROTOCOL) return rows;
+  if (caller.version() >= PROTOCOL_SINCE.freshProof) return rows;
   return rows.map((row) => (row.mtime_ms !== null && row.mtime_ms < 0 ? { ...row, mtime_ms: 0 } : row));
 }
 
 const locate: Handler<'locate_holders'> = async (context, caller, params, call) => {
-  await requireRules(context, PROOF_SINCE, 'Freeing space', call.timeoutMs);
+  await requireRules(context, RULES_SINCE.freshProof, 'Freeing space', call.timeoutMs);
   const located = await reading(({ state }, actor) => locateHolders(state(), actor, params))(
     context,
     caller,

@@ -2,7 +2,7 @@
 // epochs, removed files and groups, the end of the daemon's own session, and the list of trackers.
 import type { MtError } from '../../../codec/errors.ts';
 import { rowsOfName, rowsThatFit } from '../../../codec/ids.ts';
-import { CROWD_PROTOCOL, FILES_LISTED_MAX, PAGE_ITEMS_MAX, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
+import { FILES_LISTED_MAX, PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
@@ -14,6 +14,7 @@ import type { Handler, ServerContext } from './context.ts';
 import type { ChangedGroup } from './kept-groups.ts';
 import type { GroupEvent, SessionWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
 type FileParams = SessionEvent['removed_files'][number];
@@ -256,14 +257,14 @@ export const watchSession: Handler<'watch_session'> = async (context, caller, pa
   const actor = {
     fingerprint: caller.fingerprint,
     session: params.session,
-    isLegacy: caller.version() < TREE_PROTOCOL_MIN,
+    isLegacy: caller.version() < PROTOCOL_SINCE.trees,
   };
   return runStream(context, caller, call, (end) => {
     const stream = new SessionStream(context, actor, call, end);
     const stopWatching = context.watches.addSession(stream);
     const stopListening = context.calls.listen(caller, (call) => stream.deliverCall(call));
     const stopKeeping =
-      caller.version() < CROWD_PROTOCOL
+      caller.version() < PROTOCOL_SINCE.loadControl
         ? context.keptGroups.listen(caller.fingerprint, (groups) => stream.keptChanged(groups))
         : () => {};
     const stop = () => {

@@ -5,13 +5,13 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
 import type { Actor, StateEvent } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
-import { TREE_SINCE } from '../../state/model/tree-records.ts';
 import { syncedGroup } from '../../state/queries/tree-queries.ts';
 import type { Engine } from '../replication/engine.ts';
 import { requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { type Deliverable, Deliveries } from './deliveries.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Between two notifications of one group. */
 const PAUSE_MS = 50;
@@ -169,7 +169,7 @@ class TreeStream implements TreeWatcher {
 }
 
 export const watchTree: Handler<'watch_tree'> = async (context, caller, { session, group_id }, call) => {
-  await requireRules(context, TREE_SINCE, 'A synced folder', call.timeoutMs || Number.POSITIVE_INFINITY);
+  await requireRules(context, RULES_SINCE.trees, 'A synced folder', call.timeoutMs || Number.POSITIVE_INFINITY);
   const actor: Actor = { fingerprint: caller.fingerprint, session };
   const revision = () => syncedGroup(context.state(), actor, group_id).tree?.revision ?? 0;
   return runStream(context, caller, call, (end) => {

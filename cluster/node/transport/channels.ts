@@ -20,7 +20,6 @@ import {
 } from '../../../codec/cluster/tracker-channel.ts';
 import { toMtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
-import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
 import { type TrackerHello, trackerHelloSchema } from '../../../codec/tracker/tracker-rpc.ts';
 import { type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -29,6 +28,7 @@ import { CHANNEL_KEEP_ALIVE } from '../base/settings.ts';
 import { BusySignals } from './busy-signals.ts';
 import { Channel, type ChannelConnection, type ChannelOptions, otherCluster } from './channel.ts';
 import { fromWire, toWire, toWireEntry } from './wire.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** A tracker that dialled us. */
 export interface AcceptedChannel {
@@ -123,7 +123,7 @@ export class Channels {
   }
 
   #aimBusySignals(): void {
-    const channels = [...this.#byNode.values()].filter(({ rpc }) => rpc !== null && rpc.version >= CROWD_PROTOCOL);
+    const channels = [...this.#byNode.values()].filter(({ rpc }) => rpc !== null && rpc.version >= PROTOCOL_SINCE.loadControl);
     this.busySignals.sendTo(channels.map(({ address }) => address));
   }
 

@@ -3,12 +3,11 @@
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import { PEOPLE_SINCE } from '../base/limits.ts';
 import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import { type Daemon, type Group, keyOfDaemon, type Member, type Session, type User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { TREE_SINCE } from '../model/tree-records.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** An actor that brings its own session. It never comes from the wire. */
 export interface Delegate extends Actor {
@@ -146,11 +145,11 @@ export function requireFile(state: State, group: Group, name: string): File {
 }
 
 export function requireTreeRules(state: State, what: string): void {
-  if (state.version < TREE_SINCE) throw needsNewerTrackers(what);
+  if (state.version < RULES_SINCE.trees) throw needsNewerTrackers(what);
 }
 
 export function requirePeopleRules(state: State, what: string): void {
-  if (state.version < PEOPLE_SINCE) throw needsNewerTrackers(what);
+  if (state.version < RULES_SINCE.admins) throw needsNewerTrackers(what);
 }
 
 export function needsNewerTrackers(what: string): MtError {

@@ -1,35 +1,19 @@
 // The state's own limits, each with its reason. All of them are part of the deterministic behaviour: changing one needs new rules
 // (RULES_VERSION in codec/tracker/logged-commands.ts), or nodes of different builds would disagree.
+import { RULES_SINCE } from '../../../codec/versions.ts';
+import { SECOND_MS, MINUTE_MS, HOUR_MS, DAY_MS } from '../../../codec/time.ts';
 
-const SECOND_MS = 1_000;
-const MINUTE_MS = 60 * SECOND_MS;
-const HOUR_MS = 60 * MINUTE_MS;
-export const DAY_MS = 24 * HOUR_MS;
 const GIB = 1024 ** 3;
 
-/** The rules that brought history by age, directory moves in one row, and work in bounded steps. */
-export const BOUNDED_SINCE = 4;
 
-/** The rules that brought admins, removals that hold against earlier invitations, retired computers and purges. */
-export const PEOPLE_SINCE = 4;
 
-/** The rules from which `expire` says when each daemon was last heard. */
-export const SEEN_AT_SINCE = 5;
 
-/** The rules under which only a receiving folder confirms a copy, and the history names what is lost with a member. */
-export const CONFIRMERS_SINCE = 5;
 
-/** The rules that brought many folders' reports in one entry, and holdings as jobs. */
-export const CROWD_SINCE = 5;
 
-/** The log rules under which an invitation has a date, an operator adds accounts, and a removal says whether it was from the last group. */
-export const CLOSED_SINCE = 6;
-/** A password reset also ends invitations and suspends links, and a drawn password is recorded as one. */
-export const RESETS_SINCE = 7;
 
 /** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
 export function hasOldRules({ version }: { readonly version: number }): boolean {
-  return version < BOUNDED_SINCE;
+  return version < RULES_SINCE.boundedWork;
 }
 
 /** What one user may have unless `set_limits` says otherwise. */

@@ -2,11 +2,11 @@
 // a tracker of an earlier release must be able to apply every entry, and every later release must refuse the same ones.
 
 import { MtError } from '../../../codec/errors.ts';
-import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
 import { rulesNeeded } from '../../../codec/tracker/since.ts';
 import { decodeCommand, encodeCommand, UnknownCommandError } from './commands.ts';
 import { payloads } from './payloads.ts';
 import type { Command } from './types.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 
 /** Release 0.4.0 applied every command of these rules under any earlier ones too, and its logs must replay unchanged. */
 const RULES_READ_MIN = 4;

@@ -17,27 +17,16 @@ import {
 } from '../../../codec/ids.ts';
 import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from '../../../codec/limits.ts';
 import { appEditSchema, appUploadEntries, createAppPasswordEntries } from '../../../codec/tracker/app-rpc.ts';
-import { AUDIT_SINCE, auditDaysSchema, downloadReportEntries } from '../../../codec/tracker/audit-rpc.ts';
-import {
-  appSecretSchema,
-  FACTOR_SINCE,
-  hashedCodeSchema,
-  recoveryHashesSchema,
-} from '../../../codec/tracker/factor-rpc.ts';
-import {
-  browserSchema,
-  GATEWAY_KEYS_SINCE,
-  spoolPayloads,
-  uploadEntries,
-  visitorSchema,
-} from '../../../codec/tracker/gateway-rpc.ts';
+import { auditDaysSchema, downloadReportEntries } from '../../../codec/tracker/audit-rpc.ts';
+import { appSecretSchema, hashedCodeSchema, recoveryHashesSchema } from '../../../codec/tracker/factor-rpc.ts';
+import { browserSchema, spoolPayloads, uploadEntries, visitorSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
-import { loggedCommands, OPERATORS_SINCE, fileFields, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
-import { addingEntries, NAMES_SINCE, namingEntries } from '../../../codec/tracker/people-api.ts';
+import { loggedCommands, fileFields, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
+import { addingEntries, namingEntries } from '../../../codec/tracker/people-api.ts';
 import { since } from '../../../codec/tracker/since.ts';
-import { STORE_SINCE } from '../../../codec/tracker/store-api.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
-import { CROWD_SINCE, EXPIRED_PER_COMMAND_MAX, REPORTS_MAX, RESETS_SINCE, SEEN_AT_SINCE } from '../base/limits.ts';
+import { EXPIRED_PER_COMMAND_MAX, REPORTS_MAX } from '../base/limits.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Where a login attempt came from: the IP address of its connection, without the port. */
 /** Release 0.1.0 wrote a "/64" behind IPv6 addresses, and stopped at it: such a log is read again. */
@@ -60,7 +49,7 @@ export type PasswordHash = v.InferOutput<typeof passwordHashSchema>;
 const operatorsPasswordSchema = v.strictObject({
   user_id: idSchema,
   password: passwordHashSchema,
-  is_drawn: since(RESETS_SINCE, v.optional(v.literal(true))),
+  is_drawn: since(RULES_SINCE.passwordResets, v.optional(v.literal(true))),
 });
 
 /** What the receiving tracker has found of a typed code, for the app of `version`. */
@@ -71,8 +60,8 @@ const codeVerdictSchema = v.strictObject({
   match: v.nullable(countSchema),
 });
 export type CodeVerdict = v.InferOutput<typeof codeVerdictSchema>;
-const withCode = { code: since(FACTOR_SINCE, v.optional(codeVerdictSchema)) };
-const withLoginCode = { login_code: since(FACTOR_SINCE, v.optional(hashedCodeSchema)) };
+const withCode = { code: since(RULES_SINCE.secondFactor, v.optional(codeVerdictSchema)) };
+const withLoginCode = { login_code: since(RULES_SINCE.secondFactor, v.optional(hashedCodeSchema)) };
 const ofIssuedCode = { user_id: idSchema, login_code: hashedCodeSchema };
 
 /** What the manifest says, checked against it by the receiving tracker. */
@@ -159,7 +148,7 @@ export const payloads = {
         v.strictObject({
           session: tokenSchema,
           epoch: countSchema,
-          seen_at: since(SEEN_AT_SINCE, v.optional(countSchema)),
+          seen_at: since(RULES_SINCE.lastSeen, v.optional(countSchema)),
         }),
       ),
       v.maxLength(EXPIRED_PER_COMMAND_MAX),
@@ -169,7 +158,7 @@ export const payloads = {
   change_password: v.strictObject({ password_version: countSchema, password: passwordHashSchema, ...withLoginCode }),
   /** Likewise. `step`: of the new app's first code. `code`: for the app that it replaces. */
   second_factor_on: since(
-    FACTOR_SINCE,
+    RULES_SINCE.secondFactor,
     v.strictObject({
       password_version: countSchema,
       secret: appSecretSchema,
@@ -178,12 +167,12 @@ export const payloads = {
       ...withCode,
     }),
   ),
-  second_factor_off: since(FACTOR_SINCE, v.strictObject({ password_version: countSchema, ...withCode })),
+  second_factor_off: since(RULES_SINCE.secondFactor, v.strictObject({ password_version: countSchema, ...withCode })),
   ...payloadsOf(loggedCommands),
   /** From an operator's session: codec/tracker/operator-rpc.ts. */
-  operator_confirm: since(OPERATORS_SINCE, v.strictObject(withCode)),
+  operator_confirm: since(RULES_SINCE.operators, v.strictObject(withCode)),
   operator_reset_password: since(
-    OPERATORS_SINCE,
+    RULES_SINCE.operators,
     v.strictObject({ ...operatorsPasswordSchema.entries, ...ofIssuedCode }),
   ),
 
@@ -193,7 +182,7 @@ export const payloads = {
   /** See commit-payload.ts. */
   commit: since(3, commitSchema),
   /** From the leader: the commits of many folders (cluster/node/replication/report-batches.ts). */
-  reports: since(CROWD_SINCE, v.strictObject({ reports: v.pipe(v.array(reportSchema), v.maxLength(REPORTS_MAX)) })),
+  reports: since(RULES_SINCE.batchedReports, v.strictObject({ reports: v.pipe(v.array(reportSchema), v.maxLength(REPORTS_MAX)) })),
 
   // The gateway's: codec/tracker/gateway-rpc.ts.
   create_link: since(
@@ -232,7 +221,7 @@ export const payloads = {
     4,
     v.strictObject({
       url: v.nullable(gatewayUrlSchema),
-      key: since(GATEWAY_KEYS_SINCE, v.optional(fingerprintSchema)),
+      key: since(RULES_SINCE.gatewayKeys, v.optional(fingerprintSchema)),
     }),
   ),
 
@@ -244,27 +233,27 @@ export const payloads = {
     by_invitation: since(2, v.optional(v.boolean())),
     entries_total: since(3, v.optional(countSchema)),
     history_per_group: since(4, v.optional(countSchema)),
-    requires_second_factor: since(FACTOR_SINCE, v.optional(v.boolean())),
-    audit_days: since(AUDIT_SINCE, v.optional(auditDaysSchema)),
+    requires_second_factor: since(RULES_SINCE.secondFactor, v.optional(v.boolean())),
+    audit_days: since(RULES_SINCE.audit, v.optional(auditDaysSchema)),
   }),
   /** From a gateway, under its own key. */
-  report_downloads: since(AUDIT_SINCE, v.strictObject(downloadReportEntries)),
+  report_downloads: since(RULES_SINCE.audit, v.strictObject(downloadReportEntries)),
   /** From an operator, who holds the cluster key. */
   add_user: since(6, operatorsPasswordSchema),
-  remove_user: since(2, v.strictObject({ user_id: idSchema, successor: since(OPERATORS_SINCE, v.optional(idSchema)) })),
-  set_operator: since(OPERATORS_SINCE, v.strictObject({ user_id: idSchema, on: v.boolean() })),
-  suspend_user: since(OPERATORS_SINCE, v.strictObject({ user_id: idSchema })),
-  resume_user: since(OPERATORS_SINCE, v.strictObject({ user_id: idSchema })),
+  remove_user: since(2, v.strictObject({ user_id: idSchema, successor: since(RULES_SINCE.operators, v.optional(idSchema)) })),
+  set_operator: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema, on: v.boolean() })),
+  suspend_user: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema })),
+  resume_user: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema })),
   reset_password: since(2, operatorsPasswordSchema),
-  reset_second_factor: since(FACTOR_SINCE, v.strictObject(ofIssuedCode)),
-  issue_login_code: since(FACTOR_SINCE, v.strictObject(ofIssuedCode)),
+  reset_second_factor: since(RULES_SINCE.secondFactor, v.strictObject(ofIssuedCode)),
+  issue_login_code: since(RULES_SINCE.secondFactor, v.strictObject(ofIssuedCode)),
   remove_group: since(2, v.strictObject({ group_id: idSchema })),
   /** As `add_member` and `set_display_name`, for any group and account. */
-  grant_membership: since(NAMES_SINCE, v.strictObject(addingEntries)),
-  assign_display_name: since(NAMES_SINCE, v.strictObject(namingEntries)),
+  grant_membership: since(RULES_SINCE.displayNames, v.strictObject(addingEntries)),
+  assign_display_name: since(RULES_SINCE.displayNames, v.strictObject(namingEntries)),
   /** From an operator: the store's next login code. The first one creates its account. */
   store_code: since(
-    STORE_SINCE,
+    RULES_SINCE.store,
     v.strictObject({
       invitation_id: invitationIdSchema,
       secret_hash: sha256Schema,
@@ -274,7 +263,7 @@ export const payloads = {
   ),
   /** The secret was hashed, and the session drawn, by the receiving tracker. */
   store_login: since(
-    STORE_SINCE,
+    RULES_SINCE.store,
     v.strictObject({
       invitation_id: invitationIdSchema,
       secret_hash: sha256Schema,
@@ -283,9 +272,9 @@ export const payloads = {
     }),
   ),
   /** From an operator: gives the store a seat in a group that waits. */
-  admit_group: since(STORE_SINCE, v.strictObject({ group_id: idSchema })),
+  admit_group: since(RULES_SINCE.store, v.strictObject({ group_id: idSchema })),
   /** From an operator: retires the store's computer. */
-  retire_store: since(STORE_SINCE, v.strictObject({ force: v.boolean() })),
+  retire_store: since(RULES_SINCE.store, v.strictObject({ force: v.boolean() })),
   /** From the leader, once every member runs a program that knows these rules (RULES_VERSION). */
   upgrade: v.strictObject({ version: v.pipe(countSchema, v.minValue(1)) }),
 } as const;

@@ -6,13 +6,7 @@
 
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
 import { invariant } from '../base/bytes.ts';
-import {
-  CROWD_SINCE,
-  FILES_PER_USER_DEFAULT,
-  GROUPS_PER_USER_AT_FIRST,
-  JOB_ROWS_PER_COMMAND,
-  PEOPLE_SINCE,
-} from '../base/limits.ts';
+import { FILES_PER_USER_DEFAULT, GROUPS_PER_USER_AT_FIRST, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
 import { Ordered } from '../base/ordered.ts';
 import type { Sha256, UserLimits } from '../log/types.ts';
 import type { Database } from '../storage/database.ts';
@@ -60,6 +54,7 @@ import type { StoreAccount, StoreChoice } from './store-records.ts';
 import { Tallies } from './tallies.ts';
 import type { Day } from './tree-records.ts';
 import { byFolder, byLockEnd, type Folder, type FolderKey, type Lock } from './tree-records.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** What the stored head has besides the tables' sums. */
 export type Head = Pick<State, 'index' | 'now' | 'elapsed' | 'version' | 'limits' | 'convertedAt'> & {
@@ -431,7 +426,7 @@ export class State extends Callers {
       this.records.update(folder);
       folder.seenAt = latest(folder.seenAt);
     }
-    if (this.version < PEOPLE_SINCE) return;
+    if (this.version < RULES_SINCE.admins) return;
     this.records.update(daemon);
     daemon.seenAt = latest(daemon.seenAt);
   }
@@ -483,6 +478,6 @@ export function filesWith(state: State, group: Group, manifestHash: string): Ite
 
 /** Enough of `filesWith` to know every holder, and every snapshot, of the content. Earlier rules take the order of events from all. */
 export function samplesWith(state: State, group: Group, manifestHash: string): Iterable<File> {
-  if (group.tree === null || state.version < CROWD_SINCE) return filesWith(state, group, manifestHash);
+  if (group.tree === null || state.version < RULES_SINCE.batchedReports) return filesWith(state, group, manifestHash);
   return state.entries.samplesWith(group, manifestHash);
 }

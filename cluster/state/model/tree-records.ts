@@ -12,10 +12,6 @@ import { StateRecord } from '../storage/record-store.ts';
 import type { Stamp } from './entry.ts';
 import { type Daemon, type Group, TABLE, type User } from './records.ts';
 
-/** The log rules that brought trees. */
-export const TREE_SINCE = 3;
-/** The log rules that brought fresh proof, folder states and cursors. */
-export const PROOF_SINCE = 4;
 
 /** A group gets its tree with its first change under rules 3. */
 export class Tree extends StateRecord {

@@ -8,11 +8,12 @@ import { BEFORE_ALL_EVENTS } from '../model/events.ts';
 import type { Group, User } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
-import { TREE_SINCE, type Tree } from '../model/tree-records.ts';
+import { type Tree } from '../model/tree-records.ts';
 import { LIMIT, nameOfStored } from '../storage/database.ts';
 import { isNeededBySnapshot } from '../tree/timeline.ts';
 import { changeTree } from '../tree/tree.ts';
-import { forgetVersion, VERSIONS_SINCE, versionsAt } from '../tree/versions.ts';
+import { forgetVersion, versionsAt } from '../tree/versions.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Earlier versions and removed files of all groups. */
 const RETIRED_FILES_MAX = 100_000;
@@ -66,7 +67,7 @@ export function limitVersions(state: State): void {
 /** The user's oldest versions go when all that the user published exceeds the metadata quota. */
 export function makeMetadataRoom(state: State, user: User): void {
   const { metadataPerUser } = state.policy;
-  if (!hasOldRules(state) || state.version < VERSIONS_SINCE) return;
+  if (!hasOldRules(state) || state.version < RULES_SINCE.fileVersions) return;
   if (user.metadataBytes <= metadataPerUser || user.retiredBytes === 0) return;
   const groups = state.groupsInOrder.items().filter(({ counts }) => counts.versions > 0);
   const own = groups.flatMap((group) => candidatesOf(state, group, user.id));
@@ -112,7 +113,7 @@ function* inOrderOfForgetting(state: State, candidates: Candidate[]): Generator<
     (a, b) => a.retired - b.retired || compareText(a.group.id, b.group.id) || compareText(a.name, b.name),
   );
   const last: Candidate[] = [];
-  const isPlain = state.version < TREE_SINCE;
+  const isPlain = state.version < RULES_SINCE.trees;
   for (const one of candidates) if (isPlain || !one.isHeld) yield fileOf(state, one);
   for (const one of isPlain ? [] : candidates.filter(({ isHeld }) => isHeld)) {
     const file = one.isFinal ? null : fileOf(state, one);
@@ -189,7 +190,7 @@ export function limitEvents(state: State, told: readonly StateEvent[]): void {
     const group = id === null ? undefined : state.groups.get(id);
     if (group === undefined) continue;
     const { counts, number } = group;
-    if (state.version >= TREE_SINCE && counts.fetches > FETCHES_PER_GROUP_MAX) {
+    if (state.version >= RULES_SINCE.trees && counts.fetches > FETCHES_PER_GROUP_MAX) {
       const condition = `tree = ? AND type = 'fetched' ORDER BY log_index, position ${LIMIT}`;
       for (const event of events.table.select('age', condition, number, counts.fetches - FETCHES_PER_GROUP_MAX)) {
         events.delete(group, event);

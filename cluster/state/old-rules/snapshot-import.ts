@@ -13,7 +13,6 @@ import { isMtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { countSchema } from '../../../codec/ids.ts';
 import { checkSchema, decodeCbor } from '../../../codec/wire/cbor.ts';
-import { BOUNDED_SINCE } from '../base/limits.ts';
 import { UnknownCommandError } from '../log/commands.ts';
 import type { Sha256 } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
@@ -26,6 +25,7 @@ import { Lock } from '../model/tree-records.ts';
 import { addLock } from '../rules/files/locks.ts';
 import { damaged, Found, known, type Loader, loader, loadRow, RECORD_LOADERS } from '../stored-records.ts';
 import { addSpan } from '../tree/timeline.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const FORMAT_MAX = 2;
 const CHUNK_BYTES_MAX = 256 * 1024;
@@ -144,7 +144,7 @@ export class SnapshotImport {
     if (format > FORMAT_MAX) throw new UnknownCommandError(`Snapshot format ${format}`);
     const head = checkSchema(document, headSchema, 'snapshot head');
     const [, , index, now, version, groupsPerUser, filesPerUser, , , rowCount, elapsed = now] = head;
-    if (version >= BOUNDED_SINCE)
+    if (version >= RULES_SINCE.boundedWork)
       throw new UnknownCommandError(`A snapshot of format ${format} under rules ${version}`);
     Object.assign(this.#state, {
       index,

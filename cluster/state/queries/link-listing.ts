@@ -1,8 +1,7 @@
 // What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, the files that one shows, and the uploads that
 // wait at a gateway.
 
-import { AUDIT_SINCE } from '../../../codec/tracker/audit-rpc.ts';
-import { LIVE_LINKS_SINCE, type LinkedFile, type LinkRow } from '../../../codec/tracker/link-api.ts';
+import { type LinkedFile, type LinkRow } from '../../../codec/tracker/link-api.ts';
 import { mayLink, requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
@@ -19,6 +18,7 @@ import { membersGroup, noMissingPieces, type GroupParams } from './queries.ts';
 import { type IsServer, isKeeper, makeStaysOn } from './receivers.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
 import { fileTallies } from './totals.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** With the longest paths, a page fits a frame. */
 const PAGE_LINKS_MAX = 100;
@@ -43,7 +43,7 @@ export function listLinks(
     const checked =
       params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(missingPiecesOf)) : null;
     const total = state.audit.totalOf(link.terms.id);
-    const use = state.version >= AUDIT_SINCE && { downloads: total?.count ?? 0, last_used_at: total?.at ?? null };
+    const use = state.version >= RULES_SINCE.audit && { downloads: total?.count ?? 0, last_used_at: total?.at ?? null };
     links.push({ ...rowOf(link), ...use, ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });
     readCount += checked?.readCount ?? 0;
   }
@@ -52,7 +52,7 @@ export function listLinks(
     next: all[links.length]?.terms.id ?? null,
     allow: state.gateway.makersIn(group.id),
     may_link: mayLink(state, group, requireSession(state, actor).daemon.user),
-    may_live: state.version >= LIVE_LINKS_SINCE,
+    may_live: state.version >= RULES_SINCE.liveLinks,
     gateway_url: state.gateway.url,
   };
 }

@@ -3,7 +3,6 @@
 
 import { MtError } from '../../../codec/errors.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
-import { OPERATORS_SINCE } from '../../../codec/tracker/logged-commands.ts';
 import type { ForgettingPlan, LeavingPlan, RemovalPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { manages, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
 import { nextOwnerOf } from '../access/next-owner.ts';
@@ -21,6 +20,7 @@ import { aloneOn, lastCopiesOf, onlyCopyOf } from './computer-queries.ts';
 import type { Alone } from './copy-queries.ts';
 import type { IsServer } from './receivers.ts';
 import { fileTallies } from './totals.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** With the longest paths, an answer still fits a frame. */
 const LISTED_MAX = 100;
@@ -169,7 +169,7 @@ export function otherManagedGroups(
   state: State,
   { manager, user, group }: { readonly manager: User; readonly user: User; readonly group: Group },
 ): { still_in?: string[] } {
-  if (state.version < OPERATORS_SINCE) return {};
+  if (state.version < RULES_SINCE.operators) return {};
   const still_in = groupsOf(user).flatMap((other) => (other !== group && manages(other, manager) ? other.id : []));
   return still_in.length > 0 ? { still_in } : {};
 }

@@ -21,14 +21,13 @@ import type { TreeSnapshot } from '../model/tree-records.ts';
 import { FormerDirectories, type FormerDirectory } from '../tree/former-directories.ts';
 import { membersGroup, type GroupParams } from './queries.ts';
 import { deletedAt } from './trash.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** The versions of one content that are searched for another path's. Current versions come first. */
 const TWINS_EXAMINED_MAX = 50;
 /** The paths of one step, which its preview may name twice each. */
 const PATHS_LENGTH_MAX = 48 * 1024;
 
-/** Since these rules, a purge also stores the rows ANY_CONTENT. */
-const ANY_CONTENT_SINCE = 5;
 
 /** What is known of one deleted path. */
 export interface PurgedPlace {
@@ -152,7 +151,7 @@ function describe(state: State, place: Place, root: string): PurgedPlace {
   const knownMarks = new Set(known.flatMap((one) => (one.path === path ? pastMarkOf(one.hash) : [])));
   const marks = marksOf(state.entries.current(place)?.past ?? '').filter((mark) => !knownMarks.has(mark));
   const all = [...known, ...marks.map((hash) => ({ hash, path }))];
-  if (state.version >= ANY_CONTENT_SINCE)
+  if (state.version >= RULES_SINCE.purgeAnyContent)
     all.push(...all.flatMap((one) => (one.hash === NO_CONTENT ? [] : { hash: ANY_CONTENT, path: one.path })));
   const contents = [...new Map(all.map((one) => [`${one.hash} ${one.path}`, one])).values()];
   return { path, versions, spans, contents, isFile: ids.size > 0 || contents.some(({ hash }) => hash !== NO_CONTENT) };

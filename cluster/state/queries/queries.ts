@@ -5,7 +5,7 @@
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import { STORE_SINCE, type Stored } from '../../../codec/tracker/store-api.ts';
+import { type Stored } from '../../../codec/tracker/store-api.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import {
   isRetiredFrom,
@@ -19,7 +19,6 @@ import {
 } from '../access/guards.ts';
 import { groupFieldsOf, invitationsInto, isOver } from '../access/open-invitations.ts';
 import { fromHex } from '../base/bytes.ts';
-import { PEOPLE_SINCE } from '../base/limits.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Entry, File } from '../model/entry.ts';
@@ -30,6 +29,7 @@ import type { Walk } from '../tree/walk.ts';
 import { flatBranches, walk } from '../tree/walk.ts';
 import { FilePage } from './file-pages.ts';
 import { computersWith, onePerComputer, storedField } from './store-queries.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Which page: behind the key `after` (null: from the start), `limit` rows at most. */
 export interface PageParams {
@@ -106,7 +106,7 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
     created_at: group.createdAt,
     everyone_edits: group.everyoneEdits,
     ...storedField(state, group),
-    ...(state.version >= STORE_SINCE && { is_team: group.tree?.team ?? false }),
+    ...(state.version >= RULES_SINCE.store && { is_team: group.tree?.team ?? false }),
     ...(group.storeChoice?.isAdmitted && group.storeMember === null && { was_stored: true as const }),
     next: nextOf(members, limit, ({ user }) => user.id),
   };
@@ -168,7 +168,7 @@ export function listInvitations(
       uses_left: invitation.usesLeft,
       expires_at: Math.min(invitation.expiresAt || Infinity, state.now + (invitation.endsAt - state.elapsed)),
     })),
-    ...(state.version >= PEOPLE_SINCE && { removals_hold: true }),
+    ...(state.version >= RULES_SINCE.admins && { removals_hold: true }),
     next: nextOf(rows, limit, ({ id }) => id),
   };
 }

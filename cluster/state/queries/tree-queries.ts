@@ -12,7 +12,6 @@ import type { File } from '../model/entry.ts';
 import { type Group, keyOfDaemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
-import { PROOF_SINCE } from '../model/tree-records.ts';
 import { isForked, revisionTimeOf } from '../tree/cursors.ts';
 import { historyStartOf } from '../tree/expiry.ts';
 import { isFolderMissing, receives } from '../tree/folders.ts';
@@ -20,6 +19,7 @@ import { FormerDirectories } from '../tree/former-directories.ts';
 import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
 import { leftOf, membersGroup, noMissingPieces, type GroupParams } from './queries.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** The result of `changes` without `epoch`, which the state does not know. @param rowsMax ends a page early. */
 export function changes(
@@ -40,7 +40,7 @@ export function changes(
   return {
     ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings },
     ...feedPage(state, group, request, rowsMax),
-    ...(state.version >= PROOF_SINCE && { revision_at: revisionTimeOf(state, group) }),
+    ...(state.version >= RULES_SINCE.freshProof && { revision_at: revisionTimeOf(state, group) }),
     ...(tree?.purged && { purged: tree.purged }),
     ...(cursor && isForked(state, group, cursor) && { forked: true as const }),
   };

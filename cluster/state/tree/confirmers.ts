@@ -1,12 +1,12 @@
 // Whose copy another daemon may rely on when it gives up its own. A download, a single share, a watch and an ended folder do not count,
 // because their users may delete them without telling the group.
 
-import { CONFIRMERS_SINCE } from '../base/limits.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import { type State, samplesWith } from '../model/state.ts';
 import type { Folder, TreeSnapshot } from '../model/tree-records.ts';
 import { isFolderMissing, receives } from './folders.ts';
 import { isReleasing } from './holding-jobs.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 export function receiversOf({ folders }: Daemon, group: Group): Folder[] {
   return folders.filter((folder) => folder.group === group && receives(folder.mode));
@@ -21,12 +21,12 @@ export function mayConfirm(state: State, group: Group, daemon: Daemon): boolean 
 
 /** As `mayConfirm`, by the log rules that are in force. */
 export function countsForEviction(state: State, group: Group, daemon: Daemon): boolean {
-  return state.version < CONFIRMERS_SINCE ? !isFolderMissing(daemon, group) : mayConfirm(state, group, daemon);
+  return state.version < RULES_SINCE.confirmers ? !isFolderMissing(daemon, group) : mayConfirm(state, group, daemon);
 }
 
 /** The test for the holders on which an eviction without proof may rely. Nobody then knows whether a copy is in an archive. */
 export function countsWithoutProof(state: State, group: Group, hash: string): (holder: Daemon) => boolean {
-  const needsKeeper = state.version >= CONFIRMERS_SINCE && snapshotWith(state, group, hash) !== undefined;
+  const needsKeeper = state.version >= RULES_SINCE.confirmers && snapshotWith(state, group, hash) !== undefined;
   return (holder) =>
     countsForEviction(state, group, holder) &&
     !(needsKeeper && editsInPlace(holder, group)) &&

@@ -1,10 +1,10 @@
 // The bookkeeping for contents that many files have (log rules 5). A daemon's gain or loss of such a content would change every one of
 // those files, so it becomes a job (rules/files/holding-job.ts). A daemon has one at most for each content: that of its latest declaration.
-import { CROWD_SINCE } from '../base/limits.ts';
 import type { File } from '../model/entry.ts';
 import { type Job, type JobKey, removeJob, startJob } from '../model/jobs.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** This many versions of a content never need a job, and take nothing of the budget. */
 const TWINS_FREE = 4;
@@ -26,7 +26,7 @@ export interface HoldingPosition {
 
 /** The versions with this content, if the command can change them all. Otherwise none, and a job does. */
 export function twinsOrJob(state: State, group: Group, daemon: Daemon, hash: string, declaration: Declaration): File[] {
-  if (state.version < CROWD_SINCE) return [...filesWith(state, group, hash)];
+  if (state.version < RULES_SINCE.batchedReports) return [...filesWith(state, group, hash)];
   for (const kind of ['hold', 'release'] as const) {
     const earlier = state.jobs.byKey.get(keyOf(kind, group, hash, daemon));
     if (earlier !== undefined) removeJob(state, earlier);

@@ -3,23 +3,19 @@
 
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
-import { CROWD_SINCE, JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
+import { JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
 import { withLost } from '../base/past-contents.ts';
 import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { filesWith, samplesWith } from '../model/state.ts';
-import { TREE_SINCE } from '../model/tree-records.ts';
 import { countsForEviction, countsWithoutProof, receiversOf } from './confirmers.ts';
 import { hasFolder } from './folders.ts';
 import { isReleasing, twinsOrJob } from './holding-jobs.ts';
 import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
-/** The log rules that brought `Entry.fallbackTo`. */
-const FALLBACK_MARK_SINCE = 5;
-/** The log rules that brought `fallBackFromWithdrawn`. */
-const WITHDRAWAL_SINCE = 6;
 
 /** How many current versions the user's daemons may share in all. */
 export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {
@@ -76,7 +72,7 @@ export function inheritHolders(tx: Transaction, file: File): File | undefined {
 
 /** A folder holds a content under all of its names, so the first versions tell, however many there are. */
 function twinsExaminedMax({ version }: State): number {
-  return version < CROWD_SINCE ? Number.POSITIVE_INFINITY : JOB_ROWS_PER_COMMAND;
+  return version < RULES_SINCE.batchedReports ? Number.POSITIVE_INFINITY : JOB_ROWS_PER_COMMAND;
 }
 
 /** @param source a version with the same content. */
@@ -185,7 +181,7 @@ export function mayEvict(state: State, group: Group, daemon: Daemon, hash: strin
  * @param cause whose release or leaving lost the version. @returns false when there is no such version.
  */
 export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): boolean {
-  if (tx.state.version < TREE_SINCE) return false;
+  if (tx.state.version < RULES_SINCE.trees) return false;
   const held = ownEarlier(tx.state, file)
     .filter(({ completeCount }) => completeCount > 0)
     .at(-1);
@@ -200,7 +196,7 @@ export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): 
  */
 export function fallBackFromWithdrawn(tx: Transaction, file: File, holder: Daemon): boolean {
   // The holder's own folder would replace the withdrawn file, which has to stay on its disk.
-  if (tx.state.version < WITHDRAWAL_SINCE || receiversOf(holder, file.group).length > 0) return false;
+  if (tx.state.version < RULES_SINCE.withdrawalFallback || receiversOf(holder, file.group).length > 0) return false;
   const isBehind = (daemon: Daemon): boolean =>
     receiversOf(daemon, file.group).some(({ applied }) => applied < file.began);
   const held = ownEarlier(tx.state, file)
@@ -231,6 +227,6 @@ function publishAgain(
 
 /** No user has seen the lost version and replaced it, so a folder that still has it keeps it. @param fallbackTo as in `Entry`. */
 export function markFallback(state: State, file: File, lost: File, fallbackTo: number): void {
-  if (state.version < FALLBACK_MARK_SINCE) return;
+  if (state.version < RULES_SINCE.fallbackTo) return;
   state.entries.update(file, { fallbackTo, past: withLost(file.past, lost.content.manifestHash) });
 }

@@ -1,13 +1,13 @@
 // A link pins nothing, so the history may lose a state that the link shows. No later read could notice that: the path seems not to have
 // existed. So each link records such a loss when it happens (log rules 5).
 import { parentOf } from '../../../codec/group-path.ts';
-import { LIVE_LINKS_SINCE } from '../../../codec/tracker/link-api.ts';
 import type { Directory } from '../model/directories.ts';
 import { ENTRY_KINDS } from '../model/entry.ts';
 import type { Link, LinkLosses } from '../model/gateway-records.ts';
 import type { Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** The revisions from `from` to before `until`. */
 interface Period {
@@ -17,7 +17,7 @@ interface Period {
 
 /** Under earlier rules, any loss in the group may be the link's. */
 export function lossesOf(state: State, link: Link): LinkLosses {
-  return state.version >= LIVE_LINKS_SINCE ? link.losses : possibleLosses(link);
+  return state.version >= RULES_SINCE.liveLinks ? link.losses : possibleLosses(link);
 }
 
 /** When rules 5 take effect. */
@@ -43,7 +43,7 @@ export function* linksShowing(
   group: Group,
   spans: readonly Span[],
 ): Generator<{ link: Link; path: string }> {
-  if (state.version < LIVE_LINKS_SINCE || spans.length === 0 || !state.gateway.hasLinksIn(group.id)) return;
+  if (state.version < RULES_SINCE.liveLinks || spans.length === 0 || !state.gateway.hasLinksIn(group.id)) return;
   const byPath = new Map<string, Link[]>();
   for (const link of state.gateway.linksIn(group.id)) {
     const { mode, path } = link.terms;

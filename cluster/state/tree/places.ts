@@ -7,9 +7,9 @@ import { isProtectedFrom } from '../access/access.ts';
 import type { Entry, File } from '../model/entry.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { PROOF_SINCE } from '../model/tree-records.ts';
 import { talliesBelow } from './tree.ts';
 import { mayEdit } from './versions.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /**
  * Directories without any file or symlink in them do not stand in the way: older daemons can neither see nor remove them. Nor does a file
@@ -29,7 +29,7 @@ export function requirePlace(state: State, group: Group, name: string, user: Use
   if (entry?.kind === 'link') {
     throw new MtError('FORBIDDEN', `"${entry.path}" is a link in ${id}, not a directory`, 'Rename your directory.');
   }
-  if (entry?.kind === 'file' && state.version >= PROOF_SINCE && !mayRemove(entry as File, user)) throw fileAbove(entry);
+  if (entry?.kind === 'file' && state.version >= RULES_SINCE.freshProof && !mayRemove(entry as File, user)) throw fileAbove(entry);
   if (policy.entriesTotal === 0 || totals.entries < policy.entriesTotal) return;
   throw new MtError(
     'FORBIDDEN',
@@ -52,7 +52,7 @@ export function requireNoFileAbove(state: State, group: Group, name: string): vo
 
 /** For a daemon that never needs to publish below a file. @throws MtError FORBIDDEN */
 export function requireDirectoriesAbove(state: State, group: Group, name: string): void {
-  if (state.version < PROOF_SINCE || state.entries.file(group, name) !== undefined) return;
+  if (state.version < RULES_SINCE.freshProof || state.entries.file(group, name) !== undefined) return;
   const entry = group.tree && nearestEntry(state, group, parentOf(pathOfFileName(name)));
   if (entry?.kind === 'file') throw fileAbove(entry);
 }

@@ -1,10 +1,10 @@
 // Finds the entry that an upload would collide with on a disk that ignores case.
 import { parentOf } from '../../../codec/group-path.ts';
-import { UPLOAD_NAMES_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Latin, Greek and Cyrillic letters whose other case is the same in every version of Unicode, so that all trackers agree. */
 const CASED = /[A-Za-z\u00c0-\u017e\u0386-\u03ce\u0400-\u04ff\u1e00-\u1eff]/;
@@ -21,7 +21,7 @@ export function obstacleTo(state: State, group: Group, path: string): Entry | un
 export function entryLike(state: State, group: Group, path: string): Entry | undefined {
   const { entries } = state;
   const [entry, place] = [entries.at(group, path), entries.place(group, path)];
-  if (entry || !place || state.version < UPLOAD_NAMES_SINCE) return entry;
+  if (entry || !place || state.version < RULES_SINCE.uploadNames) return entry;
   const classOf = (sign: string): string => {
     const cases = CASED.test(sign) ? [sign.toLowerCase(), sign.toUpperCase()].filter(({ length }) => length === 1) : [];
     return cases.length > 0 || '*?['.includes(sign) ? `[${sign}${cases.join('')}]` : sign;

@@ -12,10 +12,11 @@ import { Entry, type File } from '../model/entry.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import type { Tally } from '../model/tallies.ts';
-import { TREE_SINCE, Tree } from '../model/tree-records.ts';
+import { Tree } from '../model/tree-records.ts';
 import { limitTombstones } from '../old-rules/count-limits.ts';
 import { removeLock } from './lock-records.ts';
 import { endSpan } from './timeline.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** What new directories get. */
 interface Parents {
@@ -52,7 +53,7 @@ export function changeTree(
 
 /** The group's tree or settings changed at this log index. */
 export function raiseRevision(state: State, group: Group): void {
-  if (state.version < TREE_SINCE) return;
+  if (state.version < RULES_SINCE.trees) return;
   const tree = treeOf(state, group);
   if (tree.revision !== state.index) changeTree(state, tree, { revision: state.index });
 }

@@ -14,13 +14,11 @@ import type { File } from '../model/entry.ts';
 import { Entry, NO_STAMP } from '../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { TREE_SINCE } from '../model/tree-records.ts';
 import { limitVersions } from '../old-rules/count-limits.ts';
 import { isNeededBySnapshot, mayThinNow } from './timeline.ts';
 import { inheritEntry, makeFileEntry } from './tree.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 
-/** The rules of the log (codec/tracker/logged-commands.ts, RULES_VERSION) that brought versions. */
-export const VERSIONS_SINCE = 2;
 /** A file that stays empty for longer was meant to be empty. */
 const SAVE_MS_MAX = 60_000;
 
@@ -156,7 +154,7 @@ export function succeed(
     state.entries.update(before, { removed: false });
     addVersion(state, next, attributes);
   } else {
-    if (state.version >= TREE_SINCE) Object.assign(next, inheritEntry(state, before), storedAttributes(attributes));
+    if (state.version >= RULES_SINCE.trees) Object.assign(next, inheritEntry(state, before), storedAttributes(attributes));
     retireFile(state, before, false);
     state.entries.add(next);
   }
@@ -181,7 +179,7 @@ export function newVersion(tx: Transaction, { dir, leaf }: Place, content: Conte
 
 /** Lists a version under a name that has no file, and under rules 3 updates the tree. */
 export function addVersion(state: State, file: File, attributes: Attributes): void {
-  if (state.version >= TREE_SINCE) {
+  if (state.version >= RULES_SINCE.trees) {
     Object.assign(file, storedAttributes(attributes));
     Object.assign(file, makeFileEntry(state, file));
   }
@@ -303,7 +301,7 @@ export function forgetVersion(state: State, file: File): void {
 /** One that nobody has, else the one that was the newest for the shortest time; the latest of them stay in any case. */
 function leastMissed(state: State, versions: readonly File[]): File {
   const old = versions.slice(0, -LATEST_KEPT);
-  if (state.version >= TREE_SINCE) {
+  if (state.version >= RULES_SINCE.trees) {
     const lifetimeOf = ({ publishedAt, retiredAt }: File) => ({ fromMs: publishedAt, untilMs: retiredAt });
     return old.find(({ completeCount }) => completeCount === 0) ?? leastWorth(old, lifetimeOf, state.now)!;
   }

@@ -4,7 +4,7 @@ import type { Comparison } from '../../../codec/control/preview-api.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { pagesOf } from '../../../codec/pages.ts';
-import { type GroupSettings, PAST_PROTOCOL, type PastPosition } from '../../../codec/tracker/tree-rpc.ts';
+import { type GroupSettings, type PastPosition } from '../../../codec/tracker/tree-rpc.ts';
 import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
 import { isErrno } from '../../system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
@@ -13,6 +13,7 @@ import { findingsOf } from '../core/findings.ts';
 import { GroupPast } from '../core/group-past.ts';
 import { type Disk, RootChanged } from '../ports/disk.ts';
 import type { FoundFile } from './preview-walk.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** Somebody waits for the answer. */
 const HASHING_MS_MAX = 10_000;
@@ -116,7 +117,7 @@ async function readEntries({
 
 /** @returns null if the trackers are too old to list it. */
 async function readPast({ client, wait, groupId }: CompareRequest): Promise<GroupPast | null> {
-  if ((client.connection?.version ?? 0) < PAST_PROTOCOL) return null;
+  if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.listPast) return null;
   const past = new GroupPast();
   const read = (after: PastPosition | null) => client.read('list_past', { group_id: groupId, after }, wait);
   for await (const page of pagesOf(read)) past.add(page);

@@ -4,11 +4,8 @@ import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { nullOn, toMtError } from '../../../codec/errors.ts';
-import { CROWD_PROTOCOL } from '../../../codec/limits.ts';
 import { pagesOf } from '../../../codec/pages.ts';
-import { LIVE_LINKS_PROTOCOL } from '../../../codec/tracker/link-api.ts';
-import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
-import { type GroupSettings, PUBLISHER_PROTOCOL, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
+import { type GroupSettings, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { proofPortsOf } from '../../proof/ports.ts';
 import { computerName } from '../../session/computer-name.ts';
@@ -28,6 +25,7 @@ import type { FolderTrackers } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { ThinFiles } from './thin-files.ts';
 import { listVersions } from './version-listing.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** The engine blocks the daemon's thread for at most about this long. */
 const SLICE_MS = 15;
@@ -133,22 +131,22 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     listVersions: () => listVersions(client, group_id, signal),
     changes: ({ since, after, ...newer }) => {
       // Trackers that went back to a backup of an older release refuse the other fields.
-      const isKnown = (client.connection?.version ?? PROOF_PROTOCOL) >= PROOF_PROTOCOL;
+      const isKnown = (client.connection?.version ?? PROTOCOL_SINCE.freshProof) >= PROTOCOL_SINCE.freshProof;
       return client.read('changes', { group_id, since, after, ...(isKnown && newer) }, call);
     },
     commit: ({ replaced, ...commit }) => {
-      const isKnown = (client.connection?.version ?? 0) >= PUBLISHER_PROTOCOL;
+      const isKnown = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.stepPublisher;
       const steps = isKnown ? commit.steps : stepsBeforeRules5(commit.steps);
       // Without a connection it stays in: a refused commit is repeated, and a dropped report is lost.
-      const isTold = replaced && (client.connection?.version ?? LIVE_LINKS_PROTOCOL) >= LIVE_LINKS_PROTOCOL;
+      const isTold = replaced && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
       return client.command('commit', { group_id, ...commit, steps, ...(isTold && { replaced }) }, call);
     },
     checkFolder: async (id) => {
-      const isKnown = (client.connection?.version ?? 0) >= CROWD_PROTOCOL;
+      const isKnown = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.loadControl;
       return isKnown ? (await client.read('check_folder', { group_id, id }, call)).folder : null;
     },
     checkPast: async (asked) => {
-      const isKnown = (client.connection?.version ?? PUBLISHER_PROTOCOL) >= PUBLISHER_PROTOCOL;
+      const isKnown = (client.connection?.version ?? PROTOCOL_SINCE.stepPublisher) >= PROTOCOL_SINCE.stepPublisher;
       const items = isKnown ? asked : asked.map(({ began: _, ...item }) => item);
       return (await client.read('check_past', { group_id, items }, call)).past;
     },

@@ -1,11 +1,11 @@
 // What a folder passes on to another one, including the group's rules that it has not yet found to be lost.
 
 import { isDeepStrictEqual } from 'node:util';
-import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
 import { type InheritanceSource, keepFormerRules } from '../rules/inheritance.ts';
 import type { Folder } from './folder.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** @param group as the trackers have just told it. @throws MtError */
 export async function sourceOf(
@@ -26,7 +26,7 @@ export async function sourceOf(
 async function isOfOtherLog({ record, view }: Folder, client: TrackerClient, wait: CallSettings): Promise<boolean> {
   const { epoch, cursor, revision, isForgotten, hasOlderLogSettings } = view.progress;
   if (isForgotten || hasOlderLogSettings) return true;
-  const knowsCursors = (client.connection?.version ?? PROOF_PROTOCOL) >= PROOF_PROTOCOL;
+  const knowsCursors = (client.connection?.version ?? PROTOCOL_SINCE.freshProof) >= PROTOCOL_SINCE.freshProof;
   const request = { group_id: record.groupId, since: Number.MAX_SAFE_INTEGER, after: null };
   const page = await client.read('changes', { ...request, ...(knowsCursors && cursor && { cursor }) }, wait);
   return page.epoch !== epoch || page.forked === true || page.revision < revision;

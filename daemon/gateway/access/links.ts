@@ -7,7 +7,6 @@ import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
 import type { LinkPass, LinkView } from '../../../codec/tracker/gateway-rpc.ts';
-import { DETAILS_PROTOCOL } from '../../../codec/tracker/path-rpc.ts';
 import type { PathPort, ReadAccess } from '../../reader/ports.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
@@ -15,6 +14,7 @@ import type { TrackerPort, VersionRef } from '../../transfer/ports.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';
 import { Pool } from './pool.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 const ACTIVE_MAX = 512;
 /** A link follows no event stream, so a download asks this often whether other holders have come online. */
@@ -86,7 +86,7 @@ export class Links {
       ...peers.trackers,
       locateFile,
       locateBatch: async (_groupId, files, wait) => {
-        if ((client.connection?.version ?? 0) < DETAILS_PROTOCOL) {
+        if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails) {
           throw new MtError('PROTOCOL_VERSION', 'The tracker locates no batches for a link');
         }
         const items = files.map(({ fileName, manifestHash }) => ({

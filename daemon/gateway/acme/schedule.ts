@@ -3,8 +3,8 @@ import type { X509Certificate } from 'node:crypto';
 import { backoffMs } from '../../../codec/backoff.ts';
 import type { CertificateStatus } from '../../../codec/control/acme.ts';
 import { AcmeError } from './transport.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 
-const HOUR_MS = 3_600_000;
 export const FAILED_ORDERS_PER_HOUR_MAX = 4;
 /** A CA that cannot be reached has counted nothing. */
 const AFTER_OUTAGE = { minMs: 2_000, maxMs: HOUR_MS / 4 };

@@ -7,7 +7,6 @@ import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { groupPathSchema, parentOf } from '../../../codec/group-path.ts';
 import { idSchema } from '../../../codec/ids.ts';
 import { sha1TextSchema } from '../../../codec/tracker/gateway-rpc.ts';
-import { DETAILS_PROTOCOL } from '../../../codec/tracker/path-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { describeFlaw, flawOf, GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../../folder/rules/gitignore.ts';
@@ -31,6 +30,7 @@ import {
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { findListed, ignored, ignoreRulesOf, readSettings } from './member-api.ts';
 import { serveTus, type TusEndpoint } from './tus.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 const uploadSchema = v.object({
   group_id: idSchema,
@@ -166,7 +166,7 @@ export class MemberUploads {
       path,
       revision: as_of,
       similar = path,
-    } = (client.connection?.version ?? 0) < DETAILS_PROTOCOL
+    } = (client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails
       ? { path: meant.path, revision: null, similar: undefined }
       : await client.read('follow_path', { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
     if (parentOf(similar) !== parentOf(path)) throw differsInCase(similar);

@@ -3,10 +3,11 @@
 import { nullOn } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { pagesOf } from '../../../codec/pages.ts';
-import { SPOOL_LISTING_PROTOCOL, type SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
+import { type SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { Spool } from './spool.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** The trackers' answers once a spool was retired, or its user has left the group. */
 export const REFUSALS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
@@ -26,7 +27,7 @@ export class StaleClaims {
   async release(user_id: string, signal: AbortSignal): Promise<void> {
     const [spool, client] = [this.#spool, this.#client];
     const { connection, tracker } = client;
-    if (!connection || connection.version < SPOOL_LISTING_PROTOCOL) return;
+    if (!connection || connection.version < PROTOCOL_SINCE.spoolListing) return;
     const key = `${tracker?.clusterId} ${formatAddress(connection.local)}`;
     if (this.#checked.get(user_id) === key) return;
     const read = (after: SpoolClaim | null) => client.read('list_spool_claims', { user_id, after }, { signal });

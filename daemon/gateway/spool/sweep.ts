@@ -3,10 +3,10 @@
 import type { Logger } from 'pino';
 import { isMtError } from '../../../codec/errors.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
-import { DETAILS_PROTOCOL } from '../../../codec/tracker/path-rpc.ts';
 import { nextTick } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { Spool } from './spool.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 const SWEEP_MS = 3_000;
 
@@ -23,7 +23,7 @@ export async function sweepStaged(spool: Spool, client: TrackerClient, log: Logg
 }
 
 async function dropRefused({ staging }: Spool, client: TrackerClient, signal: AbortSignal): Promise<void> {
-  if ((client.connection?.version ?? 0) < DETAILS_PROTOCOL) return;
+  if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails) return;
   const all = staging.senders();
   for (let first = 0; first < all.length; first += PAGE_ITEMS_MAX) {
     const some = all.slice(first, first + PAGE_ITEMS_MAX);

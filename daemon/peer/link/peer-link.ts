@@ -2,7 +2,7 @@
 // and shutdown. The swarm interprets the messages.
 import type { TLSSocket } from 'node:tls';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
-import { PROTOCOL_VERSION_MIN, RUN_PIECE_SIZE_MAX } from '../../../codec/limits.ts';
+import { RUN_PIECE_SIZE_MAX } from '../../../codec/limits.ts';
 import {
   BLOCK_HEADER_SIZE,
   decodePeerFrame,
@@ -19,6 +19,7 @@ import { type Detail, notificationFrame, toDetail, toMessage } from './link-mess
 import type { LinkReader, PauseReason } from './link-reader.ts';
 import { LinkWriter } from './link-writer.ts';
 import { StripedWriter } from './striped-writer.ts';
+import { PROTOCOL_VERSION_MIN } from '../../../codec/versions.ts';
 
 /** A keepalive is sent after this much idle time, to tell a dead host from an idle peer. */
 const ALIVE_INTERVAL_MS = 1_000;

@@ -13,9 +13,9 @@ import { VERSION } from '../../../cli/client/version.ts';
 import { findUpdate } from '../../../cli/desktop/update.ts';
 import { makeServerCertificate } from '../../../codec/auth/identity.ts';
 import { STATUS } from '../page/daemon.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 
 const test = suite('the update check');
-const HOUR_MS = 3_600_000;
 const indexOf = (version: string): string => JSON.stringify({ version, files: [] });
 
 test('offers only a newer version from a verified server, and asks once a day', async () => {

@@ -7,7 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { listPorts } from '../../../cli/doctor/ports.ts';
 import { wrap } from '../../../cli/render/text.ts';
-import { backupName, DAY_MS, lastDailyAt, newestBackups, outdatedBackups } from '../../../cli/server/backup-names.ts';
+import { backupName, lastDailyAt, newestBackups, outdatedBackups } from '../../../cli/server/backup-names.ts';
 import type { ServerOptions } from '../../../cli/server/documents.ts';
 import { logFile, serverDir } from '../../../cli/server/files.ts';
 import { LOG_BYTES_MAX, openLog, rotateLog } from '../../../cli/server/log.ts';
@@ -15,6 +15,7 @@ import { explainedFailure } from '../../../cli/server/messages.ts';
 import { hasMoved, lacksNetwork } from '../../../cli/server/network.ts';
 import { mergeOptions, typedOptions } from '../../../cli/server/options.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('cli/server');
 const NOW_MS = Date.UTC(2027, 0, 20);

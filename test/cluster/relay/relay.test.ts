@@ -16,11 +16,11 @@ import { PASS_TTL_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from
 import type { Address } from '../../../codec/ids.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
 import { withClock } from '../../harness/mock-clock.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 
 const test = suite('relay');
 const key = () => generateKeyPairSync('ed25519').privateKey;
 const [cluster, ann, bob] = [key(), key(), key()];
-const HOUR_MS = 3_600_000;
 const RATE = 1_000_000;
 
 async function meet(at: Address, own: KeyObject, pass: Uint8Array): Promise<Socket> {

@@ -4,9 +4,9 @@ import * as assert from 'uvu/assert';
 import { overview } from '../../../cluster/state/queries/copy-queries.ts';
 import { listInvitations, listOwnRequests } from '../../../cluster/state/queries/queries.ts';
 import { changes } from '../../../cluster/state/queries/tree-queries.ts';
-import { HOUR_MS } from '../../../codec/tracker/lock-api.ts';
 import { TestFolder } from './folder.ts';
 import { ALL, ok, refused, secretHashOf, World } from './world.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 
 const G = { group_id: 'g' };
 const [OLD, NEW] = ['aaaaaaaaaaaa', 'bbbbbbbbbbbb'];

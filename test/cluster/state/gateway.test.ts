@@ -27,12 +27,12 @@ import type { SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
 import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, tokenOf, World } from './world.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 
 const test = suite('cluster/state gateway');
 const G = { group_id: 'g' };
 const ADDRESS = { host: '192.0.2.1', port: 18_443 };
 const HOLDER = { fingerprint: fingerprintOf('gateway'), address: ADDRESS };
-const HOUR_MS = 3_600_000;
 
 function team() {
   const world = World.ofToday().people('ann', 'bob', 'cat').group('g', 'ann', 'bob', 'cat');

@@ -10,11 +10,11 @@ import { payloads } from '../../../cluster/state/log/payloads.ts';
 import type { Command } from '../../../cluster/state/log/types.ts';
 import { applyEntry } from '../../../cluster/store/apply-entry.ts';
 import { isMtError } from '../../../codec/errors.ts';
-import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
 import { rulesNeeded, since } from '../../../codec/tracker/since.ts';
 import { acceptedBy } from './accepted.ts';
 import { EXAMPLES } from './examples.ts';
 import { hashHex, passwordOf, World } from './world.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 
 const FILE = new URL('testdata/accepted.txt', import.meta.url);
 const test = suite('cluster/state gate');

@@ -25,8 +25,8 @@ import {
   snapshotOf,
   World,
 } from './world.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 
-const HOUR_MS = 3_600_000;
 const RUNS = Number(process.env.RUNS ?? 100);
 const OPTIONS = { numRuns: RUNS };
 

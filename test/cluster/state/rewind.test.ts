@@ -7,10 +7,9 @@ import { COMMIT_BYTES_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { rewindIn } from './group-trackers.ts';
 import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
+import { MINUTE_MS, DAY_MS } from '../../../codec/time.ts';
 
 const G = { group_id: 'g' };
-const MINUTE_MS = 60_000;
-const DAY_MS = 24 * 60 * MINUTE_MS;
 
 function setUp() {
   const world = World.ofToday().people('alice', 'bob').group('g', 'alice', 'bob');

@@ -12,12 +12,12 @@ import { directoryTotals } from '../../../cluster/state/queries/totals.ts';
 import { changes } from '../../../cluster/state/queries/tree-queries.ts';
 import type { Database as StateDatabase } from '../../../cluster/state/storage/database.ts';
 import { databaseOf } from '../../../cluster/store/state-file.ts';
-import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
 import type { CommitStep } from '../../../codec/tracker/tree-rpc.ts';
 import { budget } from '../../harness/budget.ts';
 import { MTIME_MS, manifestOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
 import { contentOf, hashHex, ok, World } from './world.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 
 const FILES = 6_000;
 const BATCH = 500;

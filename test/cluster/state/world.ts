@@ -11,7 +11,7 @@ import { createState, loadState } from '../../../cluster/state/open.ts';
 import { listFiles, type PageParams, type MissingPiecesOf } from '../../../cluster/state/queries/queries.ts';
 import { databaseOf } from '../../../cluster/store/state-file.ts';
 import type { ErrorCode } from '../../../codec/errors.ts';
-import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import { toRows } from '../../../codec/wire/columns.ts';
 
 export const sha256 = (bytes: Uint8Array): Uint8Array => createHash('sha256').update(bytes).digest();

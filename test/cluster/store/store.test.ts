@@ -16,7 +16,7 @@ import { markerAt } from '../../../cluster/store/raft-snapshot-forms.ts';
 import { STATE_FILE } from '../../../cluster/store/state-file.ts';
 import { DATABASE_FILE, Store } from '../../../cluster/store/store.ts';
 import type { HistoryRow } from '../../../codec/cluster/tracker-channel.ts';
-import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 
 const INCARNATION = '0123456789abcdef0123456789abcdef';
 const test = suite<{ dir: string }>('store');

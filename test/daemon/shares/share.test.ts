@@ -22,6 +22,7 @@ import { failsWith } from '../../harness/fails-with.ts';
 import { manifestOf } from '../../harness/files.ts';
 import { until } from '../../harness/until.ts';
 import { cleanUp, daemon, FILE, log, share, temporary, tracker } from './sharing.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('share');
 test.after.each(cleanUp);
@@ -242,7 +243,6 @@ async function removed(directory: string, handlers: Partial<Handlers<TrackerApi>
   const isKept = () => versions.of('g').length === 1;
   return { ...parts, versions, place, shared, dropped, isKept, address: one.address };
 }
-const DAY_MS = 24 * 60 * 60_000;
 
 test('a copy of a removed file outlives a disk that is away, new inode numbers and a late start of the trackers', async () => {
   const { versions, place, shared, dropped, isKept } = await removed(temporary());

@@ -15,10 +15,10 @@ import { testOrSkip } from '../../harness/skip.ts';
 import { createStoredGroup, startStore } from '../../harness/store.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('store folders');
 const MIB = 2 ** 20;
-const DAY_MS = 86_400_000;
 
 /** For the methods that only the supervisor of `mt server` calls. */
 function ask<M extends keyof ControlApi>({ socket }: Daemon, method: M, params: Params<ControlApi, M>) {

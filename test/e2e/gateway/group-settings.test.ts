@@ -9,8 +9,8 @@ import { type Folder, runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, Gateway, linkTo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
-const DAY_MS = 24 * 3_600_000;
 
 async function inspect(page: Page, view: string): Promise<void> {
   for (const width of [390, 1280]) {

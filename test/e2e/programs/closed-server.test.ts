@@ -13,9 +13,9 @@ import { forSafety, safety } from '../../harness/safety.ts';
 import { type Computer, onLoopback, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('a closed server');
-const DAY_MS = 86_400_000;
 
 const [start, , , invite] = shellBlocks('README.md', '## A synced folder')[0]!.map((line) =>
   line

@@ -9,10 +9,9 @@ import { atHomes, homesRefusal } from '../../harness/homes.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
+import { HOUR_MS, DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('wrong clocks');
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 
 /** Programs that are started by `start` have a calendar that is off by so much. */
 async function withClock<T>(world: World, offMs: number, start: () => Promise<T>): Promise<T> {

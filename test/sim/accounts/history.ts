@@ -21,9 +21,9 @@ import {
   STEP_MS,
 } from './model.ts';
 import { ADDRESS, CALL, type Checked, type Method, type Outcome, Trackers } from './trackers.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 
 const ACTION_COUNT = 200;
-const HOUR_MS = 3_600_000;
 const USERS = ['ann', 'ann', 'ann', 'bob'];
 const COMPUTERS = ['laptop', 'desk', 'stolen', 'spare'];
 const BROWSERS = ['firefox', 'chromium', 'safari'];

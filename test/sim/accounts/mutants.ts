@@ -34,8 +34,8 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   // Changing the app needs the app.
   ['a second `on` needs no code', APP, 'if (replaced) requireCode', 'if (false) requireCode'],
   ['`off` needs no code', APP, '    requireCode(tx, app, code)(tx.session());\n', ''],
-  ['a reset of the password removes the app', OPERATORS, 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);', 'FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);\n    tx.state.factors.removeAuthenticatorOf(user);'],
-  ['a reset of the password keeps known computers', OPERATORS, 'tx.state.version >= FACTOR_SINCE', 'false'],
+  ['a reset of the password removes the app', OPERATORS, 'RULES_SINCE.secondFactor) forgetLoggedOutComputers(tx.state, user);', 'RULES_SINCE.secondFactor) forgetLoggedOutComputers(tx.state, user);\n    tx.state.factors.removeAuthenticatorOf(user);'],
+  ['a reset of the password keeps known computers', OPERATORS, 'tx.state.version >= RULES_SINCE.secondFactor', 'false'],
   // What ends when protection starts.
   ['the policy ends nothing', 'cluster/state/rules/cluster/cluster.ts', 'if (more.requires_second_factor)', 'if (false)'],
   ['the app keeps other browsers', APP, 'browser !== own ||', ''],

@@ -10,7 +10,7 @@ import { clusterKeyOf } from '../../../cluster/node/transport/tls.ts';
 import type { Applied, Command, PasswordHash } from '../../../cluster/state/log/types.ts';
 import { elapsedAfter } from '../../../cluster/state/model/clock.ts';
 import { isMtError, type MtError } from '../../../codec/errors.ts';
-import { PROTOCOL_VERSION_MAX } from '../../../codec/limits.ts';
+import { PROTOCOL_VERSION_MAX } from '../../../codec/versions.ts';
 import { fingerprintOf, passwordOf, REMOTE, tokenOf, World } from '../../cluster/state/world.ts';
 
 const HANDLERS = { ...accountHandlers, ...invitationHandlers, ...secondFactorHandlers };

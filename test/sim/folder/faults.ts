@@ -16,10 +16,10 @@ import { takeSnapshot } from './rewinds.ts';
 import type { Sim } from './sim.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
 import { browse, RULED_NAME, User, visibleEntries } from './users.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 
 type Fault = (sim: Sim, computer: Computer) => unknown;
 
-const DAY_MS = 86_400_000;
 
 /** The user destroys files without the daemon's knowledge. */
 export function destroy(sim: Sim, computer: Computer, files: readonly [string, Node][]): void {

@@ -6,10 +6,10 @@ import { syncFile } from '../../../daemon/folder/locks/sync-file.ts';
 import { waitForFolders } from '../../../daemon/folder/service/wait.ts';
 import { type Script, scripted } from './script.ts';
 import { sh } from './shell.ts';
+import { MINUTE_MS } from '../../../codec/time.ts';
 
 const test = suite('files that are being written');
 const CONTENT = { results: 'the old text', other: 'another text' };
-const MINUTE_MS = 60_000;
 
 function play(name: string, body: (script: Script) => Promise<void>): void {
   test(name, scripted(CONTENT, body));

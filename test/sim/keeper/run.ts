@@ -8,9 +8,9 @@ import { listedIn, retiredOf } from '../../cluster/state/rows.ts';
 import { contentOf, ok, START_MS, World } from '../../cluster/state/world.ts';
 import { Clock, seededRandom } from '../swarm/clock.ts';
 import { GROUP, type Held, keyOf, SimKeeper } from './keeper.ts';
+import { MINUTE_MS } from '../../../codec/time.ts';
 
 const MB = 1024 * 1024;
-const MINUTE_MS = 60_000;
 /** People work for so long; afterwards the keepers settle, and then they must be still. */
 const BUSY_MS = 8 * 60 * MINUTE_MS;
 const SETTLED_MS = BUSY_MS + 4 * 60 * MINUTE_MS;

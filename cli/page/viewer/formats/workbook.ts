@@ -3,12 +3,12 @@ import { builtInCodeOf, type CellFormat, cellFormatOf, DAYS_TO_1904, GENERAL } f
 import { type Attributes, isTrue, OfficePackage, pathOfType } from './office-package.ts';
 import { OfficeRefusal, type Parts } from './office-zip.ts';
 import { Omissions } from './omissions.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 
 /** Of the rectangles up to each sheet's last value. */
 const CELLS_MAX = 30_000_000;
 /** An empty row costs as much as a few cells. */
 const ROW_CELLS_MIN = 8;
-const DAY_MS = 86_400_000;
 const DAYS_TO_1970 = 25_569;
 /** By their elements in a sheet, its drawing or its comments. */
 const OBJECTS = new Map(

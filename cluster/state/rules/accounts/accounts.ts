@@ -8,13 +8,7 @@ import { isSuspended } from '../../access/operator.ts';
 import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import {
-  CLOSED_SINCE,
-  DEVICES_PER_USER_MAX,
-  LOGIN_CODE_TTL_MS,
-  SESSIONS_PER_USER_MAX,
-  USERS_MAX,
-} from '../../base/limits.ts';
+import { DEVICES_PER_USER_MAX, LOGIN_CODE_TTL_MS, SESSIONS_PER_USER_MAX, USERS_MAX } from '../../base/limits.ts';
 import type { PasswordHash, Payloads, ResultOf } from '../../log/types.ts';
 import { type Daemon, Device, Session, type StoredPassword, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
@@ -22,6 +16,7 @@ import { browsersOf, logInBrowser } from './browser-sessions.ts';
 import { endSession } from './end-session.ts';
 import { addLoginCode } from './login-codes.ts';
 import { requireSecondFactor } from './factor-checks.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const accountRules = {
   create_user(tx, { user_id, password }) {
@@ -36,7 +31,7 @@ export const accountRules = {
       throw new MtError(
         'FORBIDDEN',
         'New accounts need an invitation here',
-        tx.state.personCount === 0 && tx.state.version >= CLOSED_SINCE
+        tx.state.personCount === 0 && tx.state.version >= RULES_SINCE.closedRegistration
           ? withCommand(
               'The first account is made on the server: ',
               'mt join',

@@ -20,7 +20,7 @@ import {
 import { groupFieldsOf, invitationsInto, isOver } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import { CLOSED_SINCE, INVITATIONS_PER_USER_MAX, PEOPLE_SINCE } from '../../base/limits.ts';
+import { INVITATIONS_PER_USER_MAX } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
 import { Exclusion, type Group, Invitation, Member, type User } from '../../model/records.ts';
@@ -28,6 +28,7 @@ import type { State } from '../../model/state.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireUnusedKey } from './browser-sessions.ts';
 import { appPasswordNeeded } from './factor-checks.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const invitationRules = {
   invite(tx, payload) {
@@ -103,7 +104,7 @@ export function addInvitation(tx: Transaction, user: User, payload: Payloads['in
   const invitation = new Invitation(invitation_id, user, group, toHex(secret_hash), uses, tx.elapsed + life_ms);
   invitation.isForReader = reader === true;
   invitation.furtherGroups = furtherGroups;
-  if (state.version >= CLOSED_SINCE) invitation.expiresAt = tx.now + life_ms;
+  if (state.version >= RULES_SINCE.closedRegistration) invitation.expiresAt = tx.now + life_ms;
   state.addInvitation(invitation);
   tx.emit({ type: 'invitation_made', invitation_id, ...groupFieldsOf(invitation), user_id: user.id });
   return { expires_at: tx.now + life_ms };
@@ -172,7 +173,7 @@ export function dateInvitations(state: State): void {
 
 /** Makes a removal or a role last: the user cannot undo it by joining with a code that exists now. */
 export function excludeFromInvitations(state: State, group: Group, { id }: User): void {
-  if (state.version < PEOPLE_SINCE) return;
+  if (state.version < RULES_SINCE.admins) return;
   for (const invitation of invitationsInto(state, group)) {
     if (!isOver(invitation, state.elapsed) && !invitation.exclusions.has(id))
       state.addExclusion(new Exclusion(invitation, id));

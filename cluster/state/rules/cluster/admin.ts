@@ -2,13 +2,11 @@
 // console.ts offers most of them to an operator's session.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
-import { FACTOR_SINCE } from '../../../../codec/tracker/factor-rpc.ts';
-import { OPERATORS_SINCE } from '../../../../codec/tracker/logged-commands.ts';
 import { resetUserFailures } from '../../access/attempts.ts';
 import { findSession, manages, notAPerson, requireGroup } from '../../access/guards.ts';
 import { isOver } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import { LOGIN_CODE_TTL_MS, RESETS_SINCE } from '../../base/limits.ts';
+import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
 import type { Link } from '../../model/gateway-records.ts';
 import { Operator } from '../../model/operators.ts';
@@ -25,6 +23,7 @@ import { addMember } from '../groups/additions.ts';
 import { endMembership, handOver } from '../groups/groups.ts';
 import { closeAccount, isClosing } from '../groups/leaving.ts';
 import { resume, suspend } from './suspensions.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 const BY_CLUSTER_KEY = { session: '', lifeMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;
 
@@ -106,7 +105,7 @@ export function removeUser(tx: Transaction, user: User, successor: User | null):
   endSessions(tx, user, 'spool');
   for (const invitation of [...user.invitations.values()]) endInvitation(tx, invitation);
   if (successor) for (const group of groupsOf(user)) if (group.owner === user) handOverTo(tx, group, successor);
-  const links = state.version >= OPERATORS_SINCE ? linksOf(state, user) : [];
+  const links = state.version >= RULES_SINCE.operators ? linksOf(state, user) : [];
   const memberships = [...user.groups].map(({ members }) => members.get(user.id)!);
   for (const member of memberships.sort((a, b) => a.joined - b.joined)) endMembership(tx, member, true);
   for (const link of links) passToOwner(tx, link);
@@ -150,10 +149,10 @@ export function resetPassword(
   // A spool has no rights, and may hold the only copy of an upload.
   endSessions(tx, user, 'spool');
   resetUserFailures(tx.state, user);
-  if (tx.state.version >= FACTOR_SINCE) forgetLoggedOutComputers(tx.state, user);
+  if (tx.state.version >= RULES_SINCE.secondFactor) forgetLoggedOutComputers(tx.state, user);
   tx.state.setPassword(user, storedPassword(password, tx.index), { isGenerated: is_drawn === true });
   tx.emit({ type: 'password_changed', user_id: user.id });
-  return tx.state.version >= RESETS_SINCE ? endInvitationsAndLinks(tx, user) : {};
+  return tx.state.version >= RULES_SINCE.passwordResets ? endInvitationsAndLinks(tx, user) : {};
 }
 
 /** For a lost phone. Whoever has it may be logged in, so the user starts afresh. */

@@ -3,16 +3,16 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
-import { AUDIT_SINCE, type AuditRow, type ReportedDownload } from '../../../../codec/tracker/audit-rpc.ts';
+import { type AuditRow, type ReportedDownload } from '../../../../codec/tracker/audit-rpc.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { DOWNLOADS_NAMED_PER_DAY_MAX } from '../../base/limits.ts';
 import type { Command, StateEvent } from '../../log/types.ts';
 import { type NewAuditRow, totalTallyOf } from '../../model/audit.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
+import { HOUR_MS, DAY_MS } from '../../../../codec/time.ts';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /** A command that adds rows removes at most this many old ones, and as many more as it has added. */
 const EXPIRED_AT_ONCE = 64;
 
@@ -118,7 +118,7 @@ export function nameOfRetired(state: State, { type, payload }: Command): string 
 
 /** Call it after every command: a wrong password or code is an error with an event. */
 export function rememberForAudit({ state, events, causes }: Transaction, command: Command, retiredName: string): void {
-  if (state.version < AUDIT_SINCE || (events.length === 0 && command.type !== 'expire')) return;
+  if (state.version < RULES_SINCE.audit || (events.length === 0 && command.type !== 'expire')) return;
   const writer = new Writer(state);
   const login = loginOf(command);
   const newcomer = events.find((event) => event.type === 'logged_in');

@@ -13,6 +13,7 @@ import type { Problem } from '../../tree/move-check.ts';
 import { forbiddenChange, MoveCheck, unmovable } from '../../tree/move-check.ts';
 import type { Node } from '../../tree/overlay.ts';
 import { Overlay, type Slot } from '../../tree/overlay.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 type Step<O extends LoggedStep['op']> = Extract<LoggedStep, { op: O }>;
 
@@ -29,8 +30,6 @@ export interface Author {
   readonly seenRevision?: number | undefined;
 }
 
-/** Since these rules, a folder must have seen the latest purge to publish a purged content. */
-const SEEN_PURGE_SINCE = 5;
 
 /** Of a member's quota, what other members' commits may fill in that member's name. */
 const CREDIT_SHARE_MAX = 1 / 2;
@@ -116,7 +115,7 @@ class Plan {
   #isPurgedUnseen({ manifest_hash, path }: Step<'put'>): boolean {
     const { version, purges } = this.#state;
     const { seenRevision = Number.POSITIVE_INFINITY } = this.#author;
-    if (version < SEEN_PURGE_SINCE || (this.#group.tree?.purged ?? 0) <= seenRevision) return false;
+    if (version < RULES_SINCE.seenPurge || (this.#group.tree?.purged ?? 0) <= seenRevision) return false;
     const hash = toHex(manifest_hash);
     return purges.hasContent(this.#group, hash) || purges.timeAt(this.#group, hash, path) > 0;
   }

@@ -14,7 +14,7 @@ import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
-import { Folder, PROOF_SINCE } from '../../model/tree-records.ts';
+import { Folder } from '../../model/tree-records.ts';
 import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
 import { isForked } from '../../tree/cursors.ts';
 import { addFolder, folderToDrop, receives, removeFolder } from '../../tree/folders.ts';
@@ -40,6 +40,7 @@ import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts'
 import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
 import { isExposed, noteReplaced } from './replacements.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 type Commit = Payloads['commit'];
 
@@ -49,7 +50,7 @@ export const commitRules = {
     requireTreeRules(state, 'A synced folder');
     const { daemon, group } = memberOf(tx, commit.group_id);
     if (group.createdAt !== commit.created_at) throw replacedGroup(group);
-    if (state.version < PROOF_SINCE && needsProofRules(commit)) throw needsNewerTrackers('This commit');
+    if (state.version < RULES_SINCE.freshProof && needsProofRules(commit)) throw needsNewerTrackers('This commit');
     if (commit.cursor && isForked(state, group, commit.cursor)) throw wentBack();
     const report = commit.folder;
     const known = state.folders.get({ group, daemon, id: report.id });
@@ -221,7 +222,7 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
     (hash) => !isReleasing(tx.state, group, daemon, hash) && !hasHoldJob(tx.state, group, hash),
   );
   // Since rules 4 a folder may say that a content is gone after it has given it up for another reason.
-  const lost = tx.state.version < PROOF_SINCE ? last : settled.flatMap((hash) => unheldWith(tx.state, group, hash));
+  const lost = tx.state.version < RULES_SINCE.freshProof ? last : settled.flatMap((hash) => unheldWith(tx.state, group, hash));
   for (const file of lost)
     if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
   return kept;

@@ -10,45 +10,19 @@ import { isProtectedFrom } from '../../access/access.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
-import { CONFIRMERS_SINCE } from '../../base/limits.ts';
 import { fileRefusal } from '../../base/quoting.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { PROOF_SINCE, TREE_SINCE } from '../../model/tree-records.ts';
 import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
 import { fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf, shareWhole } from '../../tree/holding.ts';
 import { markLost } from '../../tree/lost-contents.ts';
 import { hasMetadataRoom, requireMetadataRoom } from '../../tree/metadata-room.ts';
 import { requireNoFileAbove, requirePlace } from '../../tree/places.ts';
 import { makeFileEntry, pruneParents, touchEntry, vacate } from '../../tree/tree.ts';
-import {
-  addVersion,
-  adoptDisplaced,
-  allWith,
-  attributesOf,
-  endEarlierShares,
-  endLatestEarlierShare,
-  findAnyContent,
-  forgetLost,
-  hasCopies,
-  isRemoved,
-  makeRoom,
-  mayHave,
-  newVersion,
-  ownEarlier,
-  placeOf,
-  requireEditor,
-  requirePublisher,
-  retire,
-  STOP_SHARING,
-  succeed,
-  VERSIONS_SINCE,
-  versionMeant,
-  versionsAt,
-  versionsOf,
-} from '../../tree/versions.ts';
+import { addVersion, adoptDisplaced, allWith, attributesOf, endEarlierShares, endLatestEarlierShare, findAnyContent, forgetLost, hasCopies, isRemoved, makeRoom, mayHave, newVersion, ownEarlier, placeOf, requireEditor, requirePublisher, retire, STOP_SHARING, succeed, versionMeant, versionsAt, versionsOf } from '../../tree/versions.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 /** Of a version that a command without attributes published. */
 const NO_ATTRIBUTES = { mtime: null, executable: false } as const;
@@ -101,7 +75,7 @@ export const fileRules = {
     requireMetadataRoom(tx.state, listed.publisher, content, listed);
     const file = succeed(tx, listed, content, daemon.user, listed.publisher, {
       ...NO_ATTRIBUTES,
-      executable: tx.state.version >= PROOF_SINCE && listed.executable,
+      executable: tx.state.version >= RULES_SINCE.freshProof && listed.executable,
       hidden: listed.hidden,
     });
     tellVersion(tx, 'file_replaced', file, daemon);
@@ -155,7 +129,7 @@ export const fileRules = {
             hidden: newest.hidden,
           });
     // It is the removed file itself, so all versions of the name are its own.
-    if (!listed && tx.state.version >= TREE_SINCE) touchEntry(tx.state, file, { origin: 1 });
+    if (!listed && tx.state.version >= RULES_SINCE.trees) touchEntry(tx.state, file, { origin: 1 });
     makeMetadataRoom(tx.state, publisher);
     tellVersion(tx, 'file_restored', file, daemon);
     inheritHolders(tx, file);
@@ -257,7 +231,7 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
   if (share === undefined) return;
   tx.state.entries.setShare(file, daemon, null);
   if (file.retired > 0) return forgetLost(tx.state, file);
-  if (file.completeCount > 0 || (!share.complete && tx.state.version >= TREE_SINCE)) return;
+  if (file.completeCount > 0 || (!share.complete && tx.state.version >= RULES_SINCE.trees)) return;
   if (how === 'dropped' && file.mtime !== null) return;
   if (how !== 'left' && !isProtectedFrom(file, daemon.user) && fallBackFromWithdrawn(tx, file, daemon)) return;
   loseFile(tx, file, daemon.user, how === 'left');
@@ -268,7 +242,7 @@ export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, ha
   if (isProtectedFrom(file, user)) return;
   const { state } = tx;
   const { dir, leaf, content, version } = file;
-  const isLost = hasLeft && state.version >= CONFIRMERS_SINCE;
+  const isLost = hasLeft && state.version >= RULES_SINCE.confirmers;
   if (isLost) tx.emit({ type: 'file_lost', ...placeOf(file), user_id: user.id, version });
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
   if (hasLeft && fallBack(tx, file, user)) return;
@@ -284,7 +258,7 @@ export function setPublisher(state: State, entry: Entry, publisher: User): void 
 
 /** A removed file is listed again, as the version that it was. */
 function bringBack(state: State, file: File): void {
-  const listed = state.version < TREE_SINCE ? {} : makeFileEntry(state, file);
+  const listed = state.version < RULES_SINCE.trees ? {} : makeFileEntry(state, file);
   state.entries.update(file, { retired: 0, retiredAt: 0, removed: false, ...listed });
 }
 
@@ -303,8 +277,8 @@ function dropAndPrune(tx: Transaction, file: File, reason: 'removed' | 'last_sha
 export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
   const { state } = tx;
   const { version } = file;
-  if (state.version < VERSIONS_SINCE) state.entries.delete(file);
-  else if (state.version < TREE_SINCE) retire(state, file);
+  if (state.version < RULES_SINCE.fileVersions) state.entries.delete(file);
+  else if (state.version < RULES_SINCE.trees) retire(state, file);
   else vacate(state, file, isLost ? '' : file.content.manifestHash, () => retire(state, file));
   const manifest_hash = fromHex(file.content.manifestHash);
   tx.emit({ type: 'file_removed', ...placeOf(file), reason, manifest_hash, version });
@@ -341,7 +315,7 @@ export function publish(
 ): File {
   const { state } = tx;
   const place = state.entries.ensurePlace(group, pathOfFileName(name));
-  const removed = state.version < TREE_SINCE ? undefined : versionsAt(state, place).removed.at(-1);
+  const removed = state.version < RULES_SINCE.trees ? undefined : versionsAt(state, place).removed.at(-1);
   const file = removed
     ? succeed(tx, removed, content, user, publisher, attributes)
     : newVersion(tx, place, content, publisher);

@@ -3,7 +3,7 @@
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import { CONFIRMERS_SINCE, KEEPERS_PER_MEMBER_MAX } from '../../base/limits.ts';
+import { KEEPERS_PER_MEMBER_MAX } from '../../base/limits.ts';
 import { addKeeper, Keeper, removeKeeper } from '../../model/keepers.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
@@ -12,6 +12,7 @@ import { foldersOf, receives, removeFolder } from '../../tree/folders.ts';
 import { needsCopy } from '../../tree/holding.ts';
 import { allWith } from '../../tree/versions.ts';
 import { dropShares, memberOf } from './files.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const keeperRules = {
   /** Again: nothing changes. */
@@ -40,7 +41,7 @@ export const keeperRules = {
       for (const { sharers } of files) {
         for (const share of sharers.values()) if (share.complete && share.daemon !== daemon) holders.add(share.daemon);
       }
-      if (tx.state.version >= CONFIRMERS_SINCE) {
+      if (tx.state.version >= RULES_SINCE.confirmers) {
         const counts = countsWithoutProof(tx.state, group, toHex(manifest_hash));
         for (const holder of holders) if (!counts(holder)) holders.delete(holder);
       }

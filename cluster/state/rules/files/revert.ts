@@ -1,7 +1,6 @@
 // The command `revert` (codec/tracker/rewind-rpc.ts): one batch of a rewind, or of a restore from the trash. Each path becomes steps of a commit, which pass the same checks.
 
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
-import { LIVE_LINKS_SINCE } from '../../../../codec/tracker/link-api.ts';
 import type { Revert } from '../../../../codec/tracker/rewind-rpc.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -22,6 +21,7 @@ import { applyStep } from './commit.ts';
 import { refusalsOf } from './commit-plan.ts';
 import { memberOf, tellVersion } from './files.ts';
 import { isExposed, noteEntered, otherDirectoriesAbove } from './replacements.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const revertRules = {
   revert(tx, { group_id, reverts }) {
@@ -63,7 +63,7 @@ function revertPath(tx: Transaction, context: Context, revert: Revert): string |
   if (goal?.kind === 'directory' && now?.kind === 'directory') return null;
   if ((now?.pathRevision ?? 0) !== expect) return 'stale';
   const present = from ? state.entries.at(group, from.path) : now;
-  const mayExpose = goal !== null && state.version >= LIVE_LINKS_SINCE && isExposed(state, group);
+  const mayExpose = goal !== null && state.version >= RULES_SINCE.liveLinks && isExposed(state, group);
   const entered = mayExpose ? otherDirectoriesAbove(state, group, revert) : [];
   if (from && present?.kind === 'directory') {
     if (goal?.id !== present.id || !entry) return 'stale';

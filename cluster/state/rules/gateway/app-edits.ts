@@ -3,7 +3,7 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow, join, lastName, parentOf } from '../../../../codec/group-path.ts';
-import { APP_WRITERS_SINCE, type AppEdit, type Expected } from '../../../../codec/tracker/app-rpc.ts';
+import { type AppEdit, type Expected } from '../../../../codec/tracker/app-rpc.ts';
 import { requireUnlocked } from '../../access/access.ts';
 import { type Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -20,6 +20,7 @@ import { removalRules } from '../files/remove-directory.ts';
 import { holdRepeated, pathToAdd, requireAddition } from './app-adding.ts';
 import { applyEdit, editRules, exists, moveOnto, requireAllowed } from './edits.ts';
 import { unknownGateway } from './gateway-keys.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const appEditRules = {
   app_upload(tx, { secret_hash, directory, name, expect, ...put }) {
@@ -117,7 +118,7 @@ function move(tx: Transaction, app: AppPassword, entry: Entry, to: string, expec
 /** Marks the version at the path, if this command has made it. */
 function noteWriter({ state, index }: Transaction, { terms, writer }: AppPassword, path: string): void {
   const file = state.entries.at(terms.group, path)!;
-  if (state.version >= APP_WRITERS_SINCE && file.began === index) state.entries.update(file, { writer });
+  if (state.version >= RULES_SINCE.appWriters && file.began === index) state.entries.update(file, { writer });
 }
 
 /** A free path in the same directory. */

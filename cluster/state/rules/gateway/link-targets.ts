@@ -5,7 +5,6 @@
 //   moved                | ends               | follows
 //   deleted or replaced  | ends               | is suspended
 import { parentOf, pathProblem } from '../../../../codec/group-path.ts';
-import { LIVE_LINKS_SINCE } from '../../../../codec/tracker/link-api.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import type { Entry } from '../../model/entry.ts';
 import type { Link } from '../../model/gateway-records.ts';
@@ -15,6 +14,7 @@ import { hasTarget } from '../../queries/link-queries.ts';
 import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
 import { directoryAt } from '../../tree/tree.ts';
 import { endLink, suspendLink } from './links.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 /** After each command. */
 export function followLinkTargets(tx: Transaction): void {
@@ -55,7 +55,7 @@ function keepsEntry(state: State, link: Link): boolean {
   if (!hasTarget(state, link, state.index)) return false;
   const entry = state.entries.at(group, path)!;
   if ((directoryAt(state, entry) ?? entry.dir).lastMove > revision) return false;
-  if (state.version < LIVE_LINKS_SINCE) return true;
+  if (state.version < RULES_SINCE.liveLinks) return true;
   const before = stateOfPath(state, group, path, state.index - 1);
   const isNew = stateOfEntry(state, group, entry.id, state.index - 1, path) === null;
   return before?.id === entry.id || (before?.kind === 'file' && isNew);

@@ -14,12 +14,7 @@ import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limits.ts';
-import {
-  LINK_ID_LENGTH,
-  LIVE_LINKS_SINCE,
-  type LinkMode,
-  type SuspendedLinks,
-} from '../../../../codec/tracker/link-api.ts';
+import { LINK_ID_LENGTH, type LinkMode, type SuspendedLinks } from '../../../../codec/tracker/link-api.ts';
 import { countFailure, requireNotThrottled } from '../../access/attempts.ts';
 import { manages, mayLink, requireManager } from '../../access/guards.ts';
 import { isSuspended } from '../../access/operator.ts';
@@ -44,6 +39,7 @@ import { endSession } from '../accounts/end-session.ts';
 import { withdrawLoginCodes } from '../accounts/login-codes.ts';
 import { memberOf } from '../files/files.ts';
 import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 /** The entry ids that a restore skips. Lost commits have used some, and a folder would take a new directory for one of those. */
 const LOST_IDS = 2 ** 24;
@@ -51,7 +47,7 @@ const LOST_IDS = 2 ** 24;
 export const linkRules = {
   create_link(tx, { group_id, path, mode, life_ms, password, live, ...link }) {
     const { state } = tx;
-    const isRecorded = state.version >= LIVE_LINKS_SINCE;
+    const isRecorded = state.version >= RULES_SINCE.liveLinks;
     if (live && mode === 'fixed') throw new MtError('INVALID_ARGUMENT', 'A link to one version cannot be live');
     const { group, daemon } = memberOf(tx, group_id);
     const maker = daemon.user;
@@ -187,7 +183,7 @@ export function suspendLinksOf(
   daemon: Daemon,
   group: Group | null,
 ): { suspended_links?: SuspendedLinks } {
-  if (tx.state.version < LIVE_LINKS_SINCE) return {};
+  if (tx.state.version < RULES_SINCE.liveLinks) return {};
   const { user, fingerprint } = daemon;
   const links = openLinksOf(tx.state, user, group).filter(({ terms }) => [fingerprint, ''].includes(terms.computer));
   for (const link of links) suspendLink(tx, link, { doubt: 'retired' });

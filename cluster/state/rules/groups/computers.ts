@@ -11,7 +11,7 @@ import {
 } from '../../access/guards.ts';
 import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import { PEOPLE_SINCE, RETIREMENTS_PER_GROUP_MAX } from '../../base/limits.ts';
+import { RETIREMENTS_PER_GROUP_MAX } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
 import type { ResultOf } from '../../log/types.ts';
 import { removeKeeper } from '../../model/keepers.ts';
@@ -25,6 +25,7 @@ import { endAppPasswordsOf } from '../gateway/app-passwords.ts';
 import { forgetGatewayKey } from '../gateway/gateway-keys.ts';
 import { suspendLinksOf } from '../gateway/links.ts';
 import { removeSharers } from './leaving.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const computerRules = {
   name_computer(tx, { name, version = '' }) {
@@ -89,7 +90,7 @@ export function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_com
   const { state } = tx;
   if (daemon.session !== null) endSession(tx, daemon.session, 'revoked');
   if (daemon.device !== null) state.removeDevice(daemon.device);
-  if (state.version < PEOPLE_SINCE) return {};
+  if (state.version < RULES_SINCE.admins) return {};
   for (const group of [...daemon.user.groups].sort((a, b) => compareText(a.id, b.id))) retire(tx, group, daemon);
   return withdrawGrantsOf(tx, daemon, null);
 }

@@ -3,7 +3,6 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type LastCopies, pathChecksum } from '../../../../codec/tracker/last-copies.ts';
-import { OPERATORS_SINCE } from '../../../../codec/tracker/logged-commands.ts';
 import {
   requireGroup,
   requireManaged,
@@ -17,7 +16,7 @@ import { nextOwnerOf } from '../../access/next-owner.ts';
 import { invitationsInto } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
-import { CLOSED_SINCE, hasOldRules } from '../../base/limits.ts';
+import { hasOldRules } from '../../base/limits.ts';
 import { oldGroupNumber } from '../../model/directories.ts';
 import { Group, Member, Request } from '../../model/records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
@@ -34,6 +33,7 @@ import { dissolve } from './dissolving.ts';
 import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
 import { chooseAtCreation, removeStoreMember } from './store.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const groupRules = {
   create_group(tx, { group_id, team, display_name, store }) {
@@ -135,10 +135,10 @@ export const groupRules = {
       );
     }
     requireLastCopiesKnown(tx, member, last_copies);
-    const ended_links = tx.state.version >= OPERATORS_SINCE ? linksOf(tx.state, member.user, [group]).length : 0;
+    const ended_links = tx.state.version >= RULES_SINCE.operators ? linksOf(tx.state, member.user, [group]).length : 0;
     removeMember(tx, member);
     return {
-      ...(tx.state.version >= CLOSED_SINCE && member.user.groups.size === 0 && { was_last_group: true }),
+      ...(tx.state.version >= RULES_SINCE.closedRegistration && member.user.groups.size === 0 && { was_last_group: true }),
       ...otherManagedGroups(tx.state, { manager: user, user: member.user, group }),
       ...(ended_links > 0 && { ended_links }),
     };

@@ -9,7 +9,8 @@ import type { Command, Payloads, StateEvent } from '../../log/types.ts';
 import type { File } from '../../model/entry.ts';
 import type { State } from '../../model/state.ts';
 import { limitEvents } from '../../old-rules/count-limits.ts';
-import { findAnyContent, VERSIONS_SINCE } from '../../tree/versions.ts';
+import { findAnyContent } from '../../tree/versions.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
   file_added: 'published',
@@ -35,7 +36,7 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
 
 /** Remembers what a command did, from the events that it told. */
 export function rememberEvents({ state, events, by, causes }: Transaction, command: Command): void {
-  if (state.version < VERSIONS_SINCE || events.length === 0) return;
+  if (state.version < RULES_SINCE.fileVersions || events.length === 0) return;
   // What ends with an account ends as if its user had left.
   const doer = command.type === 'remove_user' ? command.payload.user_id : by;
   for (const [position, event] of events.entries()) {

@@ -36,8 +36,8 @@ import {
   UNREAD,
 } from './mark.ts';
 import { type Identity, MarkTable } from './mark-table.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 
-const DAY_MS = 86_400_000;
 const ABSENCE_MS_MAX = 30 * DAY_MS;
 
 /** An entry that waits for confirmation, and where it was last seen. */

@@ -3,10 +3,8 @@
 
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Loop } from './loop.ts';
+import { SECOND_MS, MINUTE_MS, HOUR_MS } from '../../../../codec/time.ts';
 
-const SECOND_MS = 1_000;
-const MINUTE_MS = 60 * SECOND_MS;
-const HOUR_MS = 60 * MINUTE_MS;
 
 /** Pauses between two attempts, by what failed. With many failed rows a pause grows, so that retrying takes a small share of the time. */
 const RETRY_MS = { disk: 1.5 * SECOND_MS, source: 15 * SECOND_MS, tracker: 5 * SECOND_MS } as const;

@@ -24,8 +24,8 @@ import { contentOf } from '../../../harness/folders.ts';
 import { whyNo } from '../../../harness/gateway.ts';
 import { writeFiles } from '../../../harness/offsite.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
+import { HOUR_MS } from '../../../../codec/time.ts';
 
-const HOUR_MS = 3_600_000;
 const test = suite('offsite');
 const dir = mkdtempSync(join(tmpdir(), 'mt-offsite-'));
 const { signal } = new AbortController();

@@ -3,9 +3,9 @@ import * as assert from 'uvu/assert';
 import { LogClock } from '../../../../cluster/node/membership/log-clock.ts';
 import { MedianClock } from '../../../../cluster/node/membership/median-clock.ts';
 import { World } from '../../state/world.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 
 const test = suite('cluster/log-clock');
-const DAY_MS = 86_400_000;
 
 test('days pass while nothing can be logged, and a wrong wall clock has no effect otherwise', () => {
   const { state } = World.ofToday().people('ann');

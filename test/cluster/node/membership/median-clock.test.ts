@@ -2,10 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aheadOfMedian, MedianClock } from '../../../../cluster/node/membership/median-clock.ts';
+import { HOUR_MS, DAY_MS } from '../../../../codec/time.ts';
 
 const test = suite('median clock');
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 
 test('the middle clock counts, whoever is wrong; of two, all choose the same', () => {
   assert.is(aheadOfMedian([]), 0);

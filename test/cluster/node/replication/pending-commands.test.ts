@@ -7,7 +7,8 @@ import { ReadBarriers } from '../../../../cluster/node/replication/read-barriers
 import { attachmentOf } from '../../../../cluster/store/attachments.ts';
 import { decodeOutcomes, encodeOutcomes, type Outcome } from '../../../../codec/cluster/tracker-channel.ts';
 import { isMtError } from '../../../../codec/errors.ts';
-import { PROTOCOL_VERSION_MAX, RAFT_PAYLOAD_BYTES_MAX } from '../../../../codec/limits.ts';
+import { RAFT_PAYLOAD_BYTES_MAX } from '../../../../codec/limits.ts';
+import { PROTOCOL_VERSION_MAX } from '../../../../codec/versions.ts';
 
 const test = suite('pending commands');
 const COMMAND = Uint8Array.of(1, 2, 3);

@@ -22,9 +22,9 @@ import {
   tokenOf,
   World,
 } from '../world.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 
 const test = suite('cluster/state attempts');
-const DAY_MS = 24 * 3_600_000;
 
 function fail(world: World, user_id: string, remote = REMOTE, daemon = 'guesser') {
   return world.run(daemon, 'login_failed', { user_id, remote });

@@ -7,7 +7,7 @@ import { locateFile } from '../../../../cluster/state/queries/locating.ts';
 import type { PageParams } from '../../../../cluster/state/queries/queries.ts';
 import { history } from '../../../../cluster/state/queries/version-queries.ts';
 import { MtError } from '../../../../codec/errors.ts';
-import { RULES_VERSION } from '../../../../codec/tracker/logged-commands.ts';
+import { RULES_VERSION } from '../../../../codec/versions.ts';
 import { ALL, contentOf, hashHex, ok, refused, restoreFrom, snapshotOf, told, World } from '../world.ts';
 
 const G = { group_id: 'g' };

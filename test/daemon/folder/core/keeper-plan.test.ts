@@ -5,10 +5,10 @@ import { type Content, type KeepOptions, planKeep } from '../../../../daemon/fol
 import { costOf, peakOf } from '../../../../daemon/folder/core/room.ts';
 import type { Neighbours } from '../../../../daemon/folder/core/shared-disk.ts';
 import { budget } from '../../../harness/budget.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 
 const MB = 1024 * 1024;
 const NOW_MS = 1_700_000_000_000;
-const DAY_MS = RETIRED_MS / 30;
 const ALL: KeepOptions = { roomBytes: null, copies: null, versions: 0 };
 
 const BLANK = { version: 1, sizeBytes: MB, treeBytes: 0, isCurrent: true, retiredAtMs: null, keepers: 0 };

@@ -7,9 +7,9 @@ import {
   destroyReason,
   reserveOf,
 } from '../../../../daemon/folder/core/retention.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 
 const test = suite('retention');
-const DAY_MS = 86_400_000;
 const NOW_MS = 100 * DAY_MS;
 const daysAgo = (days: number) => NOW_MS - days * DAY_MS;
 

@@ -7,9 +7,9 @@ import { scrubAll } from '../../../../../cluster/state/scrub.ts';
 import type { AuditRow, ReportedDownload } from '../../../../../codec/tracker/audit-rpc.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, REMOTE, refused, secretHashOf, World } from '../../world.ts';
+import { DAY_MS } from '../../../../../codec/time.ts';
 
 const test = suite('cluster/state audit');
-const DAY_MS = 86_400_000;
 const LINK = { kind: 'link', link_id: 'abcdef012345' } as const;
 const visit = (path: string): ReportedDownload => ({
   credential: LINK,

@@ -8,10 +8,10 @@ import type { LinkMode } from '../../../../../codec/tracker/link-api.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { TestFolder } from '../../folder.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, World } from '../../world.ts';
+import { HOUR_MS } from '../../../../../codec/time.ts';
 
 const test = suite('cluster/state password resets');
 const MODES: readonly LinkMode[] = ['fixed', 'newest', 'upload'];
-const HOUR_MS = 3_600_000;
 const idOf = (secret: string) => toHex(secretHashOf(secret)).slice(0, 12);
 
 /** Ann and bob have each made a link of every mode, and an invitation. Ann has also invited into her group. */

@@ -1,0 +1,110 @@
+// The versions of the log rules and of the protocol, and the version that introduced each feature.
+// A released number never changes. docs/compatibility.md lists the versions of each release.
+
+/**
+ * The newest log rules that this program knows. A cluster follows rules N once every member knows them
+ * (cluster/node/membership/upgrade.ts), so that no tracker meets an entry that it cannot apply. The first change after
+ * a release raises the number, and later changes share it.
+ */
+export const RULES_VERSION = 7;
+
+/** The first log rules with each feature. */
+export const RULES_SINCE = {
+  /** Versions of a file. */
+  fileVersions: 2,
+  /** Groups as trees, team groups and roles. */
+  trees: 3,
+  /** History by age, directory moves in one row, and work in bounded steps. */
+  boundedWork: 4,
+  /** Admins, removals that hold against earlier invitations, retired computers and purges. */
+  admins: 4,
+  /** Fresh proof, folder states and cursors. */
+  freshProof: 4,
+  /** Links, spools and logins through a gateway. */
+  gateway: 4,
+  /** `expire` carries the time of each daemon's last heartbeat. */
+  lastSeen: 5,
+  /** Only a receiving folder confirms a copy, and the history names the files that are lost with a member. */
+  confirmers: 5,
+  /** Many folders' reports in one entry, and holdings as jobs. */
+  batchedReports: 5,
+  /** A purge also stores the rows ANY_CONTENT. */
+  purgeAnyContent: 5,
+  /** A folder must have seen the latest purge to publish a purged content. */
+  seenPurge: 5,
+  /** `Entry.fallbackTo`. */
+  fallbackTo: 5,
+  appPasswords: 5,
+  /** The log records a gateway's key. */
+  gatewayKeys: 5,
+  /** An upload follows a directory's move, keeps a visitor's date, and avoids a name that differs only in case. */
+  uploadNames: 5,
+  /** Live links and their suspension. */
+  liveLinks: 5,
+  /** Under earlier rules, the leader may be of a release that ends every lease after LEASE_MS. */
+  pacedHeartbeats: 5,
+  /** A step's `publisher`, `former`, `edited`, `fallback` and `contents`. */
+  stepPublisher: 5,
+  /** Dated invitations, accounts added with the cluster key, and removals that say whether the group was the last. */
+  closedRegistration: 6,
+  /** `fallBackFromWithdrawn`. */
+  withdrawalFallback: 6,
+  /** App passwords that only add files, and the record of which password wrote a version. */
+  appWriters: 6,
+  /** A reset also ends invitations and suspends links, and a generated password is recorded as such. */
+  passwordResets: 7,
+  audit: 7,
+  /** Authenticator apps, recovery codes and login codes. */
+  secondFactor: 7,
+  /** The operator's role and suspended accounts. */
+  operators: 7,
+  /** Display names, adding a member directly, and invitations to several groups. */
+  displayNames: 7,
+  store: 7,
+} as const;
+
+/** The protocol versions that this program speaks. A connection uses the highest that both ends know. */
+export const PROTOCOL_VERSION_MIN = 1;
+export const PROTOCOL_VERSION_MAX = 8;
+
+/** The first protocol version with each feature. */
+export const PROTOCOL_SINCE = {
+  /** A program accepts error codes that it does not know. */
+  unknownErrorCodes: 2,
+  /** The `reach` field. Release 0.1.0 refuses unknown fields. */
+  reach: 2,
+  /** Requests for a connection in the event stream. Release 0.1.0 closes a stream that has unknown fields. */
+  connectionRequests: 2,
+  /** A port check names its address. Release 0.1.0 dials only the address in the log. */
+  portCheckAddress: 2,
+  /** Packed columns (codec/wire/columns.ts), `manifest_hashes` and `brief`. */
+  packedColumns: 3,
+  /** An earlier program would drop `team` and create an ordinary group. */
+  teams: 4,
+  /** Groups as trees, so a file name may stand for a long or hidden path. */
+  trees: 4,
+  /** `locate_holders` and feed cursors. */
+  freshProof: 5,
+  /** `check_folder`, paced heartbeats and busy signals between trackers. */
+  loadControl: 6,
+  /** `list_spool_claims`. */
+  spoolListing: 6,
+  /** Live links, their suspension and `list_linked_files`. */
+  liveLinks: 6,
+  /** `detailed` rows, `follow_path`, `link_locate_batch`, and an upload's `as_of` and date. */
+  pathDetails: 6,
+  /** The fields of `RULES_SINCE.stepPublisher`. */
+  stepPublisher: 6,
+  /** The relay on a tracker's port, and the tunnel. */
+  onePort: 7,
+  /** Earlier programs would exit with 1 at SECOND_FACTOR_NEEDED, and their gateway would respond with 503. */
+  secondFactor: 8,
+  /** An earlier tracker or daemon would drop an invitation's further groups. */
+  displayNames: 8,
+  /** Earlier trackers would ignore that a group's creator declines the store. */
+  store: 8,
+  /** `list_past`. */
+  listPast: 8,
+  /** A daemon reports its release. */
+  releaseReport: 8,
+} as const;
