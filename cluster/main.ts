@@ -100,7 +100,14 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const reporter = server && new StateReporter(() => supervisor.tracker?.engine?.state);
   let { registration } = args;
   const supervisor: Supervisor = new Supervisor({
-    ...{ ...args, addresses, listen, key, log, onFatal: fatal, onRemoved, onRoster },
+    ...args,
+    addresses,
+    listen,
+    key,
+    log,
+    onFatal: fatal,
+    onRemoved,
+    onRoster,
     ...server,
     mayServe: () => registration === null,
     onEvents: (events) => {

@@ -154,7 +154,8 @@ function compare(a: string | number, b: string | number): number {
 
 /** Runs of digits compare as numbers, so `file 2` precedes `file 10`. */
 function compareNaturally(a: string, b: string): number {
-  let [i, j] = [0, 0];
+  let i = 0;
+  let j = 0;
   while (i < a.length && j < b.length) {
     if (!isDigit(a, i) || !isDigit(b, j)) {
       const order = a.charCodeAt(i++) - b.charCodeAt(j++);

@@ -3,7 +3,6 @@
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-
 /** Longest user or group id, in characters (all ASCII). */
 export const ID_LENGTH_MAX = 64;
 /** The limit of common file systems for one name. */

@@ -1,6 +1,6 @@
 // Ranks earlier versions for thinning. Trackers and archives use the same rule, which is part of the log's rules.
 import { RETIRED_MS } from './limits.ts';
-import { HOUR_MS, DAY_MS } from './time.ts';
+import { DAY_MS, HOUR_MS } from './time.ts';
 
 const HOURLY_MS = 2 * DAY_MS;
 
@@ -23,7 +23,8 @@ export function leastWorth<T>(versions: readonly T[], lifetimeOf: (one: T) => Li
   let least: { version: T; worth: number; lifeMs: number } | undefined;
   for (const version of versions) {
     const lifetime = lifetimeOf(version);
-    const [worth, lifeMs] = [worthOf(lifetime, nowMs), lifetime.untilMs - lifetime.fromMs];
+    const worth = worthOf(lifetime, nowMs);
+    const lifeMs = lifetime.untilMs - lifetime.fromMs;
     if (!least || (worth - least.worth || lifeMs - least.lifeMs) < 0) least = { version, worth, lifeMs };
   }
   return least?.version;

@@ -106,7 +106,11 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     const pool = new HashPool();
     closers.push(() => pool.close());
     const folders: Folders = new Folders({
-      ...{ db, client, shares, log, directory: join(args.dataDir, 'folders') },
+      db,
+      client,
+      shares,
+      log,
+      directory: join(args.dataDir, 'folders'),
       dataDirectories: [
         ...['', 'folders', 'cache', 'repairs'].map((name) => join(realpathSync.native(args.dataDir), name)),
         ...serverSecrets(process.env),
@@ -148,7 +152,15 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     closers.push(() => reads.close());
     const place = trackReachability({ args, listenPort, client, log, onChange: () => session.beatSoon() }, closers);
     const session: Session = new Session({
-      ...{ ...place, db, settings, client, shares, outbox, dataPlane, lostVersions, log },
+      ...place,
+      db,
+      settings,
+      client,
+      shares,
+      outbox,
+      dataPlane,
+      lostVersions,
+      log,
       folders,
       top,
       reads,

@@ -43,7 +43,9 @@ const { values: flags } = parseArgs({
   },
 });
 const { root } = flags;
-const [repeat, limitSeconds, jobs] = [countOf('repeat'), countOf('limit'), countOf('jobs')];
+const repeat = countOf('repeat');
+const limitSeconds = countOf('limit');
+const jobs = countOf('jobs');
 const tier = flags.release ? 'release' : flags.long ? 'long' : 'daily';
 const mustHaveEngine = process.env.MT_REQUIRE_ENGINE === '1';
 

@@ -4,12 +4,12 @@ import { MtError, withCommand } from '../../codec/errors.ts';
 import { idSchema, requireId } from '../../codec/ids.ts';
 import { displayNameProblem, tidyDisplayName } from '../../codec/text/display-name.ts';
 import { proposedId } from '../../codec/text/proposed-id.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { nextFolderLines } from '../common/next-folder.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 import { quoted } from '../render/quoted.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 export default class CreateGroup extends BaseCommand {
   static override description = `Creates a group. You become its owner and its first member.

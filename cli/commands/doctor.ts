@@ -173,7 +173,8 @@ function lines({ check, level, detail, advice }: checks.Finding): string[] {
 
 function summary(findings: readonly checks.Finding[]): string {
   const count = (wanted: checks.Level) => findings.filter(({ level }) => level === wanted).length;
-  const [broken, warnings] = [count('broken'), count('warning')];
+  const broken = count('broken');
+  const warnings = count('warning');
   const also = warnings === 0 ? '' : `, and there ${warnings === 1 ? 'is' : 'are'} ${plural(warnings, 'warning')}`;
   if (broken > 0) return `${plural(broken, 'thing is', 'things are')} broken${also}.`;
   const isBehind = findings.some(({ folder_status = 'up_to_date' }) => folder_status !== 'up_to_date');

@@ -38,7 +38,8 @@ export default class DownloadSnapshot extends BaseCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(DownloadSnapshot);
-    const [group_id, name] = [requireId('group', args.group_id), requireSnapshotName(args.name)];
+    const group_id = requireId('group', args.group_id);
+    const name = requireSnapshotName(args.name);
     const directory = this.absolutePath(args.directory);
     const params = { group_id, name, directory, check: flags.check, timeout_ms: this.timeoutMs };
     const { files, size } = await this.ask('download_snapshot', params, { unbounded: true });

@@ -5,6 +5,7 @@ import { parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
 import { HISTORY_START } from '../../codec/tracker/file-reads.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
@@ -14,7 +15,6 @@ import { entryExists, isAtOrBelow, withPath } from '../input/group-paths.ts';
 import { type Burst, burstsOf, describeBurst } from '../render/bursts.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime, historyStartText } from '../render/units.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 type Page = Result<ControlApi, 'history'>;
 

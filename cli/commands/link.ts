@@ -14,7 +14,14 @@ import {
 } from '../../codec/limits.ts';
 import { parseCount, parseDays, parseRoom } from '../../codec/text/typed-size.ts';
 import { LINE_BREAK } from '../../codec/text/typed-text.ts';
-import { LINK_ID_LENGTH, type LinkMakers, type LinkRow, linkIdSchema, linkMakersSchema } from '../../codec/tracker/link-api.ts';
+import {
+  LINK_ID_LENGTH,
+  type LinkMakers,
+  type LinkRow,
+  linkIdSchema,
+  linkMakersSchema,
+} from '../../codec/tracker/link-api.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { ignoredUploadsOf } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -38,7 +45,6 @@ import { quoted } from '../render/quoted.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
 import { whyUnreachable } from '../server/current-status.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 const COLUMNS = [
   { left: 'LINK', whole: true },

@@ -2,13 +2,13 @@ import * as Flags from '@oclif/core/flags';
 import { type FilesPage, filesIn, pageOf } from '../../codec/control/control-versions.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { withGroupPath } from '../input/group-paths.ts';
 import { Listing } from '../render/table.ts';
 import { formatSize, formatTime, shortHash } from '../render/units.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 const SHA1_DIGITS = 40;
 const COLUMNS = [

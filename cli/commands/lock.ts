@@ -1,12 +1,12 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
+import { HOUR_MS } from '../../codec/time.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
 import { LOCK_ERRORS } from '../common/error-sets.ts';
 import { LockCommand, lockArgs } from '../common/lock-command.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime } from '../render/units.ts';
-import { HOUR_MS } from '../../codec/time.ts';
 
 export default class Lock extends LockCommand {
   static override description = `Locks a file, so that only you can change it.

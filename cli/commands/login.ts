@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
-import { tryLogin } from '../common/generated-password.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { tryLogin } from '../common/generated-password.ts';
 import { OtpCommand } from '../common/otp-command.ts';
 import { passwordArg, userArg } from '../input/arguments.ts';
 import { otpFlag } from '../input/otp.ts';

@@ -43,7 +43,8 @@ complete: everything is here. fetching: files are being transferred. full: there
 /** `12.3 of 500.0 GB`: a common unit is shown once. */
 function roomOf({ used, room }: Kept): string {
   if (room === null) return formatSize(used);
-  const [taken, all] = [formatSize(used), formatSize(room)];
+  const taken = formatSize(used);
+  const all = formatSize(room);
   const unit = all.slice(all.indexOf(' '));
   return `${taken.endsWith(unit) ? taken.slice(0, -unit.length) : taken} of ${all}`;
 }

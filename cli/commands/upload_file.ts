@@ -80,7 +80,9 @@ In the end it says how many others have all of it, so you know when you can clos
     const copies = flags.copies === undefined ? null : parseCount('--copies', flags.copies);
     const isNewer = flags.replace || flags.force;
     const shared = await this.askWithProgress(`Reading ${basename(path)}`, 'upload_file', {
-      ...{ path, group_id, ...(isNewer && { replace: true, force: flags.force }) },
+      path,
+      group_id,
+      ...(isNewer && { replace: true, force: flags.force }),
       // Lets the user repeat the same command after a timeout.
       ...(copies !== null && { or_known: true }),
     });

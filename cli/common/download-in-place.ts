@@ -44,12 +44,15 @@ export async function downloadInPlace(
   if (files === 0 && entry.kind === 'file') return null; // it is only on this disk
   const details = entry.file ? { version: entry.file.version, sha1: entry.file.sha1 } : { files };
   const json = {
-    ...{ group_id, file_name: fileNameOfPath(path), path, destination, size, ...details },
-    ...{
-      bytes_fetched: detach || entry.state === 'synced' ? 0 : size,
-      state: detach ? 'downloading' : 'complete',
-      warning: null,
-    },
+    group_id,
+    file_name: fileNameOfPath(path),
+    path,
+    destination,
+    size,
+    ...details,
+    bytes_fetched: detach || entry.state === 'synced' ? 0 : size,
+    state: detach ? 'downloading' : 'complete',
+    warning: null,
   };
   const contents = `${entry.kind === 'directory' ? `${plural(files, 'file')}, ` : ''}${formatSize(size)}`;
   const text = detach

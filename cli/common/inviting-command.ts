@@ -9,12 +9,12 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { INVITATION_GROUPS_MAX, INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
 import { parseCount, parseDays } from '../../codec/text/typed-size.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Params, Result } from '../../codec/wire/rpc-types.ts';
 import { groupIdsOf } from '../render/people.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
 import { formatTime, plural } from '../render/units.ts';
 import { OperatorCommand } from './operator-command.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 export const INVITE_ARGS = {
   group_id: Args.string({

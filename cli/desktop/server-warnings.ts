@@ -1,8 +1,8 @@
 // Decides when to tell an operator of the server's warnings: once, and then daily. Advice about a policy is told once. Pure.
 import * as v from 'valibot';
 import { isPolicyAdvice, warningTitle } from '../../codec/causes/server-warnings.ts';
+import { DAY_MS, MINUTE_MS } from '../../codec/time.ts';
 import type { Health } from '../../codec/tracker/health.ts';
-import { MINUTE_MS, DAY_MS } from '../../codec/time.ts';
 
 /** These also appear while the server restarts a program, or an operator admits a group. */
 const BRIEF = ['HEALTH_UNKNOWN', 'NOT_RUNNING', 'NOT_STORED', 'CERTIFICATE'];

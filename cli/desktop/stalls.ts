@@ -1,6 +1,7 @@
 // Decides when to announce that syncing has stopped: once after a delay, and then daily. Pure; the time is an input.
+
+import { DAY_MS, MINUTE_MS } from '../../codec/time.ts';
 import { type Condition, conditionOf, type Observation, summarize } from './status.ts';
-import { MINUTE_MS, DAY_MS } from '../../codec/time.ts';
 
 /** A restart or a remount takes less than a minute. A pause or a day without a network is normal. */
 const DELAYS_MS: Partial<Record<Condition['state'], number>> = {

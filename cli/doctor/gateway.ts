@@ -71,7 +71,8 @@ async function askForSession(url: string) {
 function nearExpiryOf(socket: TLSSocket): string | null {
   const certificate = socket.getPeerX509Certificate();
   if (!certificate) return null;
-  const [fromMs, toMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  const fromMs = certificate.validFromDate.getTime();
+  const toMs = certificate.validToDate.getTime();
   const isNear = toMs - Date.now() < Math.min((toMs - fromMs) / 6, EXPIRY_WARNING_MS_MAX);
   return isNear ? certificate.validToDate.toISOString().slice(0, 10) : null;
 }

@@ -1,5 +1,6 @@
 // The checks of `mt doctor` for a computer on which `mt server` has run: its programs, its store and its backups.
 
+import { DAY_MS } from '../../codec/time.ts';
 import { formatDuration, formatSize } from '../render/units.ts';
 import { currentStatus, furtherWarnings } from '../server/current-status.ts';
 import { damageWarnings, readDocument } from '../server/files.ts';
@@ -10,7 +11,6 @@ import { withStoreWarnings } from '../server/store-warnings.ts';
 import { checkAccounts } from './accounts.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 import { checkOffsiteCopy } from './offsite.ts';
-import { DAY_MS } from '../../codec/time.ts';
 
 /** One daily backup may be late. */
 const BACKUP_AGE_MS_GOOD = 2 * DAY_MS;
@@ -37,7 +37,8 @@ export async function checkServer(hasDaemon: boolean, signal: AbortSignal): Prom
       ...(status.backup_problem ? [] : [checkBackup(status, Date.now())]),
       ...checkOffsiteCopy(status.store ? answer?.team_groups?.on : []),
     ];
-  const [options, failure] = [readDocument('options'), readDocument('failure')];
+  const options = readDocument('options');
+  const failure = readDocument('failure');
   const others = [...damageWarnings().map(ofWarning), ...checkOffsiteCopy()];
   if (options === null || (hasDaemon && failure === null && options.backup === undefined)) return others;
   const why = failure ? `: ${sentenceOf(failure)}` : options.backup ? ', so it makes no backups' : '';

@@ -72,7 +72,8 @@ export function parseTime(typed: string, nowMs: number): number | null {
 
 function ageOf(text: string): number | null {
   const age = text.replace(/ ?ago$/, '').replace(/^-/, '');
-  let [ms, length] = [0, 0];
+  let ms = 0;
+  let length = 0;
   for (const [part, number, unit] of age.matchAll(AGE_PART)) {
     const unitMs = UNITS.find(([name]) => name.test(unit!))?.[1];
     if (unitMs === undefined) return null;

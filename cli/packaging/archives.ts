@@ -47,7 +47,8 @@ export function tar(entries: readonly Entry[], seconds: number): Buffer {
 /** ustar stores the start of a long path in a second field. */
 function splitName(path: string): [prefix: string, name: string] {
   if (Buffer.byteLength(path) <= TAR_PATH_MAX) return ['', path];
-  const [prefix, name] = [posix.dirname(path), posix.basename(path)];
+  const prefix = posix.dirname(path);
+  const name = posix.basename(path);
   if (Buffer.byteLength(prefix) <= TAR_PREFIX_MAX && Buffer.byteLength(name) <= TAR_PATH_MAX) return [prefix, name];
   throw new Error(`${path} is too long for this archive`);
 }

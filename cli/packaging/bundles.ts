@@ -95,7 +95,8 @@ export function keepCompiled(assets: ReadonlyMap<string, Buffer>): Map<string, B
   try {
     return new Map(
       Object.entries(WARM_UP).map(([program, words]) => {
-        const [bundle, output] = [join(folder, `${program}.cjs`), join(folder, `${program}.cache`)];
+        const bundle = join(folder, `${program}.cjs`);
+        const output = join(folder, `${program}.cache`);
         writeFileSync(bundle, assets.get(`${program}.cjs`)!);
         const env = { ...process.env, MT_SOCKET: join(folder, 'none.sock') };
         const args = [join(import.meta.dirname, 'warm-up.ts'), bundle, output, ...words];

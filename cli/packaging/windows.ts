@@ -72,7 +72,8 @@ export function windowsInstaller(program: string, icon: Buffer, folder: string, 
 }
 
 function compile(script: string, icon: Buffer, folder: string, more: Record<string, string>): Buffer {
-  const [ICON, OUTPUT] = [join(folder, 'icon.ico'), join(folder, `${script}.exe`)];
+  const ICON = join(folder, 'icon.ico');
+  const OUTPUT = join(folder, `${script}.exe`);
   writeFileSync(ICON, icon);
   const defines = Object.entries({ VERSION: manifest.version, AUTHORS, ICON, OUTPUT, ...more });
   const args = [

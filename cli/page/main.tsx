@@ -16,7 +16,7 @@ import { Additions } from './people/additions.tsx';
 import { AppSetUp } from './people/app-set-up.tsx';
 import { GeneratedPasswordView } from './people/generated-password.tsx';
 import { FactorBanner } from './people/second-factor.tsx';
-import { generatedPassword, followGeneratedPassword } from './state/generated-password.ts';
+import { followGeneratedPassword, generatedPassword } from './state/generated-password.ts';
 import { followNames, personName, serverName } from './state/names.ts';
 import { alarms, followOperator, isOperator } from './state/operator.ts';
 import { followFactor } from './state/second-factor.ts';

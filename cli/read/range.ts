@@ -13,7 +13,8 @@ export interface TypedRange {
 /** @throws MtError INVALID_ARGUMENT */
 export function parseRange(typed: string): TypedRange {
   const [, from, to] = /^(?:bytes=)?(\d{0,15}) ?[-–] ?(\d{0,15})$/.exec(typed.trim()) ?? [];
-  const [first, last] = [from ? Number(from) : null, to ? Number(to) : null];
+  const first = from ? Number(from) : null;
+  const last = to ? Number(to) : null;
   const shown = `--range ${printable(typed)}`;
   if (first === null && !last) {
     const forms = 'Write FIRST-LAST in bytes, as in 0-1023. FIRST- reads to the end, and -N the last N bytes.';

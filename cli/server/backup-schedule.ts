@@ -6,13 +6,13 @@ import { backoffMs } from '../../codec/backoff.ts';
 import { toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
+import { DAY_MS } from '../../codec/time.ts';
 import { markerError, upgradeMarker } from './backup-marker.ts';
 import { type BackupKind, backupName, lastDailyAt, outdatedBackups } from './backup-names.ts';
 import { hasDocument, removeDocument, writeDocument } from './files.ts';
 import { log } from './log.ts';
 import { runMt } from './run-mt.ts';
 import { sentenceOf } from './status.ts';
-import { DAY_MS } from '../../codec/time.ts';
 
 /** Collects the changes of one action, and keeps the times in the backups' names distinct. */
 const COLLECT_MS = 1_500;

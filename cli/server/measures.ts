@@ -5,10 +5,10 @@ import { readCertificateStatus } from '../../codec/control/acme.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { stateDir } from '../../codec/system/base/places.ts';
 import { blockBytesOf, freeBytes } from '../../codec/system/files/disks.ts';
+import { DAY_MS } from '../../codec/time.ts';
 import { formatSize, formatTime } from '../render/units.ts';
 import { defaultGatewayDir, readDocument } from './files.ts';
 import { type FullStatus, RESTART, type ServerStatus, type ServerWarning } from './status.ts';
-import { DAY_MS } from '../../codec/time.ts';
 
 /** A disk is almost full below this share of its size, unless it has this many bytes free. The store stops at half of those. */
 const LOW_SHARE = 0.05;

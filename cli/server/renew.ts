@@ -20,7 +20,8 @@ const ANSWER_MS_MAX = 300_000;
 export async function renewCertificate(signal: AbortSignal): Promise<{ domain: string; valid_until: number }> {
   await requireGateway();
   const directory = readDocument('last-start')?.gateway_dir ?? defaultGatewayDir();
-  const [path, request] = [join(directory, RENEWAL_REQUEST_FILE), randomUUID()];
+  const path = join(directory, RENEWAL_REQUEST_FILE);
+  const request = randomUUID();
   try {
     replaceFileSync(path, request);
   } catch (cause) {

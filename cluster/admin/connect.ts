@@ -12,13 +12,13 @@ import { pagesOf } from '../../codec/pages.ts';
 import { knownTrackers, ownTrackerDir, ownTrackerInfo } from '../../codec/system/base/places.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
 import { dial, makeIdentity } from '../node/transport/tls.ts';
 import { openClusterKey } from '../process/cluster-key.ts';
 import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { needsNewerTrackers } from '../state/access/guards.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /** From the first dial to the last answer. A membership change may wait for another one. */
 export const ADMIN_MS = 15_000;

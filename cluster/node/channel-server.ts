@@ -4,6 +4,7 @@
 import type { ChannelApi, TrackerAt } from '../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
+import { RULES_VERSION } from '../../codec/versions.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { Store } from '../store/store.ts';
 import type { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
@@ -12,7 +13,6 @@ import { ownRow, type StatusRow, waitingRow } from './membership/cluster-status.
 import type { Formation } from './membership/formation.ts';
 import type { Driver, ReceivedRaftSnapshot } from './replication/driver.ts';
 import type { Standby } from './standby.ts';
-import { RULES_VERSION } from '../../codec/versions.ts';
 
 export interface ChannelServerContext {
   readonly own: () => TrackerHello;

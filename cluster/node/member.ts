@@ -9,6 +9,7 @@ import {
 } from '../../codec/cluster/tracker-channel.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
+import { RULES_SINCE } from '../../codec/versions.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
 import type { Payloads } from '../state/log/payloads.ts';
@@ -47,7 +48,6 @@ import { WatchHub } from './server/watch-hub.ts';
 import { TreeWatches } from './server/watch-tree.ts';
 import type { Channels } from './transport/channels.ts';
 import type { ClusterKey } from './transport/tls.ts';
-import { RULES_SINCE } from '../../codec/versions.ts';
 
 /** A planned stop waits this long for another leader, and for answers under way. */
 const HAND_OVER_MS = 500;

@@ -7,10 +7,10 @@ import { toMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
 import { OFFER_MS } from '../node/presence/relays.ts';
 import { type ClusterKey, dial, makeIdentity } from '../node/transport/tls.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 export interface OfferOptions {
   /** By their numbers. */

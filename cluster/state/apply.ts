@@ -4,6 +4,7 @@
  */
 
 import { MtError } from '../../codec/errors.ts';
+import { RULES_SINCE } from '../../codec/versions.ts';
 import { requireAccess } from './access/access.ts';
 import { admit, forgetIdleClients, registerClient, remember } from './access/clients.ts';
 import { findSession } from './access/guards.ts';
@@ -18,11 +19,11 @@ import { displayNameRules } from './rules/accounts/display-names.ts';
 import { invitationRules } from './rules/accounts/invitations.ts';
 import { loginCodeRules } from './rules/accounts/login-codes.ts';
 import { secondFactorRules } from './rules/accounts/second-factor.ts';
+import { adminRules } from './rules/cluster/admin.ts';
 import { auditRules, nameOfRetired, rememberForAudit } from './rules/cluster/audit.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
 import { operatorRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
-import { adminRules } from './rules/cluster/admin.ts';
 import { commitRules } from './rules/files/commit.ts';
 import { fileRules } from './rules/files/files.ts';
 import { keeperRules } from './rules/files/keeping.ts';
@@ -34,7 +35,7 @@ import { appEditRules } from './rules/gateway/app-edits.ts';
 import { appPasswordRules, revokeUnauthorizedAppPasswords } from './rules/gateway/app-passwords.ts';
 import { editRules } from './rules/gateway/edits.ts';
 import { followLinkTargets } from './rules/gateway/link-targets.ts';
-import { revokeUnauthorizedLinks, linkRules } from './rules/gateway/links.ts';
+import { linkRules, revokeUnauthorizedLinks } from './rules/gateway/links.ts';
 import { spoolRules } from './rules/gateway/spools.ts';
 import { additionRules } from './rules/groups/additions.ts';
 import { computerRules } from './rules/groups/computers.ts';
@@ -45,7 +46,6 @@ import { purgeRules } from './rules/groups/purge.ts';
 import { roleRules } from './rules/groups/roles.ts';
 import { storeRules } from './rules/groups/store.ts';
 import { enforceHistoryQuotas } from './tree/expiry.ts';
-import { RULES_SINCE } from '../../codec/versions.ts';
 
 const RULES: Rules = {
   ...accountRules,

@@ -10,7 +10,7 @@ import type { File } from './model/entry.ts';
 import type { Link } from './model/gateway-records.ts';
 import { addressOf } from './model/records.ts';
 import type { State } from './model/state.ts';
-import { peerInfo, type MissingPiecesOf } from './queries/queries.ts';
+import { type MissingPiecesOf, peerInfo } from './queries/queries.ts';
 
 export { isKnownDevice, loginWaitMs, tooManyAttempts } from './access/attempts.ts';
 export { elapsedAfter } from './model/clock.ts';
@@ -66,7 +66,8 @@ export function isMember(state: State, groupId: string, userId: string): boolean
 
 /** Whether the session's user is a member, and its computer was not retired from the group. */
 export function mayUse(state: State, groupId: string, actor: Actor): boolean {
-  const [group, daemon] = [state.groups.get(groupId), findSession(state, actor)?.daemon];
+  const group = state.groups.get(groupId);
+  const daemon = findSession(state, actor)?.daemon;
   return (
     group !== undefined &&
     daemon !== undefined &&

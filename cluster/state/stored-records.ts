@@ -365,8 +365,20 @@ export const RECORD_LOADERS: readonly Loader[] = [
       const [endsAt, expiresAt, filesMax, bytesMax, files, bytes, n = 0, r, p, salt, hash, ...later] = more;
       const [computer = '', isLive = false, loss, doubt, isPartial = false, purged = 0] = later;
       const link = new Link({
-        ...{ id, group: found.group(group), maker: found.user(maker), secretHash, fingerprint, path, isDirectory },
-        ...{ revision, endsAt, expiresAt, filesMax, bytesMax, computer, isLive },
+        id,
+        group: found.group(group),
+        maker: found.user(maker),
+        secretHash,
+        fingerprint,
+        path,
+        isDirectory,
+        revision,
+        endsAt,
+        expiresAt,
+        filesMax,
+        bytesMax,
+        computer,
+        isLive,
         mode: known(linkModeSchema.options.find((one) => one === mode)),
         password: n === 0 ? null : { n, r, p, salt, hash, version: 0 },
       });
@@ -398,8 +410,19 @@ export const RECORD_LOADERS: readonly Loader[] = [
     (found, [, secretHash, user, group, fingerprint, computer, name, entry, firstPath, revision, ...more]) => {
       const [isWritable, endsAt, expiresAt, usedAt, isAddOnly = false] = more;
       const app = new AppPassword({
-        ...{ secretHash, user: found.user(user), group: found.group(group), fingerprint, computer, name },
-        ...{ entry, firstPath, revision, isWritable, isAddOnly, endsAt, expiresAt },
+        secretHash,
+        user: found.user(user),
+        group: found.group(group),
+        fingerprint,
+        computer,
+        name,
+        entry,
+        firstPath,
+        revision,
+        isWritable,
+        isAddOnly,
+        endsAt,
+        expiresAt,
       });
       return added(Object.assign(app, { usedAt }), (one) => found.state.appPasswords.add(one));
     },

@@ -3,6 +3,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../codec/closing.ts';
+import { RULES_SINCE } from '../../codec/versions.ts';
 import { encodeMembership } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
 import { encodeCommand } from '../state/log/commands.ts';
@@ -13,7 +14,6 @@ import { ManifestTable } from './manifest-table.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
 import { DATABASE_FILE, MARK_FILE } from './store.ts';
-import { RULES_SINCE } from '../../codec/versions.ts';
 
 export interface NewCluster {
   readonly number: number;

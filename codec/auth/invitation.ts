@@ -131,7 +131,8 @@ export function gatewayUrlIn(text: string): string | null {
 
 /** The web address or else the code in a text, without the words around it. @throws MtError INVALID_INVITATION */
 export function extractInvitation(text: string): string {
-  const [code, url] = [encodeInvitation(decodeInvitation(text)), gatewayUrlIn(text)];
+  const code = encodeInvitation(decodeInvitation(text));
+  const url = gatewayUrlIn(text);
   return url === null ? code : invitationUrlOf(url, code);
 }
 
@@ -216,7 +217,8 @@ function ipv6Bytes(host: string): Buffer {
   });
   const [head = '', tail = ''] = text.split('::');
   const groups = (part: string) => (part === '' ? [] : part.split(':').map((group) => Number.parseInt(group, 16)));
-  const [before, after] = [groups(head), groups(tail)];
+  const before = groups(head);
+  const after = groups(tail);
   const all = [...before, ...Array.from({ length: 8 - before.length - after.length }, () => 0), ...after];
   return Buffer.from(all.flatMap((group) => [group >> 8, group & 255]));
 }

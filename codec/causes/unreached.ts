@@ -12,5 +12,8 @@ export function unreached(userIds: readonly string[]): Reason {
   if (others.length === 0)
     return withCause(`${user} has this file, but their computer cannot be reached right now`, 'unreached', { user });
   const rest = others.length === 1 ? others[0] : `${others.length} others`;
-  return withCause(`${user} and ${rest} have this file, but their computers cannot be reached right now`, 'all_unreached');
+  return withCause(
+    `${user} and ${rest} have this file, but their computers cannot be reached right now`,
+    'all_unreached',
+  );
 }

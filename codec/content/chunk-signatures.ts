@@ -48,7 +48,8 @@ export function decodeSignatures(input: Uint8Array, size: number, pieceSize: num
   const chunkSize = chunkSizeOf(pieceSize);
   if (signatures.length !== Math.ceil(size / chunkSize) * ROW_SIZE) return null;
   return Array.from({ length: signatures.length / ROW_SIZE }, (_, i) => {
-    const [offset, row] = [i * chunkSize, i * ROW_SIZE];
+    const offset = i * chunkSize;
+    const row = i * ROW_SIZE;
     const count = Math.min(chunkSize, size - offset);
     const mark = signatures.subarray(row, row + Math.min(MARK_SIZE, count));
     return { offset, size: count, mark, checksum: signatures.readUInt32BE(row + MARK_SIZE) };

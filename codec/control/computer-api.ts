@@ -65,7 +65,10 @@ export const appPasswordApi = {
   create_app_password: change(
     newAppPasswordEntries,
     v.strictObject({
-      ...{ computer_id: v.string(), user_id: idSchema, password: v.string(), url: v.string() },
+      computer_id: v.string(),
+      user_id: idSchema,
+      password: v.string(),
+      url: v.string(),
       expires_at: v.nullable(countSchema),
       add: v.optional(v.literal(true)),
     }),

@@ -7,7 +7,7 @@ import { causeEntries, errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
-import { methodsOf, fileFields, groupFields, userCommands } from '../tracker/logged-commands.ts';
+import { fileFields, groupFields, methodsOf, userCommands } from '../tracker/logged-commands.ts';
 import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
 import { storedSchema } from '../tracker/store-api.ts';

@@ -88,7 +88,8 @@ export function responseXml(node: TreeNode, href: string, wanted: Wanted, locks?
     typeof wanted === 'string'
       ? [...PROPERTIES.keys()]
       : wanted.map(({ uri, local }) => `${PREFIXES.get(uri)}:${local}`);
-  let [found, missing] = ['', ''];
+  let found = '';
+  let missing = '';
   for (const [at, name] of names.entries()) {
     const value = PROPERTIES.get(name)?.(node, locks, quota) ?? null;
     if (value !== null) found += `<${name}>${wanted === 'propname' ? '' : value}</${name}>`;

@@ -71,7 +71,8 @@ export function centralRecord(entry: ZipEntry, crc: number): Buffer {
 /** §4.3.14 to §4.3.16. */
 export function endRecords(total: { count: number; entryBytes: number; directoryBytes: number }): Buffer {
   const { count, entryBytes, directoryBytes } = total;
-  const [few, start] = [Math.min(count, U16_MAX), Math.min(entryBytes, U32_MAX)];
+  const few = Math.min(count, U16_MAX);
+  const start = Math.min(entryBytes, U32_MAX);
   const end = pack([4, 0x0605_4b50], [2, 0], [2, 0], [2, few], [2, few], [4, directoryBytes], [4, start], [2, 0]);
   if (count < U16_MAX && entryBytes < U32_MAX) return end;
   return Buffer.concat([

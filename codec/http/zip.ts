@@ -137,7 +137,8 @@ async function sendEntry(
   read: (file: FileNode, send: ByteSink) => Promise<void>,
 ): Promise<number> {
   const { node, size } = entry;
-  let [crc, position] = [0, 0];
+  let crc = 0;
+  let position = 0;
   const send: ByteSink = async (bytes) => {
     crc = await timeSliced(() => crc32(bytes, crc));
     for (let at = 0; at < bytes.length; ) {
@@ -194,7 +195,8 @@ class Output {
 }
 
 async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSignal): AsyncGenerator<ZipEntry> {
-  let [offset, visitCount] = [0, 0];
+  let offset = 0;
+  let visitCount = 0;
   const entryOf = (node: TreeNode, name: string): ZipEntry => {
     const entry = { node, name, size: node.kind === 'file' ? node.size : 0, offset };
     offset = endOf(entry);
@@ -218,7 +220,8 @@ async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSi
 }
 
 async function* runsOf(entries: AsyncIterable<ZipEntry>): AsyncGenerator<readonly ZipEntry[]> {
-  let [run, bytes] = [[] as ZipEntry[], 0];
+  let run = [] as ZipEntry[];
+  let bytes = 0;
   for await (const entry of entries) {
     // The names must fit one request to the trackers.
     if (isSmall(entry.node)) bytes += entry.size + 3 * Buffer.byteLength(entry.node.file_name);

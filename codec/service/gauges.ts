@@ -26,7 +26,10 @@ export async function createMetrics(version: string): Promise<Metrics> {
   const add = (name: string, help: string, labelNames: string[], read: Read<(readonly [object, number])[]>): void => {
     const Family = name.endsWith('_total') ? client.Counter : client.Gauge;
     new Family({
-      ...{ name, help, labelNames, registers: [registry] },
+      name,
+      help,
+      labelNames,
+      registers: [registry],
       async collect() {
         const samples = await read();
         this.reset();

@@ -2,8 +2,8 @@
 // of bytes are powers of 1024. Units of bits are powers of 1000, as in the speed of a line.
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
-import { type Warn, warnOnStderr } from './warning.ts';
 import { DAY_MS } from '../time.ts';
+import { type Warn, warnOnStderr } from './warning.ts';
 
 const PREFIXES = ['', 'K', 'M', 'G', 'T', 'P'];
 const UNIT = /^(?:([KMGTP])(i|ilo|ega|iga|era|eta)?)?\s?(b|bytes?|bits?)?(ps|\s?\/\s?s(?:ec)?)?$/i;

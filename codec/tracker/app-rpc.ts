@@ -8,14 +8,13 @@ import { MtError } from '../errors.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { bytesSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import { APP_NAME_LENGTH_MAX, APP_PASSWORD_TTL_MS_MAX } from '../limits.ts';
+import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { holderSchema, manifestSchema } from './gateway-rpc.ts';
 import { gatewayUrlSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema } from './lock-api.ts';
 import { since } from './since.ts';
 import { ignoreRulesSchema } from './tree-rpc.ts';
-import { RULES_SINCE } from '../versions.ts';
-
 
 /** What the maker chooses. */
 export const newAppPasswordEntries = {

@@ -22,6 +22,7 @@ import {
   tokenSchema,
 } from '../ids.ts';
 import { MANIFEST_BYTES_MAX, OTHER_ADDRESSES_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
+import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { batchReads } from './batch.ts';
 import { withOtp } from './factor-rpc.ts';
@@ -39,8 +40,6 @@ import { confirmerEntries } from './proof.ts';
 import { callSchema, meetingSchema, reachSchema } from './reach.ts';
 import { since } from './since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema } from './tree-rpc.ts';
-import { RULES_SINCE } from '../versions.ts';
-
 
 /** The address of a browser, as the gateway reports it. It only divides the gateway's own address, for throttling. */
 export const visitorSchema = v.pipe(v.string(), v.regex(/^[0-9a-f.:]{1,45}$/));
@@ -172,14 +171,20 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
     /** The maker's daemon draws the secret. `fingerprint`: of the link's key (link-secret.ts). */
     create_link: {
       params: v.strictObject({
-        ...{ request, session: tokenSchema, ...newLinkEntries },
-        ...{ secret_hash: sha256Schema, fingerprint: fingerprintSchema, password: linkPasswordSchema },
+        request,
+        session: tokenSchema,
+        ...newLinkEntries,
+        secret_hash: sha256Schema,
+        fingerprint: fingerprintSchema,
+        password: linkPasswordSchema,
       }),
       result: v.strictObject({ link_id: linkIdSchema, expires_at: countSchema, gateway_url: gatewayUrlSchema }),
     },
     list_links: {
       params: v.strictObject({
-        ...{ session: tokenSchema, group_id: idSchema, from: v.nullable(linkIdSchema) },
+        session: tokenSchema,
+        group_id: idSchema,
+        from: v.nullable(linkIdSchema),
         /** Since protocol 6: look for the files of fixed links that no computer has. */
         check: v.optional(v.literal(true)),
       }),
@@ -191,7 +196,9 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
      */
     list_linked_files: {
       params: v.strictObject({
-        ...{ session: tokenSchema, group_id: idSchema, link_id: linkIdSchema },
+        session: tokenSchema,
+        group_id: idSchema,
+        link_id: linkIdSchema,
         from: v.nullable(pathTextSchema),
       }),
       result: v.strictObject({
@@ -241,8 +248,12 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
     /** The same for the maker of an upload link, with the caller as holder. A name that is taken gets a number. */
     link_upload: {
       params: v.strictObject({
-        ...{ request, pass: passSchema, name: fileNameSchema },
-        ...{ manifest: manifestSchema, address: addressSchema, mtime_ms: v.optional(countSchema) },
+        request,
+        pass: passSchema,
+        name: fileNameSchema,
+        manifest: manifestSchema,
+        address: addressSchema,
+        mtime_ms: v.optional(countSchema),
       }),
       result: nothing,
     },

@@ -3,9 +3,8 @@ import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { LINK_TTL_MS_MAX, LINK_UPLOAD_FILES_MAX } from '../limits.ts';
-import { since } from './since.ts';
 import { RULES_SINCE } from '../versions.ts';
-
+import { since } from './since.ts';
 
 export const LINK_ID_LENGTH = 12;
 export const linkIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));

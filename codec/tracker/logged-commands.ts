@@ -20,6 +20,7 @@ import {
   tokenSchema,
 } from '../ids.ts';
 import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
+import { RULES_SINCE } from '../versions.ts';
 import type { Schema } from '../wire/rpc-types.ts';
 import { hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
@@ -31,9 +32,6 @@ import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
 import { storeCopiesEntries, storedSchema } from './store-api.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
-import { RULES_SINCE } from '../versions.ts';
-
-
 
 export const groupFields = { group_id: idSchema };
 export const memberFields = { group_id: idSchema, user_id: idSchema };
@@ -147,7 +145,10 @@ const daemonCommands = {
   /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
   edit_tree: command({ ...groupFields, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
   /** Removes some of a directory's entries, and with the last one the directory. Repeat it until it is `done`. */
-  remove_directory: command(pathFields, { since: 4, result: v.strictObject({ files: countSchema, done: v.boolean() }) }),
+  remove_directory: command(pathFields, {
+    since: 4,
+    result: v.strictObject({ files: countSchema, done: v.boolean() }),
+  }),
   purge: command(purgeEntries, { since: 4, result: purgeResultSchema }),
   /** One batch of a rewind. */
   revert: command(revertEntries, { since: 3, result: revertResultSchema }),
@@ -196,7 +197,10 @@ const daemonCommands = {
   /** By the owner or an admin. Removes, then appends; a pattern that the group has already moves to the end. */
   change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
   /** Takes or renews a file's lock. */
-  lock: command({ ...pathFields, life_ms: lockLifeSchema, automatic: v.boolean() }, { result: lockRowSchema, since: 3 }),
+  lock: command(
+    { ...pathFields, life_ms: lockLifeSchema, automatic: v.boolean() },
+    { result: lockRowSchema, since: 3 },
+  ),
   unlock: command({ ...pathFields, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
 };
 

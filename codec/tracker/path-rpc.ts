@@ -11,7 +11,6 @@ import { ofVersion } from './tracker-events.ts';
 /** The most holders in one answer. They are only named in a message. */
 export const HOLDERS_REPORTED_MAX = 100;
 
-
 /** Whether a computer with a complete copy is online, all of them are offline, or there is none. */
 export const availabilitySchema = v.picklist(['online', 'offline', 'gone']);
 export type Availability = v.InferOutput<typeof availabilitySchema>;
@@ -45,7 +44,12 @@ const remoteHolderSchema = v.strictObject({ user_id: idSchema, online: v.boolean
 export type RemoteHolderRow = v.InferOutput<typeof remoteHolderSchema>;
 
 /** `path` '' is the top. `revision` null is the newest, which the result then names. */
-const pathFields = { session: tokenSchema, group_id: idSchema, path: pathTextSchema, revision: v.nullable(countSchema) };
+const pathFields = {
+  session: tokenSchema,
+  group_id: idSchema,
+  path: pathTextSchema,
+  revision: v.nullable(countSchema),
+};
 
 export const detailedEntry = { detailed: v.optional(v.boolean()) };
 

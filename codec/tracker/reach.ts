@@ -17,7 +17,6 @@ import { OTHER_ADDRESSES_MAX } from '../limits.ts';
 import { fileFields } from './logged-commands.ts';
 import { isStoreSchema } from './store-api.ts';
 
-
 /** A daemon's further addresses, besides the one in the log. They are leased: each heartbeat repeats them. */
 export const reachSchema = v.strictObject({
   /** Its other listening addresses. */

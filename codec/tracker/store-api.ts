@@ -3,7 +3,6 @@ import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
 
-
 /**
  * Of a team group. `on`: the store has a seat in it, and a computer. `off`: its owner has declined. `waiting`: there is no store, or the
  * group has not been admitted.

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { fileNamesSchema } from './file-reads.ts';
-import { nothing, fileFields } from './logged-commands.ts';
+import { fileFields, nothing } from './logged-commands.ts';
 import { callSchema, peerSchema } from './reach.ts';
 
 /** Selects a content: by `manifest_hash`, which works for removed files too, else by `version`, else the newest. */

@@ -34,7 +34,7 @@ import { factorMethods, hashedCodeSchema, withOtp } from './factor-rpc.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import { gatewayMethods } from './gateway-rpc.ts';
 import { lockRowSchema } from './lock-api.ts';
-import { loggedCommands, methodsOf, nothing, fileFields, groupFields } from './logged-commands.ts';
+import { fileFields, groupFields, loggedCommands, methodsOf, nothing } from './logged-commands.ts';
 import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
 import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from './people-api.ts';

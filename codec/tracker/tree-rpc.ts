@@ -7,9 +7,9 @@ import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import { MANIFEST_BYTES_MAX, MTIME_MS_MIN, TREE_PATH_BYTES_MAX } from '../limits.ts';
+import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { since } from './since.ts';
-import { RULES_SINCE } from '../versions.ts';
 
 /** Steps of one commit, and contents or paths of one list. */
 export const BATCH_ITEMS_MAX = 1_000;
@@ -35,7 +35,6 @@ const into = { parent: since(4, v.optional(countSchema)) };
 /** Unix ms. It may be negative since rules 4, and a daemon before protocol 5 is told 0 instead. */
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
 const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
-
 
 /** `hash` is the bundle's own for a file that was deleted before it was hashed, and null for a directory. */
 const formerMemberSchema = v.strictObject({ path: groupPathSchema, hash: v.nullable(sha256Schema) });
@@ -294,7 +293,6 @@ export type GroupSettings = v.InferOutput<typeof groupSettingsSchema>;
 /** Since rules 4: the Unix ms from which the trackers have a group's whole history; null if that is the group's creation. */
 export const historySinceSchema = v.optional(v.nullable(countSchema));
 
-
 const pastPositionSchema = v.strictObject({
   phase: v.picklist(['moves', 'paths']),
   revision: countSchema,
@@ -371,7 +369,10 @@ export const treeReads = {
     result: v.strictObject({ past: v.array(v.boolean()) }),
   },
   /** What `check_past` answers from, for a daemon that must not name its files yet. Pass `next` as `after` until it is null. */
-  list_past: { params: v.strictObject({ ...groupFields, after: v.nullable(pastPositionSchema) }), result: pastPageSchema },
+  list_past: {
+    params: v.strictObject({ ...groupFields, after: v.nullable(pastPositionSchema) }),
+    result: pastPageSchema,
+  },
   /** What the group knows of each content: 0 if nothing, null if it is a current version, else when it was last replaced or removed (Unix ms). */
   check_contents: {
     params: v.strictObject({ ...groupFields, hashes: batchOf(sha256Schema) }),

@@ -5,7 +5,6 @@
 import * as v from 'valibot';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
 
-
 export type Row<E extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSchema<E, undefined>>;
 
 /**

@@ -4,7 +4,14 @@
 import type { Duplex } from 'node:stream';
 import type * as v from 'valibot';
 import { MtError, toMtError } from '../errors.ts';
-import { CBOR_ITEMS_MAX, HANDSHAKE_MS_MAX, RPC_PAYLOAD_BYTES_MAX, RPC_UNSENT_BYTES_HARD_MAX, RPC_UNSENT_BYTES_MAX } from '../limits.ts';
+import {
+  CBOR_ITEMS_MAX,
+  HANDSHAKE_MS_MAX,
+  RPC_PAYLOAD_BYTES_MAX,
+  RPC_UNSENT_BYTES_HARD_MAX,
+  RPC_UNSENT_BYTES_MAX,
+} from '../limits.ts';
+import { PROTOCOL_VERSION_MIN } from '../versions.ts';
 import { checkSchema, decodeCbor, encodeCbor } from './cbor.ts';
 import { encodeFrame, encodeFrameHeader, FrameParser } from './frames.ts';
 import { agreeOnVersion, OWN_VERSIONS } from './hello.ts';
@@ -24,7 +31,6 @@ import type {
   Schema,
 } from './rpc-types.ts';
 import { closedError, helloEnvelope, rpcPayloadMax } from './rpc-wire.ts';
-import { PROTOCOL_VERSION_MIN } from '../versions.ts';
 
 export type * from './rpc-types.ts';
 

@@ -33,8 +33,12 @@ export function appPasswordHandlers({
         throw needsNewerTrackers(terms);
       }
       return {
-        ...{ computer_id: computerIdOf({ user_id, fingerprint }), user_id, password: formatAppPassword(secret) },
-        ...{ url: davUrlOf(gateway_url, terms.group_id, terms.path), expires_at, ...(add && { add }) },
+        computer_id: computerIdOf({ user_id, fingerprint }),
+        user_id,
+        password: formatAppPassword(secret),
+        url: davUrlOf(gateway_url, terms.group_id, terms.path),
+        expires_at,
+        ...(add && { add }),
       };
     },
   };

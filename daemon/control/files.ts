@@ -8,7 +8,7 @@ import type { Handlers, Result } from '../../codec/wire/rpc.ts';
 import { uploadFile } from '../folder/service/upload.ts';
 import { hexOf } from '../system/hex.ts';
 import { columnsIn } from '../trackers/listing.ts';
-import { type ControlContext, fileOf, callOptions } from './context.ts';
+import { type ControlContext, callOptions, fileOf } from './context.ts';
 import { isCopyOutdated, pathOfCopy } from './local-copy.ts';
 
 const HISTORY_EVENTS_AT_ONCE = 2 * HISTORY_LATEST_EVENTS;
@@ -99,7 +99,11 @@ function tableOf(
   const kinds = tree_size?.map((bytes, at) => kindOf(size[at]!, bytes));
   const outdated = file_name.map((name) => isOutdated(name) || undefined);
   return {
-    ...{ file_name, size, sha1, piece_count, seeders },
+    file_name,
+    size,
+    sha1,
+    piece_count,
+    seeders,
     version: version ?? file_name.map(() => 1),
     ...(kinds && { kind: kinds.map(({ kind }) => kind), content_size: kinds.map((of) => of.content_size) }),
     ...(outdated.some(Boolean) && { outdated }),

@@ -100,7 +100,10 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       const revision = await waitForFolders(
         meant.map(({ engine }) => engine),
         {
-          ...{ userId: user_id, everyone, timeoutMs: timeout_ms, signal },
+          userId: user_id,
+          everyone,
+          timeoutMs: timeout_ms,
+          signal,
           leavesOpenFiles: leave_open,
           listDevices: (either) => client.read('list_devices', { group_id }, { signal: either }),
         },

@@ -46,7 +46,10 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
           ...status.archiveTroubles,
         ];
         return {
-          ...{ group_id: groupId, directory: path, room: keep.roomBytes, ...folder.view.keptTotals(status) },
+          group_id: groupId,
+          directory: path,
+          room: keep.roomBytes,
+          ...folder.view.keptTotals(status),
           state: state === 'sharing' ? ('fetching' as const) : state,
           reason: reason?.message ?? null,
           ...(reason && causeIn(reason)),

@@ -6,12 +6,12 @@ import { isMtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
 import type { Version } from '../../codec/http/version-address.ts';
 import { LINK_KEPT_BYTES_MAX } from '../../codec/limits.ts';
-import { type LinkedFile, type LinkRow } from '../../codec/tracker/link-api.ts';
+import type { LinkedFile, LinkRow } from '../../codec/tracker/link-api.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { IgnoreRules, type Rules } from '../folder/rules/ignore.ts';
 import { hexOf } from '../system/hex.ts';
 import { type CallSettings, COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import type { ControlContext } from './context.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /** A list of paths in the answer ends after this many characters, so that the answer fits a frame. */
 const NAMED_LENGTH_MAX = 50_000;
@@ -37,9 +37,12 @@ export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSet
   const first = await read(null);
   const isHidden = await hiddenTest(parts, link, wait);
   const engine = link.isFixed ? folders?.receiver(group_id)?.engine : undefined;
-  const [hidden, unkept, unhosted] = [new NamedPaths(), new NamedPaths(), new NamedPaths()];
+  const hidden = new NamedPaths();
+  const unkept = new NamedPaths();
+  const unhosted = new NamedPaths();
   const keeping = engine?.keepForLink(link_id, LINK_KEPT_BYTES_MAX);
-  let [files, size] = [0, 0];
+  let files = 0;
+  let size = 0;
   for (let page = first; ; page = await read(page.next)) {
     const wanting = link.isFixed ? page.files.filter(({ held }) => held !== 'kept') : [];
     const kept = await keeping?.keep(wanting.map(({ hash }) => hexOf(hash)));
@@ -55,8 +58,12 @@ export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSet
     if (page.next === null) break;
   }
   const disclosure: Disclosure = {
-    ...{ files, size, hidden: hidden.paths, hidden_count: hidden.count },
-    ...{ unkept: unkept.paths, unkept_count: unkept.count },
+    files,
+    size,
+    hidden: hidden.paths,
+    hidden_count: hidden.count,
+    unkept: unkept.paths,
+    unkept_count: unkept.count,
     ...(unhosted.count > 0 && { unhosted: unhosted.paths, unhosted_count: unhosted.count }),
   };
   const file = first.entry?.is_directory === false ? first.files[0] : undefined;
@@ -74,7 +81,9 @@ export async function checkWhole(
   let pageCount = 0;
   const finish = async (link: LinkRow): Promise<LinkRow> => {
     const { partly_checked: _partly, ...row } = link;
-    let [goneCount, fileCount, from] = [0, 0, null as string | null];
+    let goneCount = 0;
+    let fileCount = 0;
+    let from = null as string | null;
     while (pageCount++ < PAGES_MAX) {
       const { files, next } = await client.read('list_linked_files', { group_id, link_id: link.link_id, from }, wait);
       goneCount += files.filter(({ held }) => held === 'gone').length;

@@ -8,13 +8,13 @@ import type { linkControl, MadeLink } from '../../codec/control/link-control.ts'
 import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { lastName } from '../../codec/group-path.ts';
 import { versionUrlOf } from '../../codec/http/version-address.ts';
-import { type SuspendedLinks } from '../../codec/tracker/link-api.ts';
+import type { SuspendedLinks } from '../../codec/tracker/link-api.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 import { callOptions } from './context.ts';
 import { publishChangesAt } from './link-changes.ts';
 import { checkWhole, ignoredUploadsOf, type LinkParts, surveyLink } from './link-survey.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
   const { client, folders } = parts;
@@ -27,7 +27,11 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
       const secret = generateLinkSecret();
       const derived = { secret_hash: hashLinkSecret(secret), fingerprint: fingerprintOf(linkKeyOf(secret)) };
       const request = { ...terms, ...derived };
-      const { link_id, expires_at, gateway_url } = await client.command('create_link', request, callOptions({ timeout_ms }));
+      const { link_id, expires_at, gateway_url } = await client.command(
+        'create_link',
+        request,
+        callOptions({ timeout_ms }),
+      );
       const made: MadeLink = { link_id, ...linkUrlsOf(gateway_url, secret), expires_at, reach: reachOf(gateway_url) };
       if (unpublished.length > 0 && mode !== 'upload') made.unpublished = unpublished;
       try {
@@ -98,7 +102,8 @@ async function listLinks(
   { group_id, check }: { group_id: string; check?: true | undefined },
   wait: CallSettings,
 ) {
-  const isChecked = check === true && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
+  const isChecked =
+    check === true && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
   const read = (from: string | null) =>
     client.read('list_links', { group_id, from, ...(isChecked && { check }) }, wait);
   let { next, ...all } = await read(null);

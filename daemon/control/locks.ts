@@ -33,7 +33,11 @@ export function lockHandlers({ client, folders, session }: ControlContext): Pick
         ).catch(failed);
       }
       try {
-        const { user_id } = await client.command('unlock', { group_id, path, force, automatic: false }, callOptions(rest));
+        const { user_id } = await client.command(
+          'unlock',
+          { group_id, path, force, automatic: false },
+          callOptions(rest),
+        );
         return { group_id, path, user_id };
       } catch (error) {
         if (!own || !isMtError(error, 'NO_SUCH_FILE')) throw error;

@@ -11,7 +11,7 @@ import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { computerIdOf, computerRowOf } from './computers.ts';
 import { callOptions } from './context.ts';
-import { generateCode, findGateway, makeInvitation } from './invitations.ts';
+import { findGateway, generateCode, makeInvitation } from './invitations.ts';
 
 interface Parts {
   readonly client: TrackerClient;
@@ -91,13 +91,18 @@ export function operatorHandlers(
       await client.command('operator_forget', { user_id, fingerprint, stolen }, callOptions(asked));
       return plan;
     },
-    operator_revoke_link: ({ link_id, ...rest }) => client.command('operator_revoke_link', { link_id }, callOptions(rest)),
+    operator_revoke_link: ({ link_id, ...rest }) =>
+      client.command('operator_revoke_link', { link_id }, callOptions(rest)),
     operator_remove_member: async ({ group_id, user_id, dry_run, ...asked }) => {
       const plan = await client.read('plan_leaving', { group_id, user_id }, callOptions(asked));
       if (dry_run) return plan;
       requireAccepted(asked, { groups: [{ group_id, ends: false, ...plan }] });
       await confirm(asked);
-      await client.command('operator_remove_member', { group_id, user_id, yes: asked.yes === true }, callOptions(asked));
+      await client.command(
+        'operator_remove_member',
+        { group_id, user_id, yes: asked.yes === true },
+        callOptions(asked),
+      );
       return plan;
     },
 
@@ -144,7 +149,11 @@ export function operatorHandlers(
     operator_reset_second_factor: async ({ user_id, ...asked }) => {
       await confirmReset(user_id, asked);
       const generated = generateCode(client);
-      await client.command('operator_reset_second_factor', { user_id, login_code: generated.hashed }, callOptions(asked));
+      await client.command(
+        'operator_reset_second_factor',
+        { user_id, login_code: generated.hashed },
+        callOptions(asked),
+      );
       return { user_id, ...(await written(generated)) };
     },
   };

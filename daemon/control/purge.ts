@@ -23,7 +23,9 @@ export function purgeHandlers({
     remove_directory: async ({ group_id, path, ...rest }) => {
       let files = 0;
       for (let isFirst = true; ; isFirst = false) {
-        const step = await client.command('remove_directory', { group_id, path }, callOptions(rest)).catch(partWay(isFirst));
+        const step = await client
+          .command('remove_directory', { group_id, path }, callOptions(rest))
+          .catch(partWay(isFirst));
         files += step.files;
         if (step.done) return { files };
       }

@@ -13,7 +13,7 @@ import { APP_SECRET_SIZE, RECOVERY_CODE_COUNT } from '../../codec/tracker/factor
 import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { callOptions } from './context.ts';
-import { generateCode, findGateway } from './invitations.ts';
+import { findGateway, generateCode } from './invitations.ts';
 
 interface Parts {
   readonly client: TrackerClient;

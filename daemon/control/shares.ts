@@ -9,7 +9,7 @@ import { waitForCopies } from '../shares/copies.ts';
 import { notSharedHere } from '../shares/errors.ts';
 import { listShares } from '../shares/listing.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
-import { type ControlContext, fileOf, callOptions } from './context.ts';
+import { type ControlContext, callOptions, fileOf } from './context.ts';
 
 const COUNT_MS_MIN = 1_000;
 

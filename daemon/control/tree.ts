@@ -29,11 +29,13 @@ export function treeHandlers(
     download_subdirectory: async (request, { signal, emit }) => {
       const { group_id: groupId, path } = request;
       const query = { group_id: groupId, paths: [path], descendants: true };
-      const [top, ...below] = await listTree(context.client, query, callOptions(request, signal)).catch((error: unknown) => {
-        // Trackers of earlier releases know no tree.
-        if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return [];
-        throw error;
-      });
+      const [top, ...below] = await listTree(context.client, query, callOptions(request, signal)).catch(
+        (error: unknown) => {
+          // Trackers of earlier releases know no tree.
+          if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return [];
+          throw error;
+        },
+      );
       if (top?.path !== path || top.kind !== 'directory') return { fetched: null };
       const ports: SubdirectoryPorts = {
         download: (params, onProgress) => {

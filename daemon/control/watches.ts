@@ -24,7 +24,10 @@ export function watchHandlers({ client, folders, modes }: ControlContext): Pick<
         const { groupId, path, isDeep } = folder.record;
         const own = problems.filter(({ local }) => local !== null);
         return {
-          ...{ path, group_id: groupId, subdirectories: isDeep, shared: folder.view.rows.totals().files },
+          path,
+          group_id: groupId,
+          subdirectories: isDeep,
+          shared: folder.view.rows.totals().files,
           waiting: Math.max(0, pending - missing),
           failed: own.map(({ path: file, problem }) => ({ file, code: problem!.code, message: problem!.message })),
           problem: failure && sentenceOf(failure),

@@ -57,7 +57,8 @@ export class BundleSearch {
     if (treeSize !== undefined || size === 0) return;
     const hasPiece = async ({ path, file }: Member, piece: number): Promise<boolean> => {
       const hashes = getOrInsert(this.#hashes, file, () => new Map());
-      const [position, length] = [piece * pieceSize, Math.min(pieceSize, size - piece * pieceSize)];
+      const position = piece * pieceSize;
+      const length = Math.min(pieceSize, size - piece * pieceSize);
       const key = `${position} ${length}`;
       const bytes = hashes.has(key) ? null : await readRange(path, position, length);
       if (bytes) hashes.set(key, hash('sha256', bytes, 'buffer'));

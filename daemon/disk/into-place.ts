@@ -30,7 +30,8 @@ export async function moveIntoPlace(
   directory: DirectoryHandle,
   { partName, finalName, force }: { partName: string; finalName: string; force: boolean },
 ): Promise<void> {
-  const [partPath, destination] = [directory.at(partName), directory.at(finalName)];
+  const partPath = directory.at(partName);
+  const destination = directory.at(finalName);
   try {
     if (force) return await rename(partPath, destination);
     if (CAN_UNLINK_OPEN && (await isLinked(partPath, destination))) return await unlink(partPath);

@@ -171,11 +171,13 @@ async function writeSmall(
   { isCancelled }: MakeCall,
 ): Promise<void> {
   let batch: Placed[] = [];
-  let [batchBytes, end] = [0, 0];
+  let batchBytes = 0;
+  let end = 0;
   let before: Promise<void> = Promise.resolve();
   const send = async () => {
     const some = batch;
-    const [position, size] = [end - batchBytes, batchBytes];
+    const position = end - batchBytes;
+    const size = batchBytes;
     [batch, batchBytes] = [[], 0];
     if (some.length === 0 || isCancelled()) return await before;
     const from = await bytesFor(origin, position, size);

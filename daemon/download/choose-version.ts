@@ -3,7 +3,7 @@
 import { decodeManifest } from '../../codec/content/manifest.ts';
 import { nullOn } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import { type Found, locate, callOptions } from '../fetch/locating.ts';
+import { callOptions, type Found, locate } from '../fetch/locating.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStanding } from '../transfer/ports.ts';
 import type { EarlierCopy } from './destination.ts';

@@ -181,7 +181,8 @@ export async function giveFinalName(
 }
 
 async function nameFile(record: DownloadRecord, force: boolean): Promise<void> {
-  const [partName, finalName] = [basename(record.partPath), basename(record.destination)];
+  const partName = basename(record.partPath);
+  const finalName = basename(record.destination);
   await inPlaceOf(record, async (place) => {
     const part = await lstat(place.at(partName), { bigint: true }).catch(() => null);
     if (part?.ino !== record.inode) throw wasReplaced(record.partPath);

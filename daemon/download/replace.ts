@@ -48,7 +48,8 @@ export async function takePlace(
 ): Promise<string | null> {
   if (!mayReplace(record, earlier)) return await move().then(() => null);
   const asidePath = await inPlaceOf(record, async (place) => {
-    const [name, made] = [place.at(basename(record.destination)), place.at(madeAs)];
+    const name = place.at(basename(record.destination));
+    const made = place.at(madeAs);
     const found = await lstat(made, { bigint: true }).catch(() => null);
     if (found?.ino !== record.inode) throw wasReplaced(join(place.path, madeAs));
     const aside = earlier === 'untouched' ? place.at(replacedName(record)) : await freeName(name);

@@ -98,7 +98,8 @@ async function copyPieces(file: PieceFile, to: FileHandle): Promise<void> {
   for (const piece of await file.markedPieces()) {
     const { position: begin, size: pieceSize } = file.place(piece);
     for (let done = 0; done < pieceSize; done += COPY_SIZE) {
-      const [position, size] = [begin + done, Math.min(COPY_SIZE, pieceSize - done)];
+      const position = begin + done;
+      const size = Math.min(COPY_SIZE, pieceSize - done);
       await file.read(into.subarray(0, size), position);
       await to.write(into, 0, size, position);
     }

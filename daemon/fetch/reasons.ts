@@ -75,7 +75,10 @@ function reasonOf(stall: Stall): StallReason {
     return { code: 'NO_SEEDERS', ...withCause(`${who} none of the missing pieces`, 'no_source') };
   }
   if (trackers && known === 0) {
-    return { code: trackers.code, ...withCause(`No tracker can say who has this file: ${trackers.message}`, 'offline') };
+    return {
+      code: trackers.code,
+      ...withCause(`No tracker can say who has this file: ${trackers.message}`, 'offline'),
+    };
   }
   if (known === 0 && !isAsked)
     return { code: 'CONNECTING', ...withCause('Asking the trackers who has this file', 'connecting') };

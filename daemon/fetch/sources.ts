@@ -212,7 +212,8 @@ export class Sources {
       });
       return;
     }
-    const [before, now] = [addressesOf(source.info).map(formatAddress), addressesOf(info).map(formatAddress)];
+    const before = addressesOf(source.info).map(formatAddress);
+    const now = addressesOf(info).map(formatAddress);
     const hasClosed = source.info.reach?.open !== false && info.reach?.open === false;
     const hasMoved = hasClosed || !isDeepStrictEqual(before, now);
     // A tracker that has just started knows the main address only.

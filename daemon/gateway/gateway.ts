@@ -100,7 +100,10 @@ export async function startGateway(
   const client = new TrackerClient({ ...trackers, identity });
   const spool = new Spool({ db: dataDir.db, directory: files.spool, sizeBytesMax: args.spoolBytes, log });
   const peers = new PeerPort({
-    ...{ client, trust: trackers.trust, copies: new Copies([spool]), log },
+    client,
+    trust: trackers.trust,
+    copies: new Copies([spool]),
+    log,
     // Nobody else is meant to reach a gateway whose address is loopback.
     listen: args.peerListen ?? (isLoopback(host) ? { host, port: 0 } : null),
     keptPort: {
@@ -153,7 +156,15 @@ export async function startGateway(
   void keepKeyRecorded(recording);
   const announcing = announce(recording).then((isKnown) => isKnown && log.info({ url }, 'links lead here'));
   return {
-    ...{ url, port, notice, server, presence, spool, drain, downloads, browsers },
+    url,
+    port,
+    notice,
+    server,
+    presence,
+    spool,
+    drain,
+    downloads,
+    browsers,
     certificate: () => certificate,
     announced: Promise.race([Promise.all([announcing, renewer?.tried]), sleep(ANNOUNCE_MS_MAX, null, { ref: false })]),
     reloadCertificate: () => {

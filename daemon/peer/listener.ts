@@ -23,6 +23,7 @@ import {
 } from '../../codec/peer/peer-messages.ts';
 import { acceptTls } from '../../codec/service/accept-tls.ts';
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';
+import { PROTOCOL_VERSION_MIN } from '../../codec/versions.ts';
 import { FrameParser } from '../../codec/wire/frames.ts';
 import { agreeOnVersion, OWN_VERSIONS } from '../../codec/wire/hello.ts';
 import type { FileAttributes } from '../system/attributes.ts';
@@ -30,7 +31,6 @@ import { PEER_CONNECTIONS_DEFAULT } from '../system/listen-defaults.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
 import { PeerLink } from './link/peer-link.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
-import { PROTOCOL_VERSION_MIN } from '../../codec/versions.ts';
 
 /** How long a socket stays open to deliver a refusal. */
 const REFUSAL_LINGER_MS = 1_000;

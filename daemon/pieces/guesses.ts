@@ -100,7 +100,8 @@ export function guessByList(next: readonly ListedFile[], old: readonly ListedFil
 
 /** The parts of these runs that cover `size` bytes at `position`, in order; null if there is a gap. */
 export function cutRuns(runs: readonly Run[], position: number, size: number): Run[] | null {
-  let [low, high] = [0, runs.length];
+  let low = 0;
+  let high = runs.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (runs[middle]!.at + runs[middle]!.size <= position) low = middle + 1;

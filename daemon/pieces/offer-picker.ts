@@ -72,7 +72,8 @@ export function runAround(
     table.offerable.has(piece) &&
     table.rarityOf(piece) <= table.rarityOf(chosen) &&
     isOpen(piece);
-  let [piece, count] = [chosen, 1];
+  let piece = chosen;
+  let count = 1;
   while (count < countMax && fits(piece + count)) count++;
   for (; count < countMax && fits(piece - 1); count++) piece--;
   return { piece, count };

@@ -313,13 +313,15 @@ export class UploadWindow {
    * and its `got`, and some to choose from. The rate is the measured one, or the one that is expected of a link.
    */
   private size(): number {
-    let [rttSumMs, runSum] = [0, 0];
+    let rttSumMs = 0;
+    let runSum = 0;
     for (const { neighbour, runPieces } of this.receivers.values()) {
       rttSumMs += neighbour.rttMs;
       runSum += runPieces ?? 1;
     }
     const isLone = this.receivers.size === 1;
-    const [rttMs, run] = [rttSumMs / this.receivers.size, runSum / this.receivers.size];
+    const rttMs = rttSumMs / this.receivers.size;
+    const run = runSum / this.receivers.size;
     const rounds = isLone || !this.core.table.mine.complete ? ROUNDS : ROUNDS_SEEDER;
     const waitMs = rounds * rttMs + (isLone && run === 1 ? LONE_PAUSE_MS : 0);
     const { pieceSizeBytes, pieceCount } = this.core.geometry;

@@ -214,7 +214,8 @@ function toldOptions(settings: Settings<keyof typeof OPTIONS>): Record<string, s
 }
 
 function readAddresses(settings: Settings): { listen: Address | null; announce: Address | null } {
-  const [address, announced] = [settings.get('address'), settings.get('announce')];
+  const address = settings.get('address');
+  const announced = settings.get('announce');
   const listen = address === undefined ? null : (parseListen(address) ?? badAddress(address));
   const announce = announced === undefined ? null : (parseAddress(announced) ?? badAddress(announced));
   return { listen, announce };

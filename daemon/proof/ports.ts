@@ -1,10 +1,10 @@
 // Connects the gathering of fresh proof to the trackers and the data plane.
 
 import { nullOn } from '../../codec/errors.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { ProofTransfers } from '../transfer/folder-ports.ts';
 import type { ProofPorts } from './gather.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 const LOCATE_MS_MAX = 10_000;
 

@@ -209,7 +209,8 @@ export class GroupTree implements FileTree {
     const common = { path, changed_at, ...(availability && { availability }) };
     if (inner ? inner.kind === 'directory' : row.kind !== 'file') return { kind: 'directory', ...common };
     const { fileName: file_name, hash } = this.#contentOf(row);
-    const [size, offset] = [inner?.size ?? row.size, inner?.offset ?? 0];
+    const size = inner?.size ?? row.size;
+    const offset = inner?.offset ?? 0;
     const executable = inner ? inner.kind === 'executable' : row.executable === true;
     const sha1 = !inner && row.sha1 && { sha1: hexOf(row.sha1) };
     return { kind: 'file', size, executable, file_name, hash, offset, thinned, ...common, ...sha1 };

@@ -71,7 +71,9 @@ export class OpenContent {
     this.signal.throwIfAborted();
     if (this.#failure && performance.now() < this.#failure.untilMs) throw await this.#failure.error;
     this.#seeders ??= new Seeders(this.access.fetching, {
-      ...{ content: this.ref, manifest: this.manifest, located: this.#located },
+      content: this.ref,
+      manifest: this.manifest,
+      located: this.#located,
       isBanned: (fingerprint) => this.#bans.has(this.ref.hash, fingerprint),
       onRefused: (error) => this.end(error),
     });

@@ -120,7 +120,8 @@ export class Reader {
     try {
       await this.#memory.run({
         ...slicesOf(content.manifest, { start: first, end: first + length }),
-        ...{ sliceSize, signal },
+        sliceSize,
+        signal,
         load: (index, demand) => loader.load(index, plan, demand),
         consume: (index, bytes) => {
           const start = first - index * sliceSize;

@@ -132,7 +132,10 @@ export class Seeders {
     const speed = this.#speeds.get(fingerprint) ?? new Speed();
     this.#speeds.set(fingerprint, speed);
     const seeder = new SeederLink<Job>(link, {
-      ...{ manifest: this.#manifest, speed, budget: this.#budget, resources: this.#context.resources },
+      manifest: this.#manifest,
+      speed,
+      budget: this.#budget,
+      resources: this.#context.resources,
       onChange: () => this.#dispatch(),
       onArrived: (job) => job.result.resolve({ userId, fingerprint }),
       onClose: (unanswered, error) => {

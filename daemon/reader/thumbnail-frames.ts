@@ -20,7 +20,8 @@ export function writeFrame(output: Writable, bytes: Uint8Array): void {
 /** @throws RangeError for a frame above `sizeMax`, before it is buffered. */
 export async function* readFrames(input: AsyncIterable<Buffer>, sizeMax: number): AsyncGenerator<Buffer, undefined> {
   const header = Buffer.alloc(HEADER_SIZE);
-  let [target, filled] = [header, 0];
+  let target = header;
+  let filled = 0;
   for await (let chunk of input) {
     while (chunk.length > 0 || filled === target.length) {
       const copied = chunk.copy(target, filled);

@@ -35,7 +35,10 @@ export function loadVips(memoryBytesMax: number): Promise<typeof Vips> {
   }
   const module = { exports: {} };
   const scope = {
-    ...{ module, exports: module.exports, __filename: 'vips-node.js', __dirname: '.' },
+    module,
+    exports: module.exports,
+    __filename: 'vips-node.js',
+    __dirname: '.',
     require: (name: string) =>
       name.endsWith('worker_threads') ? { ...threads, Worker } : process.getBuiltinModule(name),
     WebAssembly: Object.create(WebAssembly, { Memory: { value: Memory } }),

@@ -2,11 +2,10 @@
 
 import { hostname } from 'node:os';
 import { isMtError, nullOn } from '../../codec/errors.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
-
 
 export function computerName(): string {
   return hostname().slice(0, 64);

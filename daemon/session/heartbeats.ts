@@ -6,11 +6,11 @@ import { type Address, rowsThatFit } from '../../codec/ids.ts';
 import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { hasOwnTracker } from '../../codec/system/network/own-server.ts';
 import { boundedPace } from '../../codec/tracker/pace.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Shares } from '../shares/registry.ts';
 import { nextTick } from '../system/ticks.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { Downloads } from '../transfer/ports.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 const BEAT_SOON_MS = 300;
 

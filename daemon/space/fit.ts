@@ -65,7 +65,8 @@ export async function roomAt(path: string): Promise<number | null> {
 /** It skips the largest parts. If that takes too many, it selects only a few that fit, directories first. */
 function offerOf(parts: readonly CostedPart[], before: Selection, room: number): FirstFetch['offer'] {
   const ordered = parts.toSorted((a, b) => b.cost - a.cost);
-  let [skipped, cost] = [0, ordered.reduce((sum, part) => sum + part.cost, 0)];
+  let skipped = 0;
+  let cost = ordered.reduce((sum, part) => sum + part.cost, 0);
   while (cost > room) cost -= ordered[skipped++]!.cost;
   if (skipped <= OFFERED_PATHS_MAX && before.only.length === 0) {
     const selection = ordered.slice(0, skipped).reduce((rest, { path }) => withDeselected(rest, path), before);

@@ -57,7 +57,8 @@ export class Freeing {
 
   /** @throws MtError CANCELLED, NEEDS_ATTENTION */
   async untilDecided(): Promise<void> {
-    const [engine, waiting] = [this.#engine, this.#waiting];
+    const engine = this.#engine;
+    const waiting = this.#waiting;
     const stall = new Stall(waiting);
     for (;;) {
       await nextCheck(engine, waiting);
@@ -90,7 +91,9 @@ export class Freeing {
     const more = kept.length - KEPT_LISTED_MAX;
     const single_copy = await this.#withOneCopy(gone, client);
     return {
-      ...{ freed, files: gone.length, kept: kept.slice(0, KEPT_LISTED_MAX) },
+      freed,
+      files: gone.length,
+      kept: kept.slice(0, KEPT_LISTED_MAX),
       ...(more > 0 && { kept_more: more }),
       ...(single_copy && { single_copy }),
     };

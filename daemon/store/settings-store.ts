@@ -12,8 +12,14 @@ export type StoredSession = v.InferOutput<typeof sessionSchema>;
 const rules = v.pipe(v.array(v.string()), v.readonly());
 const exclusionSchema = v.object({ kind: v.string(), path: v.string(), value: v.unknown(), isOfRule: v.boolean() });
 const removedFolderSchema = v.object({
-  ...{ userId: idSchema, groupId: idSchema, path: v.string(), inode: v.string(), state: v.literal('removed') },
-  ...{ localRules: rules, negations: rules, localNegations: rules },
+  userId: idSchema,
+  groupId: idSchema,
+  path: v.string(),
+  inode: v.string(),
+  state: v.literal('removed'),
+  localRules: rules,
+  negations: rules,
+  localNegations: rules,
   keptRules: v.pipe(v.array(rules), v.readonly()),
   records: v.pipe(v.array(exclusionSchema), v.readonly()),
 });

@@ -106,7 +106,8 @@ async function fill(
   }
   for (const entry of [...ofKind('file').filter(({ size }) => size > SMALL_FILE_BYTES_MAX), ...ofKind('bundle')]) {
     const wanted = wantedOf(entry);
-    const [destination, final] = [join(staging, wanted.hash), join(root, entry.path)];
+    const destination = join(staging, wanted.hash);
+    const final = join(root, entry.path);
     if (!(await copyLocal(entry.hash!, destination, ports)))
       await transfers.fetchToStaging({ ...wanted, groupId, destination, signal });
     if (await lstat(final).catch(() => null))

@@ -88,7 +88,8 @@ async function downloadFiles(
   const written: Entry[] = [];
   let bytesDone = 0;
   const download = async (file: Entry): Promise<void> => {
-    const [file_name, destination] = [nameOf(request, file), join(root, file.path)];
+    const file_name = nameOf(request, file);
+    const destination = join(root, file.path);
     let counted = 0;
     const onProgress = ({ bytes_done }: Progress): void => {
       bytesDone += bytes_done - counted;

@@ -55,7 +55,8 @@ async function* stepsTo(path: string): AsyncGenerator<Step> {
   let symlinks = 0;
   for (let at = '/'; names.length > 0; ) {
     const next = join(at, names.shift()!);
-    const [directory, found] = [await lstat(at, { bigint: true }), await lstat(next, { bigint: true })];
+    const directory = await lstat(at, { bigint: true });
+    const found = await lstat(next, { bigint: true });
     yield { at, directory, next, found };
     if (!found.isSymbolicLink()) {
       at = next;

@@ -8,7 +8,7 @@ import { orNull } from '../../codec/or-null.ts';
 import { CAN_HOLD } from '../../codec/system/files/open-files.ts';
 import { hasTopMarker, tagStoredDirectory, untagStoredDirectory } from '../../codec/system/files/top-folder.ts';
 import type { OwnGroup } from '../../codec/tracker/people-api.ts';
-import { type ProvisioningFacts, decideProvisioning } from '../folder/core/arrival.ts';
+import { decideProvisioning, type ProvisioningFacts } from '../folder/core/arrival.ts';
 import { hasMarker } from '../folder/disk/root.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { Folders } from '../folder/service/folders.ts';

@@ -13,7 +13,7 @@ import type { SettingsStore } from '../store/settings-store.ts';
 import { fileError } from '../system/disk-error.ts';
 import { every, type Ticker } from '../system/ticks.ts';
 import type { CallSettings } from '../trackers/client.ts';
-import { type Account, type ProvisionerParts, Provisioner, type Outcome, type TopSetting } from './provisioner.ts';
+import { type Account, type Outcome, Provisioner, type ProvisionerParts, type TopSetting } from './provisioner.ts';
 
 /** Nothing reports that a disk was mounted again, or that space was freed. */
 const RETRY_MS = 10_000;

@@ -13,13 +13,13 @@ import { HEARTBEAT_MS } from '../../codec/limits.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
 import { mayBeRefusedLocally } from '../../codec/system/network/local-network.ts';
 import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { PROTOCOL_SINCE, PROTOCOL_VERSION_MAX } from '../../codec/versions.ts';
 import type { Every } from '../../codec/wire/keep-alive.ts';
 import { RpcConnection } from '../../codec/wire/rpc.ts';
 import { connectTcp } from '../system/connect.ts';
 import { openTunnel } from './open-tunnel.ts';
 import type { Route } from './routes.ts';
 import type { ClusterTrust } from './trust.ts';
-import { PROTOCOL_VERSION_MAX, PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /**
  * For a connection without calls. A pending call notices a silent tracker sooner (liveness.ts), and a heartbeat is such a call, so a daemon
@@ -185,7 +185,8 @@ export function explained(error: unknown, { rpc }: TrackerConnection, method: st
 export function requireKnownFields({ rpc }: TrackerConnection, params: object): void {
   if ('team' in params && params.team === true && rpc.version < PROTOCOL_SINCE.teams) throw unknownThere('team groups');
   if ('store' in params && rpc.version < PROTOCOL_SINCE.store) throw unknownThere("the server's store");
-  if ('further_groups' in params && rpc.version < PROTOCOL_SINCE.displayNames) throw unknownThere('invitations to several groups');
+  if ('further_groups' in params && rpc.version < PROTOCOL_SINCE.displayNames)
+    throw unknownThere('invitations to several groups');
 }
 
 function unknownThere(what: string): MtError {

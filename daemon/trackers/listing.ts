@@ -2,9 +2,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as v from 'valibot';
 import { type TrackerApi, trackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { type Columns, type Row, toColumns, toRows } from '../../codec/wire/columns.ts';
 import type { Params } from '../../codec/wire/rpc.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /** A read's parameters, without those that the client adds. */
 export type ReadParams<M extends keyof TrackerApi> = Omit<
@@ -35,8 +35,13 @@ export function withShape<P extends object>(method: keyof typeof trackerApi, par
 
 /** The optional parameter of each method that a tracker before PROTOCOL_SINCE.pathDetails would refuse. */
 const DETAILS: Partial<Record<keyof TrackerApi, string>> = {
-  ...{ find_entry: 'detailed', list_directory: 'detailed', link_find_entry: 'detailed' },
-  ...{ link_list_directory: 'detailed', upload: 'as_of', link_upload: 'mtime_ms', check_purged: 'by_mark' },
+  find_entry: 'detailed',
+  list_directory: 'detailed',
+  link_find_entry: 'detailed',
+  link_list_directory: 'detailed',
+  upload: 'as_of',
+  link_upload: 'mtime_ms',
+  check_purged: 'by_mark',
 };
 
 export function withoutDetails<P extends object>(method: keyof TrackerApi, params: P, version: number): P {

@@ -2,9 +2,9 @@
 // straight to connection reversal when it is closed.
 import type { Address } from '../../codec/ids.ts';
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
-import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 
 /** A probe's result stays valid for a while. A probe that could not run is repeated sooner. */
 const AGAIN_MS = 10 * 60_000;
@@ -33,7 +33,8 @@ export class PortCheck {
   /** @throws MtError when the trackers cannot be asked. */
   async ask(settings: CallSettings): Promise<Result<TrackerApi, 'dial_back'>> {
     const { host, port } = this.#address();
-    const canTell = (this.#client.connection?.version ?? 0) >= PROTOCOL_SINCE.portCheckAddress && /^[\d.]+$|:/.test(host);
+    const canTell =
+      (this.#client.connection?.version ?? 0) >= PROTOCOL_SINCE.portCheckAddress && /^[\d.]+$|:/.test(host);
     return this.#client.read('dial_back', canTell ? { address: { host, port } } : {}, settings);
   }
 

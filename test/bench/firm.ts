@@ -201,7 +201,8 @@ async function bareNodeMiB(): Promise<number> {
 async function ours(add: (name: string) => Computer, world: World): Promise<void> {
   const server = add('server');
   await server.ok('server', 'start', ...onLoopback(server, world).options, '--registration', 'invited');
-  const [ann, bob] = [add('ann'), add('bob')];
+  const ann = add('ann');
+  const bob = add('bob');
   for (const [at, laptop] of [ann, bob].entries())
     laptop.env.MT_PEERD_ADDRESS = formatAddress(world.daemon(`laptop-${at}`).address);
   // The harness would end a command after two minutes.
@@ -281,7 +282,9 @@ async function syncthing(world: World): Promise<void> {
   });
   const start = Syncthing.prepare(world.dir, places);
   // Paused, so that the files are complete before they are scanned.
-  const [server, ann, bob] = [start(0, {}), start(1, { isPaused: true }), start(2, { isPaused: true })];
+  const server = start(0, {});
+  const ann = start(1, { isPaused: true });
+  const bob = start(2, { isPaused: true });
   try {
     for (const one of [server, ann, bob])
       await until('all are connected', async () => (await one.connectionCount()) === 2, WAIT);

@@ -96,10 +96,8 @@ async function ourSide(release?: string): Promise<Side & { alice: Daemon }> {
 
 async function syncthingSide(watchDelayS = DEBOUNCE_MS / 1000): Promise<Side> {
   const { a, b, startThird, relay, close } = await syncthingPair(watchDelayS);
-  const [folders, daemons] = [
-    [a.folder, b.folder],
-    [a.pid, b.pid],
-  ];
+  const folders = [a.folder, b.folder];
+  const daemons = [a.pid, b.pid];
   const join = async () => {
     const third = startThird();
     await until('its worker runs', () => existsSync(`${dirname(third.folder)}/c-home/index-v0.14.0.db`), WAIT);
@@ -118,7 +116,8 @@ function makeTree(directory: string): string[] {
     .filter((path) => statSync(join(source, path)).size <= 4 * MIB && !/(~|\.te?mp|-wal|-shm|-journal)$/.test(path))
     .sort();
   return Array.from({ length: FILES }, (_, index) => {
-    const [file, copy] = [files[index % files.length]!, Math.floor(index / files.length)];
+    const file = files[index % files.length]!;
+    const copy = Math.floor(index / files.length);
     const path = `${index < PART_FILES ? 'part' : `copy-${copy}`}/${file}`;
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     // A line of its own keeps a product from fetching each content once for all copies.
@@ -153,7 +152,9 @@ async function untilIdle(side: Side): Promise<void> {
 /** @param countedMs CPU time is counted for at least this long after the change has arrived. */
 async function timed(side: Side, change: () => unknown, isThere: () => boolean, countedMs = 0): Promise<Figures> {
   const entries = await side.logEntries();
-  const [beganMs, cpu, bytes] = [performance.now(), cpuOf(side), side.relay.bytes];
+  const beganMs = performance.now();
+  const cpu = cpuOf(side);
+  const bytes = side.relay.bytes;
   await change();
   await until('the other side has it', isThere, WAIT);
   const seconds = (performance.now() - beganMs) / 1000;
@@ -357,7 +358,8 @@ function logged(name: string, round: Round): Round {
 
 /** @param columns the rounds of one or two products, by name. */
 function printTable(columns: Record<string, Round[]>): void {
-  const [names, products] = [Object.keys(columns), Object.values(columns)];
+  const names = Object.keys(columns);
+  const products = Object.values(columns);
   console.log(`| median of ${ROUNDS} | ${names.join(' | ')} | CPU ratio |\n|---|${'---|'.repeat(names.length + 1)}`);
   for (const row of Object.keys(products[0]![0]!)) {
     const medians = products.map((rounds) => medianOf(rounds.map((round) => round[row]!)));

@@ -144,7 +144,8 @@ async function crowd(link: string): Promise<string> {
 
 /** A synced directory with a quarter of the files. */
 async function archive(): Promise<void> {
-  const [folder, count] = [new Folder(kim, 'small'), FILES / 4];
+  const folder = new Folder(kim, 'small');
+  const count = FILES / 4;
   await kim.ok('create_group', 'small', '--team');
   folder.write(manyFiles('files', count, 'x'.repeat(1_000)));
   await folder.sync();
@@ -188,7 +189,8 @@ async function form(): Promise<void> {
 /** No computer is online to fetch it. */
 async function upload(inbox: string): Promise<void> {
   await kim.program.stop();
-  const [zeros, size] = [kim.file('zeros.bin', 0).path, Number(values['upload-mib']) * MIB];
+  const zeros = kim.file('zeros.bin', 0).path;
+  const size = Number(values['upload-mib']) * MIB;
   truncateSync(zeros, size);
   await whileListing(`an upload of ${values['upload-mib']} MiB`, async () => {
     return `${(size / 1e6 / (await curl('-T', zeros, `${inbox}/zeros.bin`))).toFixed(0)} MB/s`;
@@ -203,7 +205,8 @@ try {
   await kim.ok('keep', 'lab', kim.path('kept'));
   await kim.ok('wait', 'lab');
   await gateway.start();
-  const [link, inbox] = [await linkTo(lab, 'large.bin'), await linkTo(lab, '/', '--upload', '--max-size', '1T')];
+  const link = await linkTo(lab, 'large.bin');
+  const inbox = await linkTo(lab, '/', '--upload', '--max-size', '1T');
   if (only.includes('link')) await download(path, link.bytes);
   if (only.includes('crowd')) await whileListing(`${VISITORS} visitors`, () => crowd(link.bytes));
   if (only.includes('zip')) await archive();
@@ -213,7 +216,8 @@ try {
     const count = Number(values.photos);
     print(`${count} photos of 12 megapixels at 390 px`, await timeThumbnails(gateway, kim, count, restart));
   }
-  const [fileCount, rounds] = [Number(values['queue-files']), Number(values.rounds)];
+  const fileCount = Number(values['queue-files']);
+  const rounds = Number(values.rounds);
   if (only.includes('queue')) {
     await restart();
     const figures = await compareQueue(gateway, kim, { fileCount, rounds });

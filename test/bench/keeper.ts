@@ -6,10 +6,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { MINUTE_MS } from '../../codec/time.ts';
 import { until } from '../harness/until.ts';
 import { type Daemon, World } from '../harness/world.ts';
 import { memoryOf, processorMsOf } from './process-costs.ts';
-import { MINUTE_MS } from '../../codec/time.ts';
 
 const { values } = parseArgs({
   options: { files: { type: 'string', default: '100000' }, directories: { type: 'string', default: '1' } },
@@ -45,7 +45,8 @@ async function makeScene(world: World): Promise<{ kim: Daemon; sharedMs: number;
   await world.startTracker(1);
   const { ann, kim } = await world.people('ann', 'kim');
   await world.group('lab', ann, kim);
-  const [shared, kept] = [ann.path('shared'), kim.path('kept')];
+  const shared = ann.path('shared');
+  const kept = kim.path('kept');
   for (let i = 0; i < FILES; i++) {
     const directory = join(shared, DIRECTORIES === 1 ? '' : `${i % DIRECTORIES}`);
     if (i < DIRECTORIES) mkdirSync(directory, { recursive: true });

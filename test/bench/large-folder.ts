@@ -63,7 +63,8 @@ function createFiles(): void {
 
 /** Seconds, and the CPU seconds of the sender, the receiver and the tracker. */
 async function timed(work: () => Promise<unknown>): Promise<string> {
-  const [beganMs, before] = [performance.now(), pids().map(cpuSeconds)];
+  const beganMs = performance.now();
+  const before = pids().map(cpuSeconds);
   await work();
   const cpu = pids().map((pid, index) => (cpuSeconds(pid) - before[index]!).toFixed(2));
   return `${secondsSince(beganMs)}, ${cpu.join(' + ')} CPU s`;
@@ -106,7 +107,8 @@ async function firstSync(): Promise<void> {
   await probing;
   latenciesMs.sort((a, b) => a - b);
   print(`first sync of ${FILES} files`, figures);
-  const [p99, longest] = [latenciesMs[Math.floor(latenciesMs.length * 0.99)]!, latenciesMs.at(-1)!];
+  const p99 = latenciesMs[Math.floor(latenciesMs.length * 0.99)]!;
+  const longest = latenciesMs.at(-1)!;
   print(
     "another user's command meanwhile",
     `p99 ${p99.toFixed(0)} ms, at most ${longest.toFixed(0)} ms, ${failedCount} failed`,

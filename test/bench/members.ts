@@ -75,7 +75,8 @@ class Run {
   /** Adds a row to the table: what the work cost the trackers that still run, divided by `times`. */
   async measure(what: string, work: () => Promise<string | undefined>, times = 1): Promise<void> {
     await Promise.all(this.running.map(longestStallOf));
-    const [before, links] = [await this.position(), this.crowd.sum('links')];
+    const before = await this.position();
+    const links = this.crowd.sum('links');
     const cpuBefore = new Map(this.running.map((tracker) => [tracker, cpuSecondsOf(tracker)]));
     const note = await work();
     const cpuSeconds = this.running.reduce((sum, tracker) => sum + cpuSecondsOf(tracker) - cpuBefore.get(tracker)!, 0);
@@ -177,7 +178,8 @@ async function manyDaemons(run: Run): Promise<void> {
   const leader = cluster.tracker(await cluster.leader());
   await run.measure(`${daemons}; \`kill -9\` of the leader`, async () => {
     const moved = crowd.daemons.filter(({ client }) => client.tracker?.number === leader.number);
-    const [fromMs, expiries] = [performance.now(), crowd.sum('expiries')];
+    const fromMs = performance.now();
+    const expiries = crowd.sum('expiries');
     const resets = moved.map(({ counts }) => counts.resets);
     const dialsBefore = dials;
     await leader.kill();
@@ -238,7 +240,8 @@ async function manyFiles(run: Run): Promise<void> {
   const ann = await run.signUp('ann');
   if (wants('twins')) {
     const twins = Number(flags.twins);
-    const [folder, bob] = [await run.folderOf(ann, 'twins'), await run.signUp('bob')];
+    const folder = await run.folderOf(ann, 'twins');
+    const bob = await run.signUp('bob');
     await bob.command('join_group', { group_id: 'twins' });
     await ann.command('accept_request', { group_id: 'twins', user_id: 'bob' });
     for (const batch of batchesOf(0, twins)) await folder.commit(batch.map((at) => put(pathOf(at), 'same')));
@@ -248,7 +251,8 @@ async function manyFiles(run: Run): Promise<void> {
     });
   }
   if (!wants('publish')) return;
-  const [files, folder] = [Number(flags.files), await run.folderOf(ann, 'large')];
+  const files = Number(flags.files);
+  const folder = await run.folderOf(ann, 'large');
   await run.measure(`publishing ${count(files)} files`, async () => {
     await folder.publish(0, files, COMMIT_STEPS_USUAL);
     return undefined;

@@ -40,7 +40,8 @@ async function measure(name: string, computer: Computer, work: () => Promise<voi
   const running = computer.pids();
   const cpuSeconds = (): number =>
     sum([...ticksOf(process.pid).slice(2), ...running.flatMap(ticksOf)]) / TICKS_PER_SECOND;
-  const [cpuBefore, beganMs] = [cpuSeconds(), performance.now()];
+  const cpuBefore = cpuSeconds();
+  const beganMs = performance.now();
   let peakKiB = 0;
   using _sampling = setInterval(() => {
     const own = computer.pids().filter((pid) => !running.includes(pid) && !procFile(pid, 'comm').startsWith('restic'));

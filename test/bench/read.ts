@@ -65,7 +65,9 @@ async function timed(command: readonly string[], output: string) {
   await restartBob();
   await run('sync', [world.dir, '--file-system']);
   const cpu = () => cpuSeconds(ann.program.pid) + cpuSeconds(bob.program.pid) + childSeconds();
-  const [fd, before, beganMs] = [openSync(output, 'w'), cpu(), performance.now()];
+  const fd = openSync(output, 'w');
+  const before = cpu();
+  const beganMs = performance.now();
   const env = { ...world.env, MT_SOCKET: bob.socket };
   const child = spawn(command[0]!, command.slice(1), { env, stdio: ['ignore', fd, 'inherit'] });
   let commandMiB = 0;
@@ -93,7 +95,8 @@ async function cat(): Promise<void> {
   const range = `${SIZE / 2 - 2_048}-${SIZE / 2 + 2_047}`;
   print('4 KiB across two pieces, `mt cat`', await fetchedMiB(() => bob.mt('cat', 'lab', 'large', '--range', range)));
   const mt = [process.execPath, BINS.mt];
-  const [copy, log] = [bob.path('copy'), bob.path('log')];
+  const copy = bob.path('copy');
+  const log = bob.path('log');
   const runs = { download: [], toFile: [], discarded: [] };
   for (let round = 0; round < ROUNDS; round++) {
     runs.download.push(await timed([...mt, 'download_file', 'lab', 'large', copy, '--quiet'], log));

@@ -26,7 +26,8 @@ export async function ourPair(
   const world = new World({ trackerCount: 1, startsMt: true });
   if (release) world.bins = unpackRelease(release, world.dir);
   const tracker = await world.startTracker(1);
-  const [alice, bob] = [world.daemon('alice'), world.daemon('bob')];
+  const alice = world.daemon('alice');
+  const bob = world.daemon('bob');
   const [port] = await freePorts(1);
   const relay = await Relay.open({ host: '127.0.0.1', port: port! }, alice.address);
   await (await alice.start('--announce', `127.0.0.1:${port}`)).enter();

@@ -23,7 +23,8 @@ async function run(scenario: Scenario, payload: Payload): Promise<Run> {
   const dir = mkdtempSync(join(payload.dir, 'syncthing-'));
   const start = Syncthing.prepare(dir, places);
   const all = places.map((_, index) => start(index, { isPaused: true }));
-  const [seeders, leechers] = [all.slice(0, scenario.seeders), all.slice(scenario.seeders)];
+  const seeders = all.slice(0, scenario.seeders);
+  const leechers = all.slice(scenario.seeders);
   try {
     for (const one of all)
       await until('all are connected', async () => (await one.connectionCount()) === count - 1, WAIT);

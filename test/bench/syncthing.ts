@@ -43,7 +43,8 @@ export class Syncthing {
     watchDelayS = 1,
   ): Promise<[Syncthing, Syncthing, () => Syncthing]> {
     const start = Syncthing.prepare(dir, places);
-    const [a, b] = [start(0, { watchDelayS }), start(1, { watchDelayS })];
+    const a = start(0, { watchDelayS });
+    const b = start(1, { watchDelayS });
     const areConnected = async () => (await a.connectionCount()) + (await b.connectionCount()) === 2;
     await until('both are connected', areConnected, { timeoutMs: 60_000, everyMs: 200 });
     return [a, b, () => start(2, { watchDelayS })];

@@ -27,7 +27,8 @@ async function drawPhoto(): Promise<Buffer> {
 
 /** @param restart empties the gateway's cache. @returns the figures. */
 export async function timeThumbnails(gateway: Gateway, member: Daemon, count: number, restart: () => Promise<void>) {
-  const [folder, photo] = [new Folder(member, 'photos'), await drawPhoto()];
+  const folder = new Folder(member, 'photos');
+  const photo = await drawPhoto();
   await member.ok('create_group', 'photos', '--team');
   // Bytes after the end of a JPEG make each a content of its own.
   for (let at = 0; at < count; at++)

@@ -103,13 +103,16 @@ class Run {
     const tenth = Math.ceil(this.#files / 10);
     const catchUp = TRACKERS > 1 ? Math.min(CATCH_UP_FILES, this.#files) : 0;
     const endMs = performance.now() + 1000 * Number(flags.seconds);
-    let [tenthBytes, lastCost] = [0, ''];
+    let tenthBytes = 0;
+    let lastCost = '';
     while (sum.files < this.#files && performance.now() < endMs) {
       const from = sum.files;
       const to = Math.min(from + STRETCH_FILES, ...[tenth, catchUp, this.#files].filter((stop) => stop > from));
-      const [cpuSeconds, bytes] = [cpuSecondsOf(leader), written()];
+      const cpuSeconds = cpuSecondsOf(leader);
+      const bytes = written();
       const stall = await this.#stall('the first sync', () => folder.publish(from, to));
-      const [spent, bytesAdded] = [cpuSecondsOf(leader) - cpuSeconds, written() - bytes];
+      const spent = cpuSecondsOf(leader) - cpuSeconds;
+      const bytesAdded = written() - bytes;
       Object.assign(sum, { files: to, cpuSeconds: sum.cpuSeconds + spent, bytes: sum.bytes + bytesAdded });
       lastCost = `${costOf(spent, bytesAdded, to - from)}; longest stall ${stall}`;
       this.#say(`${count(to)} files; each of the last: ${lastCost}`);

@@ -51,7 +51,8 @@ interface Side {
 async function ourSide(): Promise<Side> {
   const { alice, bob, relay, close } = await ourPair();
   // As Syncthing is asked: without the start of a program.
-  const [up, down] = [await Meter.of(alice), await Meter.of(bob)];
+  const up = await Meter.of(alice);
+  const down = await Meter.of(bob);
   await alice.ok('create_group', SYNCED);
   await bob.ok('join_group', SYNCED);
   await alice.ok('accept_request', SYNCED, 'bob');
@@ -86,7 +87,8 @@ function arrival(path: string): () => Promise<unknown> {
 async function syncthingSide(): Promise<Side> {
   const { a, b, relay, close } = await syncthingPair();
   const send = async (file: string) => {
-    const [from, to] = [join(a.folder, file), join(b.folder, file)];
+    const from = join(a.folder, file);
+    const to = join(b.folder, file);
     await a.scan(file);
     const isThere = () => {
       const there = statSync(to, { throwIfNoEntry: false });

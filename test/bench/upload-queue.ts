@@ -62,6 +62,7 @@ export async function compareQueue(
     puts.push(await timed(`put${round}`, put));
     queues.push(await timed(`queue${round}`, enqueue));
   }
-  const [plain, queue] = [median(puts), median(queues)];
+  const plain = median(puts);
+  const queue = median(queues);
   return `queue ${queue.toFixed(1)} s, plain PUTs ${plain.toFixed(1)} s: ${(queue / plain).toFixed(2)} times`;
 }

@@ -41,7 +41,8 @@ export async function compareRclone(
     return (performance.now() - startedAt) / 1_000;
   };
   try {
-    const [toGateway, toRclone] = [await app.rcloneEnv(), await app.rcloneEnv(`https://${host}:9443/`)];
+    const toGateway = await app.rcloneEnv();
+    const toRclone = await app.rcloneEnv(`https://${host}:9443/`);
     await until('rclone listens', () => timed(toRclone, 'lsf', 'lab:').catch(() => false), { everyMs: 200 });
     const [ours, theirs]: [number[], number[]] = [[], []];
     const cpuBefore = cpuSeconds(program.pid);
@@ -52,7 +53,9 @@ export async function compareRclone(
     }
     const listedCount = (await folder.listed()).length;
     if (listedCount !== fileCount * rounds) throw new Error(`The group has ${listedCount} files`);
-    const [own, other, cpu] = [median(ours), median(theirs), (cpuSeconds(program.pid) - cpuBefore) / rounds];
+    const own = median(ours);
+    const other = median(theirs);
+    const cpu = (cpuSeconds(program.pid) - cpuBefore) / rounds;
     const cost = `${cpu.toFixed(1)} CPU s and ${peakMiB(program.pid)} MiB in the gateway`;
     return `${own.toFixed(1)} s, rclone serve webdav ${other.toFixed(1)} s: ${(own / other).toFixed(2)} times; ${cost}`;
   } finally {

@@ -111,7 +111,8 @@ export function mtHere(
 }
 
 async function runHere(words: readonly string[], { socket, env, cwd }: MtOptions): Promise<MtResult> {
-  const [ownEnv, ownCwd] = [process.env, process.cwd()];
+  const ownEnv = process.env;
+  const ownCwd = process.cwd();
   const written = { stdout: '', stderr: '' };
   const writes = (['stdout', 'stderr'] as const).map((name) => {
     const { write } = process[name];

@@ -16,12 +16,12 @@ import {
 } from '../../codec/auth/identity.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX, type CommitStep } from '../../codec/tracker/tree-rpc.ts';
+import { RULES_VERSION } from '../../codec/versions.ts';
 import { Heartbeats } from '../../daemon/session/heartbeats.ts';
 import type { SettingsStore } from '../../daemon/store/settings-store.ts';
 import { TrackerClient } from '../../daemon/trackers/client.ts';
 import { ClusterTrust } from '../../daemon/trackers/trust.ts';
 import { type TestCluster, until } from './harness.ts';
-import { RULES_VERSION } from '../../codec/versions.ts';
 
 const HOST = '127.0.0.1';
 const PEER_ADDRESS = { host: HOST, port: 1 };
@@ -360,7 +360,8 @@ async function identityMaker(): Promise<() => TlsIdentity> {
   const spki = template.publicKey.export({ type: 'spki', format: 'der' });
   const keyAt = template.raw.indexOf(spki) + spki.length - 32;
   // RFC 5280 §4.1: a header of 4 bytes, the signed part, then the algorithm (7 bytes) and the signature (3 + 64).
-  const [signedFrom, signedTo] = [template.raw[1] === 0x82 ? 4 : 3, -74];
+  const signedFrom = template.raw[1] === 0x82 ? 4 : 3;
+  const signedTo = -74;
   const pkcs8Head = Buffer.from('302e020100300506032b657004220420', 'hex');
   const pem = (label: string, der: Buffer) =>
     `-----BEGIN ${label}-----\n${der.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`;

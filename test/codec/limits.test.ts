@@ -40,7 +40,8 @@ test('the largest messages fit their frames, and timeouts outlast their keepaliv
   // A longer name counts as several rows (codec/ids.ts, rowsOfName).
   assert.ok((SHORTFALLS_MAX + PARTIALS_MAX) * (ID_LENGTH_MAX + FILE_NAME_BYTES_MAX + 64) < RPC_PAYLOAD_BYTES_MAX);
   assert.ok(
-    PEERS_REPORTED_MAX * (ID_LENGTH_MAX + HOST_LENGTH_MAX + 192) + REACH_REPORTED_MAX * (OTHER_ADDRESSES_MAX * 64 + 32) <
+    PEERS_REPORTED_MAX * (ID_LENGTH_MAX + HOST_LENGTH_MAX + 192) +
+      REACH_REPORTED_MAX * (OTHER_ADDRESSES_MAX * 64 + 32) <
       RPC_PAYLOAD_BYTES_MAX,
   );
   assert.ok(FILES_LISTED_MAX * (FLAT_NAME_BYTES_MAX + 8) < RPC_PAYLOAD_BYTES_MAX);

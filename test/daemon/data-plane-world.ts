@@ -133,7 +133,10 @@ export class World {
   outsider(name: string, peer: { user: string; identity: TlsIdentity; address: Address }): void {
     const { user, identity, address } = peer;
     this.#outsiders.set(name, {
-      ...{ user_id: user, fingerprint: identity.fingerprint, address, complete: true },
+      user_id: user,
+      fingerprint: identity.fingerprint,
+      address,
+      complete: true,
       reach: { addresses: [] },
     });
   }

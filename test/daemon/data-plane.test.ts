@@ -57,7 +57,9 @@ test('pieces larger than a slot are written block by block', async ({ world }) =
 });
 
 test('a third one fetches from both', async ({ world }) => {
-  const [alice, bob, carol] = [await world.daemon('alice'), await world.daemon('bob'), await world.daemon('carol')];
+  const alice = await world.daemon('alice');
+  const bob = await world.daemon('bob');
+  const carol = await world.daemon('carol');
   const content = randomBytes(8 * MiB);
   alice.share('file', content);
   await bob.download('file').answer;
@@ -67,7 +69,8 @@ test('a third one fetches from both', async ({ world }) => {
 
 test('two that download at once serve each other', async ({ world }) => {
   const alice = await world.daemon('alice', { limits: { up: 4 * MiB, down: 0 } });
-  const [bob, carol] = [await world.daemon('bob'), await world.daemon('carol')];
+  const bob = await world.daemon('bob');
+  const carol = await world.daemon('carol');
   const content = randomBytes(6 * MiB);
   alice.share('file', content);
   await Promise.all([bob.download('file').answer, carol.download('file').answer]);
@@ -247,8 +250,10 @@ test('a file that changed on the seeder’s disk is not served', async ({ world 
 });
 
 test('replaced between the trackers’ answer and their event: the newest version comes', async ({ world }) => {
-  const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
-  const [first, next] = [randomBytes(200_000), randomBytes(200_000)];
+  const alice = await world.daemon('alice');
+  const bob = await world.daemon('bob');
+  const first = randomBytes(200_000);
+  const next = randomBytes(200_000);
   alice.share('f', first);
   world.outdated.set('f', world.files.get('f')!);
   world.files.delete('f');
@@ -259,8 +264,10 @@ test('replaced between the trackers’ answer and their event: the newest versio
 });
 
 test('replaced while a download ends: who asks then gets the newest version', async ({ world }) => {
-  const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
-  const [first, next] = [randomBytes(200_000), randomBytes(200_000)];
+  const alice = await world.daemon('alice');
+  const bob = await world.daemon('bob');
+  const first = randomBytes(200_000);
+  const next = randomBytes(200_000);
   alice.share('f', first);
   let again: Promise<unknown> | null = null;
   world.onWhole = () => {
@@ -276,7 +283,8 @@ test('replaced while a download ends: who asks then gets the newest version', as
 });
 
 test('a source that has lost the file makes nobody ask the trackers again and again', async ({ world }) => {
-  const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
+  const alice = await world.daemon('alice');
+  const bob = await world.daemon('bob');
   alice.share('f', randomBytes(200_000));
   alice.shares.delete('f');
   bob.download('f', { detach: true });
@@ -287,7 +295,8 @@ test('a source that has lost the file makes nobody ask the trackers again and ag
 
 test('a revoked user is cut at once and stays out', async ({ world }) => {
   const alice = await world.daemon('alice', { limits: { up: MiB, down: 0 } });
-  const [bob, carol] = [await world.daemon('bob'), await world.daemon('carol')];
+  const bob = await world.daemon('bob');
+  const carol = await world.daemon('carol');
   const content = randomBytes(4 * MiB);
   alice.share('file', content);
   const cut = bob.download('file');

@@ -110,7 +110,9 @@ export class TestDaemon {
   async batch(items: readonly WantedContent[], signal: AbortSignal = new AbortController().signal) {
     const got = new Map<string, FetchedContent & { bytes: Buffer }>();
     const errors = await this.plane.fetchBatch({
-      ...{ groupId: GROUP, items, signal },
+      groupId: GROUP,
+      items,
+      signal,
       onContent: (index, bytes, content) => {
         assert.not(got.has(items[index]!.fileName), 'each item arrives once');
         got.set(items[index]!.fileName, { ...content, bytes: Buffer.from(bytes) });

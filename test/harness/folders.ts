@@ -286,7 +286,8 @@ export function runSideBySide(title: string, all: readonly FolderCase[]): void {
       const queue = some.values();
       const work = async () => {
         for (const one of queue) {
-          const [group, startedAt] = [`g${cases.indexOf(one)}`, performance.now()];
+          const group = `g${cases.indexOf(one)}`;
+          const startedAt = performance.now();
           await one.run(new Scene(world, group, people)).catch((error) => failures.set(one, error));
           console.log(`${group} took ${((performance.now() - startedAt) / 1_000).toFixed(1)} s: ${one.name}`);
         }

@@ -5,7 +5,8 @@ import { createServer, type Server } from 'node:net';
 
 const HOST = '127.0.0.1';
 /** Below the range that the system gives to outgoing connections. */
-const [PORT_MIN, PORT_MAX] = [10_000, 32_000];
+const PORT_MIN = 10_000;
+const PORT_MAX = 32_000;
 const BLOCK_SIZE = 50;
 
 const own: number[] = [];

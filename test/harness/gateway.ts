@@ -18,7 +18,8 @@ export const MIB = 2 ** 20;
 export const LARGE = 48 * MIB;
 
 const shared = new WeakMap<World, Promise<Gateway>>();
-let [gatewayCount, visitorCount] = [0, 0];
+let gatewayCount = 0;
+let visitorCount = 0;
 
 export function whyNo(...tools: string[]): string | null {
   const missing = tools.find((tool) => spawnSync('sh', ['-c', `command -v ${tool}`]).status !== 0);
@@ -170,7 +171,13 @@ export class Visitor {
     const { host, port, url, pemFile } = this.gateway;
     const all = Object.entries({ cookie: this.cookie, ...(method !== 'GET' && { origin: url }), ...headers });
     const request = (url.startsWith('https') ? httpsRequest : httpRequest)({
-      ...{ host, port, path, method, localAddress: this.address, agent: false, ca: readFileSync(pemFile) },
+      host,
+      port,
+      path,
+      method,
+      localAddress: this.address,
+      agent: false,
+      ca: readFileSync(pemFile),
       headers: Object.fromEntries([['connection', 'keep-alive'], ...all.filter(([, value]) => value !== undefined)]),
     });
     return request.on('error', () => {});

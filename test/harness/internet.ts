@@ -86,7 +86,8 @@ export class Internet {
   }
 
   #enter(host: Host, site: Site): void {
-    const [v4, v6] = [`10.${SITES[site]}.0.`, `2001:db8:${SITES[site]}::`];
+    const v4 = `10.${SITES[site]}.0.`;
+    const v6 = `2001:db8:${SITES[site]}::`;
     this.#plug(host, site);
     this.#ip(host, `address add ${v4}${HOSTS[host]}/24 dev eth0`, `route add default via ${v4}1`);
     this.#ip(host, `address add ${v6}${HOSTS[host]}/64 dev eth0`, `route add default via ${v6}1`);

@@ -30,7 +30,8 @@ export interface WiredLab {
 export function inWiredLab(body: (lab: WiredLab) => Promise<void>): () => Promise<void> {
   return inWorld(async (world) => {
     await world.startTracker(1);
-    const [alice, bob] = [world.daemon('alice'), world.daemon('bob')];
+    const alice = world.daemon('alice');
+    const bob = world.daemon('bob');
     const near = { ...alice.address, port: alice.address.port + 1 };
     const wire = await Relay.open(near, alice.address);
     const start = (who: Daemon) => (who === alice ? who.start('--announce', formatAddress(near)) : who.start());

@@ -49,8 +49,12 @@ export class Pebble {
   async start({ lifetimeSeconds = 90 * 86_400, reusesAuthorizations = false } = {}): Promise<void> {
     const { host, pemFile } = this;
     const pebble = {
-      ...{ listenAddress: `${host}:14000`, managementListenAddress: `${host}:15000` },
-      ...{ certificate: pemFile, privateKey: pemFile, httpPort: 5002, tlsPort: this.validationPort },
+      listenAddress: `${host}:14000`,
+      managementListenAddress: `${host}:15000`,
+      certificate: pemFile,
+      privateKey: pemFile,
+      httpPort: 5002,
+      tlsPort: this.validationPort,
       certificateValidityPeriod: lifetimeSeconds,
     };
     writeFileSync(`${pemFile}.json`, JSON.stringify({ pebble }));

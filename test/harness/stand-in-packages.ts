@@ -7,7 +7,8 @@ import { PACKAGE_INDEX_NAME, PACKAGE_NAMES, type PackageIndex } from '../../code
 export function writePackages(directory: string, version: string): PackageIndex {
   mkdirSync(directory, { recursive: true });
   const files = Object.entries(PACKAGE_NAMES).map(([system, nameOf]) => {
-    const [name, content] = [nameOf(version), `${system} ${version}`];
+    const name = nameOf(version);
+    const content = `${system} ${version}`;
     writeFileSync(join(directory, name), content);
     return { name, system, size: content.length, sha256: hash('sha256', content) };
   });

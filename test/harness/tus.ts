@@ -4,7 +4,8 @@ import type { Visitor } from './gateway.ts';
 export function tus(visitor: Visitor) {
   const send = (method: string, path: string, headers: object = {}, body: string | Buffer = '') =>
     visitor.send(path, {
-      ...{ method, body },
+      method,
+      body,
       headers: { 'tus-resumable': '1.0.0', 'content-type': 'application/offset+octet-stream', ...headers },
     });
   const create = (endpoint: string, size: number | string, metadata: Readonly<Record<string, string>>) => {

@@ -86,8 +86,11 @@ export class DavApp {
   /** The environment in which rclone's remote `lab:` is its directory. */
   async rcloneEnv(url = this.url): Promise<NodeJS.ProcessEnv> {
     return {
-      ...{ RCLONE_CONFIG: '', RCLONE_CONFIG_LAB_TYPE: 'webdav', RCLONE_CONFIG_LAB_URL: url },
-      ...{ RCLONE_CONFIG_LAB_VENDOR: 'nextcloud', RCLONE_CONFIG_LAB_NEXTCLOUD_CHUNK_SIZE: '0' },
+      RCLONE_CONFIG: '',
+      RCLONE_CONFIG_LAB_TYPE: 'webdav',
+      RCLONE_CONFIG_LAB_URL: url,
+      RCLONE_CONFIG_LAB_VENDOR: 'nextcloud',
+      RCLONE_CONFIG_LAB_NEXTCLOUD_CHUNK_SIZE: '0',
       RCLONE_CONFIG_LAB_USER: this.user,
       RCLONE_CONFIG_LAB_PASS: (
         await runTool('rclone', ['obscure', this.password], { RCLONE_CONFIG: '' })

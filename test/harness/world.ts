@@ -150,7 +150,8 @@ export interface WorldOptions {
 /** Makes a directory that is named after a loopback net, 127.a.b.*: so neither is another world's, also of another test file. */
 function makePlace(): { dir: string; net: string } {
   for (;;) {
-    const [a, b] = [randomInt(1, 255), randomInt(0, 256)];
+    const a = randomInt(1, 255);
+    const b = randomInt(0, 256);
     const dir = join(realpathSync(tmpdir()), `mt-${a}-${b}`);
     try {
       mkdirSync(dir, { mode: 0o700 });

@@ -196,7 +196,11 @@ async function writer(index: number, localAddress: string, mode: 'writes' | 'man
   const write = () => {
     made++;
     if (mode === 'writes') {
-      return member.rpc.call('create_group', { ...member.requester, group_id: `${user}-${made}` }, { timeoutMs: 20_000 });
+      return member.rpc.call(
+        'create_group',
+        { ...member.requester, group_id: `${user}-${made}` },
+        { timeoutMs: 20_000 },
+      );
     }
     const rows = Buffer.from(row);
     rows.writeUInt32BE(made);

@@ -57,7 +57,10 @@ export async function feel(member: Member, samples = SAMPLES): Promise<Felt> {
   for (let i = 0; i < samples; i++) {
     const startedAt = performance.now();
     if (i % 2 === 0)
-      await member.rpc.call('create_group', { ...member.requester, group_id: `g-${member.user}-${randomInt(2 ** 40)}` });
+      await member.rpc.call('create_group', {
+        ...member.requester,
+        group_id: `g-${member.user}-${randomInt(2 ** 40)}`,
+      });
     else await member.rpc.call('list_groups', { session: member.session, after: null, limit: 10 });
     times.push(performance.now() - startedAt);
   }

@@ -4,7 +4,8 @@ import type { Vips } from '../harness/pictures.ts';
 type Colour = readonly [number, number, number];
 type Light = Record<'zenith' | 'horizon' | 'cloud' | 'rock' | 'forest', Colour>;
 
-const [WIDTH, HEIGHT] = [560, 420];
+const WIDTH = 560;
+const HEIGHT = 420;
 /** Enlarging is cheaper than computing every pixel of a camera's picture. */
 const ENLARGEMENT = 4;
 const RIDGE_COUNT = 5;
@@ -64,7 +65,8 @@ function hash(x: number, y: number): number {
 
 /** Value noise, from 0 to 1. */
 function noise(x: number, y: number): number {
-  const [i, j] = [Math.floor(x), Math.floor(y)];
+  const i = Math.floor(x);
+  const j = Math.floor(y);
   const u = (x - i) ** 2 * (3 - 2 * (x - i));
   const v = (y - j) ** 2 * (3 - 2 * (y - j));
   return lerp(lerp(hash(i, j), hash(i + 1, j), u), lerp(hash(i, j + 1), hash(i + 1, j + 1), u), v);
@@ -86,7 +88,8 @@ function sceneryOf(seed: number, shore: number): (column: number, y: number) => 
   const relief = 0.35 + 0.35 * hash(seed, 2);
   // The farthest ridge is first. The two nearest are wooded.
   const ridges = Array.from({ length: RIDGE_COUNT }, (_, at) => {
-    const [nearness, isWooded] = [at / (RIDGE_COUNT - 1), at >= RIDGE_COUNT - 2];
+    const nearness = at / (RIDGE_COUNT - 1);
+    const isWooded = at >= RIDGE_COUNT - 2;
     const tops = Array.from({ length: WIDTH }, (_, column) => {
       const outline = fractal((column / HEIGHT) * 1.7, seed * 31 + at * 7, !isWooded);
       const trees = isWooded ? noise(column / (at - 1.5), at) * 0.03 * nearness : 0;

@@ -8,7 +8,8 @@ import { createStoredGroup, startStore } from '../harness/store.ts';
 import type { Daemon, World } from '../harness/world.ts';
 import { landscapeJpeg } from './landscape.ts';
 
-const [KB, MB] = [2 ** 10, 2 ** 20];
+const KB = 2 ** 10;
+const MB = 2 ** 20;
 export const PHOTOS = 'Field trip';
 export const REPORT = 'Lake survey 2026.pdf';
 /** Of landscapes that look good side by side. */

@@ -71,7 +71,8 @@ class Surface {
   }
 
   async output(program: 'peerd' | 'trackerd', ...words: string[]): Promise<string> {
-    const [bin, { env, dir }] = [this.world.bins[program], this.world];
+    const bin = this.world.bins[program];
+    const { env, dir } = this.world;
     const result = await resultOf(spawn(process.execPath, [bin, ...words], { env, cwd: dir }), '');
     if (result.stdout === '') throw new Error(`mt-${program} ${words.join(' ')}: ${describe(result)}`);
     return result.stdout;
@@ -260,7 +261,8 @@ async function links(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> 
     await surface.run(ann, `link space ${words}`.trim());
   await surface.run(ann, 'app_password space --path video');
   const folder = new Folder(ann, 'space');
-  const [file, directory] = [await linkTo(folder, 'plan.txt'), await linkTo(folder, 'video')];
+  const file = await linkTo(folder, 'plan.txt');
+  const directory = await linkTo(folder, 'video');
   const inbox = await linkTo(folder, 'video', '--upload');
   const paths = { FILE: file.secret, DIRECTORY: directory.secret, UPLOAD: inbox.secret };
   const routes = [
@@ -324,7 +326,8 @@ async function server(surface: Surface): Promise<void> {
   if (!surface.commands.has('server')) return;
   const { world } = surface;
   const { host } = world.trackerAddress(1);
-  const [old, next] = [new Computer(world, 'old-server'), new Computer(world, 'next-server')];
+  const old = new Computer(world, 'old-server');
+  const next = new Computer(world, 'next-server');
   old.env.MT_PEERD_ADDRESS = `${host}:18900`;
   const run = async (computer: Computer, action: string, ...words: string[]) =>
     surface.note(`mt server ${action}`, await computer.ok('server', action, ...words));
@@ -349,7 +352,8 @@ async function offsite(surface: Surface, server: Computer, other: Computer): Pro
   await server.ok('create_group', 'lab', '--team');
   makeTree(server.path('Team'), { 'plan.txt': 'plan' });
   await server.ok('sync', 'lab', 'Team');
-  const [repository, recovery] = [server.path('Offsite'), server.path('lab.recovery')];
+  const repository = server.path('Offsite');
+  const recovery = server.path('lab.recovery');
   await run(server, 'start', repository, '--recovery', recovery);
   await run(server, 'run');
   cheapenResticKey(repository, readRecoveryFile(recovery).RESTIC_PASSWORD!);

@@ -43,7 +43,8 @@ export function drawArgb(shape: Shape, size: number): Buffer {
   const pixels = Buffer.alloc(size * size * 4);
   const onGrid = (pixel: number, sample: number): number => ((pixel + (sample + 0.5) / SAMPLES) * GRID) / size;
   for (let at = 0; at < size * size; at++) {
-    let [covered, inked] = [0, 0];
+    let covered = 0;
+    let inked = 0;
     for (let sample = 0; sample < SAMPLES ** 2; sample++) {
       const x = onGrid(at % size, sample % SAMPLES);
       const y = onGrid(Math.floor(at / size), Math.floor(sample / SAMPLES));
@@ -64,7 +65,8 @@ function square([centreX, centreY]: Point, halfSide: number, cornerRadius: numbe
 }
 
 function line([fromX, fromY]: Point, [toX, toY]: Point, halfWidth = 2): Region {
-  const [dx, dy] = [toX - fromX, toY - fromY];
+  const dx = toX - fromX;
+  const dy = toY - fromY;
   return (x, y) => {
     const along = Math.min(1, Math.max(0, ((x - fromX) * dx + (y - fromY) * dy) / (dx * dx + dy * dy)));
     return Math.hypot(x - fromX - along * dx, y - fromY - along * dy) < halfWidth;

@@ -2,6 +2,7 @@
 import { useEffect, useId, useState } from 'preact/hooks';
 import type { AuditEvent } from '../../../codec/control/audit-api.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import { AUDIT_CSV_HEADER, auditCsvEnd, auditCsvLines, describeAudit } from '../../render/audit.ts';
 import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
@@ -12,7 +13,6 @@ import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { Details, PagedList } from './pages.tsx';
 import { idsMeantBy } from './typed-id.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 const PERIODS = { 7: 'The last 7 days', 31: 'The last 31 days', 366: 'The last year' };
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });

@@ -72,7 +72,14 @@ export function FileManager(props: FileManagerProps) {
   const hasPictures = !isSearch && entries.some(({ path, kind }) => kind === 'file' && isPicture(path));
   const isGrid = hasPictures && (grids.get(directory) ?? isMostlyPictures(entries));
   const view: ViewProps = {
-    ...{ groupId, entries, isSearch, canEdit, isStopped, lockOf, sorting, selected },
+    groupId,
+    entries,
+    isSearch,
+    canEdit,
+    isStopped,
+    lockOf,
+    sorting,
+    selected,
     onSort: setSorting,
     onSelect: setSelected,
     onOpen: ({ kind, path }) => (kind === 'directory' ? setWords('') : openFile(path)),
@@ -317,7 +324,8 @@ function Cells({
   onOpen: () => void;
 }) {
   const { path, kind, size, changed_at, editor, note, state, totals } = entry;
-  const [name, hasSize] = [lastNameOf(path), kind === 'file' || kind === 'bundle'];
+  const name = lastNameOf(path);
+  const hasSize = kind === 'file' || kind === 'bundle';
   return (
     <>
       <td class="by-name">

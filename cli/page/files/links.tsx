@@ -9,6 +9,7 @@ import {
   LINK_UPLOAD_BYTES_DEFAULT,
   LINK_UPLOAD_FILES_DEFAULT,
 } from '../../../codec/limits.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import type { LinkMakers, LinkMode, LinkRow } from '../../../codec/tracker/link-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import {
@@ -31,7 +32,6 @@ import { Icon } from '../widgets/icons.tsx';
 import { attempt, tell } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { useSubmit } from '../widgets/submit.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 const REFRESH_MS = 5_000;
 /** The trackers read the files of each fixed link for this. */

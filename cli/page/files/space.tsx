@@ -31,7 +31,8 @@ export function SpaceButtons({ groupId, entries, onDone }: SpaceProps) {
       const paths = chosen.map(({ path }) => path);
       if (await action(groupId, paths)) onDone();
     });
-  const [pinning, freeing] = [useAction(pin, absent), useAction(free, present)];
+  const pinning = useAction(pin, absent);
+  const freeing = useAction(free, present);
   return (
     <>
       {absent.length > 0 && (

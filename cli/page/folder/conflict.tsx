@@ -31,7 +31,8 @@ export function ConflictDialog({ groupId, path, original, onResolved, onClose }:
   const [isBusy, setIsBusy] = useState(false);
   const entries = [useEntry(groupId, original), useEntry(groupId, path)];
   const files = entries.map((entry) => entry && viewedFileOf(groupId, entry));
-  const [left, right] = [useWholeText(files[0]), useWholeText(files[1])];
+  const left = useWholeText(files[0]);
+  const right = useWholeText(files[1]);
   const diff = useMemo(() => {
     if (typeof left !== 'string' || typeof right !== 'string') return null;
     const lines = [left.split('\n'), right.split('\n')] as const;

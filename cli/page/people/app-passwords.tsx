@@ -104,7 +104,8 @@ function NewDialog({ groupIds, onMade, onClose }: NewProps) {
   const [name, setName] = useState('');
   const [{ group_id, path }, setPlace] = useState({ group_id: groupIds[0]!, path: '' });
   const [right, setRight] = useState('read');
-  const [add, write] = [right === 'add', right === 'write'];
+  const add = right === 'add';
+  const write = right === 'write';
   const [made, setMade] = useState<Made | null>(null);
   const { isBusy, submit } = useSubmit(async () => {
     const terms = { group_id, path, write, name: name.normalize(), life_ms: null, ...(add && { add }) };

@@ -110,7 +110,13 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
               and password.
             </p>
           )}
-          <UserFields {...{ name, setName, password, setPassword }} isNameNew={!host.is_login_code} />
+          <UserFields
+            name={name}
+            setName={setName}
+            password={password}
+            setPassword={setPassword}
+            isNameNew={!host.is_login_code}
+          />
           {field}
         </>
       )}

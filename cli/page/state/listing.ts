@@ -57,7 +57,8 @@ class Loader {
 
   /** @param more 1: appends a page; 0: loads all shown pages again. */
   async load(more: 0 | 1 = 0): Promise<void> {
-    const [number, beganMs] = [++this.#loadCount, performance.now()];
+    const number = ++this.#loadCount;
+    const beganMs = performance.now();
     let all = more ? this.listing.peek() : null;
     this.#pageCount += more;
     try {

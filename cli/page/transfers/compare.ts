@@ -57,7 +57,8 @@ export async function planDrop(
   const listing = new Listing(destination, persist, signal);
   const paths = items.map(({ path }) => childOf(destination.directory, path));
   await listing.load(paths);
-  const [seen, used] = [new Set<string>(), new Set(paths.map(folded))];
+  const seen = new Set<string>();
+  const used = new Set(paths.map(folded));
   const addBeside = async (path: string, content: File): Promise<Task> => {
     for (let number = 2; ; number++) {
       const free = numbered(path, number);
@@ -123,7 +124,9 @@ async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | '
   const fixedCount = taken.filter(({ replacing }) => !replacing).length;
   const canReplace = fixedCount < taken.length;
   if (canReplace && fixedCount > 0) lines.push(`${fixedCount} of them cannot be replaced, so both are kept.`);
-  const [skip, replace, keep] = [`Skip ${them}`, `Replace ${them}`, 'Keep both'];
+  const skip = `Skip ${them}`;
+  const replace = `Replace ${them}`;
+  const keep = 'Keep both';
   const title = taken.length === 1 ? lastNameOf(taken[0]!.path) : `${plural(taken.length, 'file')} differ`;
   const choice = await choose(title, lines.join('\n'), [skip, ...(canReplace ? [replace] : []), keep]);
   if (choice === null) throw new AnswerError(STOPPED);

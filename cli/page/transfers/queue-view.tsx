@@ -73,7 +73,7 @@ export function UploadQueue({ verb, staysOpen = false }: { verb: Verb; staysOpen
         // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
         <ul tabIndex={0} aria-label="Each upload">
           {listed.map((row) => (
-            <QueueRow key={row.id} {...{ row, verb, state: row.state, note: row.note }} />
+            <QueueRow key={row.id} row={row} verb={verb} state={row.state} note={row.note} />
           ))}
           {listed.length < rows.length && (
             <li>

@@ -79,7 +79,8 @@ let waiting: Row[] = [];
 const running = new Set<Row>();
 /** Those that have sent something since the last drawing. */
 const fruitful = new Set<Batch>();
-let [rowCount, isDrawDue] = [0, false];
+let rowCount = 0;
+let isDrawDue = false;
 
 export function isActive({ state }: Row): boolean {
   return state === 'checking' || state === 'waiting' || state === 'sending' || state === 'paused';
@@ -96,8 +97,14 @@ export function enqueue<I extends Item>(items: readonly I[], plan: Plan<I>, onSe
   const batch = { plan, onSent };
   const added = items.map(
     (item): Row => ({
-      ...{ id: rowCount++, item, batch, state: 'checking' },
-      ...{ note: null, doneShare: 0, task: null, stopper: new AbortController() },
+      id: rowCount++,
+      item,
+      batch,
+      state: 'checking',
+      note: null,
+      doneShare: 0,
+      task: null,
+      stopper: new AbortController(),
     }),
   );
   rows = rows.concat(added);
@@ -143,7 +150,8 @@ async function planRows(some: readonly Row[]): Promise<void> {
   };
   try {
     // A file that is dropped twice is compared with what its first drop has made of it.
-    const [paths, own] = [new Set(some.map(({ item }) => item.path)), new Set(some)];
+    const paths = new Set(some.map(({ item }) => item.path));
+    const own = new Set(some);
     const earlier = rows.filter((row) => row.id < some[0]!.id && !own.has(row) && paths.has(row.item.path));
     while (earlier.some(isActive)) await pause(RETRY_MS.first, over.signal);
     const persist: Persist = (work) =>

@@ -40,7 +40,8 @@ export function planInFolder(group_id: string, directory: string): Plan<DroppedI
       },
     });
     const destination: Destination = {
-      ...{ groupId: group_id, directory },
+      groupId: group_id,
+      directory,
       add: (path, content) => add(path, content, 'refuse'),
       makeDirectory: (path) => ({ send: () => make(path).then(() => undefined) }),
       replace: async ({ path }, content) => add(path, content, 'replace'),
@@ -133,7 +134,8 @@ async function withCopy(
   const size = parts.reduce((sum, part) => sum + part.size, 0);
   const put = (query: Record<string, string>, body: Blob | '') =>
     request('PUT', `/dropped?${new URLSearchParams({ batch, ...query })}`, { body, signal });
-  let [sentBytes, isTaken] = [0, false];
+  let sentBytes = 0;
+  let isTaken = false;
   try {
     for (const { path, content } of parts) {
       if (content === 'unreadable')

@@ -32,7 +32,8 @@ export function planAtGateway(group_id: string, directory: string): Plan<Dropped
       if (!isThere) await ask('make_directory', { group_id, path: now.path });
     };
     const destination: Destination = {
-      ...{ groupId: group_id, directory: parentOf(inside.path) },
+      groupId: group_id,
+      directory: parentOf(inside.path),
       add: (path, content) => send(content, { path, as_of }, null),
       makeDirectory: (path) => ({ send: () => makeDirectory(path) }),
       replace: async ({ path, editor, changed_at, file }, content) => {

@@ -82,8 +82,12 @@ export class TusTask implements Task {
       timer = setTimeout(() => fail(new AnswerError(NO_ANSWER)), SILENCE_MS_MAX);
     };
     const upload = new Upload(this.#file, {
-      ...{ endpoint: this.#endpoint, uploadUrl: this.#url, metadata: this.#metadata, chunkSize: CHUNK_BYTES },
-      ...{ retryDelays: null, storeFingerprintForResuming: false },
+      endpoint: this.#endpoint,
+      uploadUrl: this.#url,
+      metadata: this.#metadata,
+      chunkSize: CHUNK_BYTES,
+      retryDelays: null,
+      storeFingerprintForResuming: false,
       // Only at first, because a browser may not show a refusal that comes while it is still sending.
       uploadDataDuringCreation: this.#attemptCount++ === 0 && size <= SMALL_BYTES_MAX,
       onUploadUrlAvailable: () => {

@@ -32,8 +32,16 @@ export const shownText = signal<{ readonly path: string; readonly chosen: string
 type Props = { readonly file: ViewedFile };
 
 const VIEWS: Readonly<Record<PreviewKind, (props: Props) => ComponentChildren>> = {
-  ...{ image: Picture, audio: Player, video: Player, pdf: Pdf, docx: Office, xlsx: Office },
-  ...{ text: Text, markdown: Text, csv: Text, none: () => <Sentence problem={noPreview()} /> },
+  image: Picture,
+  audio: Player,
+  video: Player,
+  pdf: Pdf,
+  docx: Office,
+  xlsx: Office,
+  text: Text,
+  markdown: Text,
+  csv: Text,
+  none: () => <Sentence problem={noPreview()} />,
 };
 
 export function Content({ file }: Props) {

@@ -105,7 +105,8 @@ class Slides {
     const outcome = file && this.outcomeOf(file);
     if (!outcome || outcome instanceof Error) return { html: '' };
     const { image } = outcome;
-    const [width, height] = [image.naturalWidth || DRAWING_PIXELS, image.naturalHeight || DRAWING_PIXELS];
+    const width = image.naturalWidth || DRAWING_PIXELS;
+    const height = image.naturalHeight || DRAWING_PIXELS;
     const scale = isDrawing(file!) ? DRAWING_PIXELS / Math.max(width, height) : 1;
     image.className = 'pswp__img';
     return { type: 'picture', image, width: width * scale, height: height * scale };
@@ -115,13 +116,29 @@ class Slides {
     this.#stop();
     const box = this.#box;
     const swipe = new this.#library({
-      ...{ appendToEl: box, index: this.#index, loop: false, preload: [0, 0], showHideAnimationType: 'none' },
+      appendToEl: box,
+      index: this.#index,
+      loop: false,
+      preload: [0, 0],
+      showHideAnimationType: 'none',
       getViewportSizeFn: () => ({ x: box.clientWidth, y: box.clientHeight }),
-      ...{ wheelToZoom: true, imageClickAction: 'zoom', bgClickAction: false, tapAction: false },
+      wheelToZoom: true,
+      imageClickAction: 'zoom',
+      bgClickAction: false,
+      tapAction: false,
       // The viewer's window has the keys, the buttons and the closing.
-      ...{ escKey: false, arrowKeys: false, trapFocus: false, returnFocus: false },
-      ...{ close: false, counter: false, arrowPrev: false, arrowNext: false, preloader: false },
-      ...{ pinchToClose: false, closeOnVerticalDrag: false, clickToCloseNonZoomable: false },
+      escKey: false,
+      arrowKeys: false,
+      trapFocus: false,
+      returnFocus: false,
+      close: false,
+      counter: false,
+      arrowPrev: false,
+      arrowNext: false,
+      preloader: false,
+      pinchToClose: false,
+      closeOnVerticalDrag: false,
+      clickToCloseNonZoomable: false,
     });
     swipe.addFilter('numItems', () => this.#files.length);
     swipe.addFilter('itemData', (_, index) => this.#slideOf(this.#files[index]));

@@ -61,9 +61,16 @@ async function open(file: ViewedFile, password: string, signal: AbortSignal): Pr
   const failed = new Promise((resolve) => port.addEventListener('error', resolve)).then(notLoaded);
   const verbosity = library.VerbosityLevel.ERRORS;
   const task = library.getDocument({
-    ...{ url, password, verbosity, worker: library.PDFWorker.create({ port, verbosity }), maxImageSize: PIXELS_MAX },
-    ...{ disableStream: true, disableAutoFetch: true, rangeChunkSize: RANGE_BYTES },
-    ...{ useWorkerFetch: false, BinaryDataFactory: OwnFiles },
+    url,
+    password,
+    verbosity,
+    worker: library.PDFWorker.create({ port, verbosity }),
+    maxImageSize: PIXELS_MAX,
+    disableStream: true,
+    disableAutoFetch: true,
+    rangeChunkSize: RANGE_BYTES,
+    useWorkerFetch: false,
+    BinaryDataFactory: OwnFiles,
   });
   signal.addEventListener('abort', () => {
     task.destroy().catch(() => {});

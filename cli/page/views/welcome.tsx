@@ -98,7 +98,7 @@ function EnterForm({ isNew }: { isNew: boolean }) {
   });
   return (
     <form ref={form} onSubmit={submit}>
-      <UserFields {...{ name, setName, password, setPassword, isNew }} />
+      <UserFields name={name} setName={setName} password={password} setPassword={setPassword} isNew={isNew} />
       {field}
       <button type="submit" disabled={isBusy}>
         {isNew ? 'Create account' : 'Log in'}

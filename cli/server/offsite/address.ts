@@ -46,7 +46,8 @@ export function readAddress(typed: string): string {
   const isRemote = /^([^/\\]+:|[\w-]+(\.[\w-]+)+\/)/.test(text) && !isAbsolute(text);
   const isText = /^\P{Cc}+$/u.test(text);
   if (isText && !isRemote) return resolveTypedPath(text, process.env);
-  const [backend, rest] = [backendOf(text), text.slice(text.indexOf(':') + 1)];
+  const backend = backendOf(text);
+  const rest = text.slice(text.indexOf(':') + 1);
   if (isText && backend?.form.test(rest)) return `${schemeOf(text)}:${rest.replace(/(?<=[^:/])\/+$/, '')}`;
   const examples = backend?.example ?? `${BACKENDS.s3!.example}, ${BACKENDS.sftp!.example} or /mnt/disk/lab`;
   throw new MtError('INVALID_ARGUMENT', `"${text}" is not the address of a repository`, `For example: ${examples}`);

@@ -47,7 +47,8 @@ export async function membersOfBundle(
 
 function membersBelow(directory: string, prefix: string): Member[] {
   return readdirSync(directory).flatMap((name): Member[] => {
-    const [source, path] = [join(directory, name), prefix + name.normalize()];
+    const source = join(directory, name);
+    const path = prefix + name.normalize();
     const stat = lstatSync(source);
     if (stat.isDirectory()) return [{ source, path, kind: 'directory', size: 0 }, ...membersBelow(source, `${path}/`)];
     return stat.isFile() ? [{ source, path, kind: stat.mode & 0o100 ? 'executable' : 'file', size: stat.size }] : [];
@@ -67,7 +68,8 @@ async function hasHash(entry: InventoryEntry, chunks: Iterable<Uint8Array>, sign
   const newPiece = () => [createHash('sha1'), createHash('sha256')];
   const whole = createHash('sha1');
   const rows: Buffer[] = [];
-  let [piece, size] = [newPiece(), 0];
+  let piece = newPiece();
+  let size = 0;
   for (let chunk of chunks) {
     await nextTurn();
     if (signal.aborted) throw new MtError('INTERRUPTED', 'Interrupted');

@@ -140,7 +140,8 @@ async function loadNodes(restic: Restic, { db }: Inventory, snapshot: string): P
   const onLine = (line: string): void => {
     const { type, path, size = 0, mtime, ctime } = orNull(() => JSON.parse(line)) ?? {};
     if ((type !== 'file' && type !== 'dir') || typeof path !== 'string' || !Number.isSafeInteger(size)) return;
-    const [spelling, normal] = [path.slice(1), path.slice(1).normalize()];
+    const spelling = path.slice(1);
+    const normal = path.slice(1).normalize();
     insert.run(
       normal,
       spelling === normal ? null : spelling,

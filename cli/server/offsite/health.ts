@@ -1,12 +1,12 @@
 // The off-site copies in the server's status. Operators read it from anywhere, so it has no error's message: those name the repository.
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import { formatTime } from '../../render/units.ts';
 import { readDocument } from '../files.ts';
 import type { FullStatus } from '../status.ts';
 import { readRecord } from './record.ts';
 import { isOverdue, OVERDUE, offsiteStatus } from './status.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 const LISTED_MAX = 20;
 const FAILURES: Partial<Record<ErrorCode, string>> = {

@@ -1,5 +1,6 @@
 // Deletes old copies and reads data back: after each copy, and for `mt offsite check` and `forget`.
 import { isMtError, MtError } from '../../../codec/errors.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import { plural } from '../../render/units.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
 import { sentenceOf } from '../status.ts';
@@ -9,7 +10,6 @@ import { type Caller, withLock } from './lock.ts';
 import { offsiteDir, ownSeries, readRecord, requireSettings, resticOf, timesOf, updateRecord } from './record.ts';
 import type { Restic } from './restic.ts';
 import { copiesBefore, expiredCopies, unusedSnapshots } from './retention.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 const WEEK_MS = 7 * DAY_MS;
 /** With one part a week, all data is read twice a year. */

@@ -165,7 +165,9 @@ async function copyGroup(
   const local_rules = listed?.rules.flatMap((rule) => (rule.source === 'local' ? rule.pattern : [])) ?? [];
   const isAllLost = counts.lost > 0 && counts.files === 0;
   return {
-    ...{ group_id, number, ...counts },
+    group_id,
+    number,
+    ...counts,
     reason: isHere && counts.missing === 0 && !isAllLost ? null : hasChanged ? 'changing' : 'not_here',
     folder: { snapshot, mode: folder.mode === 'two-way' ? 'two-way' : 'receive', local_rules, bytes },
   };

@@ -74,7 +74,8 @@ async function sortDirectory(job: Rebuild, directory: string, prefix: string): P
   let staying = 0;
   orNull(() => chmodSync(directory, lstatSync(directory).mode | 0o700));
   for (const child of readdirSync(directory, { withFileTypes: true })) {
-    const [source, path] = [join(directory, child.name), prefix + child.name.normalize()];
+    const source = join(directory, child.name);
+    const path = prefix + child.name.normalize();
     // The engine would take an archived file with other bytes for an edit, and publish it.
     const hash = isArchive ? ARCHIVED_NAME.exec(child.name)?.[1] : undefined;
     const entry = hash ? inventory.withHash(group_id, hash) : inventory.at(group_id, path);

@@ -9,9 +9,20 @@ import { Restic } from './restic.ts';
 export const HOW_TO_START = 'mt offsite start REPOSITORY --recovery FILE';
 
 const BLANK: Omit<OffsiteRecord, 'id'> = {
-  ...{ started_at: null, tried_at: 0, is_running: false, attempts: 0, error: null, problems: [], damage: null },
-  ...{ last_at: null, last_complete_at: null, oldest_at: null, groups: [] },
-  ...{ checked_at: null, maintained_at: null, checks: 0 },
+  started_at: null,
+  tried_at: 0,
+  is_running: false,
+  attempts: 0,
+  error: null,
+  problems: [],
+  damage: null,
+  last_at: null,
+  last_complete_at: null,
+  oldest_at: null,
+  groups: [],
+  checked_at: null,
+  maintained_at: null,
+  checks: 0,
 };
 
 /** It has the lock, restic's cache and scratch files. */

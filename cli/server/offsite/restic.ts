@@ -102,7 +102,9 @@ export class Restic {
     });
     const ended = new AbortController();
     const said: string[] = [];
-    let [lastLine, openRetries, isSilent] = ['', 0, false];
+    let lastLine = '';
+    let openRetries = 0;
+    let isSilent = false;
     const stop = (): void => {
       if (child.killed || ended.signal.aborted) return;
       child.kill('SIGINT');

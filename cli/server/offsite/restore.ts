@@ -273,7 +273,8 @@ function hasUnfinishedServer(progress: string): boolean {
 /** @returns the steps that are left to a person. */
 async function installServer(job: Job, address: string): Promise<string[]> {
   const { keep, limit, groups } = job.document;
-  const [progress, trackerDir] = [join(job.directory, PROGRESS), ownTrackerDir(process.env)];
+  const progress = join(job.directory, PROGRESS);
+  const trackerDir = ownTrackerDir(process.env);
   if (hasUnfinishedServer(progress) && existsSync(trackerDir))
     renameSync(trackerDir, `${trackerDir}.interrupted-${Date.now()}`);
   requireNoServerData();

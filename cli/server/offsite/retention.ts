@@ -31,7 +31,8 @@ export function unusedSnapshots({ copies, folders }: Catalog, dropped: readonly 
   const namedBy = (some: readonly Copy[]): Set<string> =>
     new Set(some.flatMap((copy) => copy.folders.map(({ snapshot }) => snapshot)));
   const remaining = copies.filter((copy) => !dropped.includes(copy));
-  const [needed, released] = [namedBy(remaining), namedBy(dropped)];
+  const needed = namedBy(remaining);
+  const released = namedBy(dropped);
   const ended = new Set(dropped.map((copy) => copy.series));
   for (const copy of remaining) ended.delete(copy.series);
   return folders.filter(

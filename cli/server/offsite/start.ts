@@ -74,8 +74,15 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   if (!isDeepStrictEqual(variables, adopted)) writeRecoveryFile(recoveryFile, variables);
   if (created) await restic.run(['init']);
   const settings = {
-    ...{ keep: KEEP_DAYS, limit: 0, ping: null, ...stored, ...request.options },
-    ...{ id: same && !created ? same.id : randomUUID(), started_at: Date.now(), variables, tool_dirs: findToolDirs() },
+    keep: KEEP_DAYS,
+    limit: 0,
+    ping: null,
+    ...stored,
+    ...request.options,
+    id: same && !created ? same.id : randomUUID(),
+    started_at: Date.now(),
+    variables,
+    tool_dirs: findToolDirs(),
   };
   writeDocument('offsite', settings);
   return { settings, created };

@@ -1,5 +1,6 @@
 // The state of the off-site copies, for `mt offsite` and `mt doctor`. It reads the server's record, and never asks the storage.
 import { orNull } from '../../../codec/or-null.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import { facts } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { readIntact } from '../files.ts';
@@ -8,7 +9,6 @@ import { sentenceOf } from '../status.ts';
 import { unusedKeysOf } from './address.ts';
 import { isLocked } from './lock.ts';
 import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 /** One daily copy may fail. */
 const COMPLETE_AGE_MS_MAX = 2 * DAY_MS;
@@ -38,7 +38,8 @@ export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord
   const wasKilled = is_running && !isHeld && record.attempts > 0;
   const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && sentenceOf(error);
   const all = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
-  const gaps = all.length > GAPS_REPORTED_MAX ? [...all.slice(0, GAPS_REPORTED_MAX), 'Further groups lack files too.'] : all;
+  const gaps =
+    all.length > GAPS_REPORTED_MAX ? [...all.slice(0, GAPS_REPORTED_MAX), 'Further groups lack files too.'] : all;
   const unused = settings && unusedKeysOf(settings.variables);
   const misplaced =
     unused &&

@@ -4,10 +4,10 @@
 // program.
 import type { Logger } from 'pino';
 import { nullOn, toMtError } from '../../../codec/errors.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import type { Channels } from '../transport/channels.ts';
-import { RULES_VERSION } from '../../../codec/versions.ts';
 
 const CALL_MS = 2_000;
 

@@ -7,8 +7,8 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
-import type { Channels } from '../transport/channels.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import type { Channels } from '../transport/channels.ts';
 
 /** Another tracker answers in milliseconds. After this, the call proceeds without it. */
 const PASS_MS_MAX = 2_000;

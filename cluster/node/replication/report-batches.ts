@@ -4,6 +4,7 @@
 // Only a commit that adds holdings may wait, and nobody is answered before the entry is applied. Any command that could depend on the
 // waiting ones, such as an eviction or a member's leaving, sends them into the log ahead of itself.
 import { isMtError } from '../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Proposal, Ref } from '../../raft/types.ts';
 import { REPORTED_CONTENTS_MAX, REPORTS_MAX } from '../../state/base/limits.ts';
 import { decodeCommand, isEncodedAs } from '../../state/log/commands.ts';
@@ -13,7 +14,6 @@ import type { Daemon, Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
 import type { Folder } from '../../state/model/tree-records.ts';
 import { receives } from '../../state/tree/folders.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** With fewer online folders, a group's reports cost too little to be worth a delay. */
 const FOLDERS_MIN = 16;

@@ -3,16 +3,16 @@
 
 import { createHmac } from 'node:crypto';
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import { type BrowserLogin } from '../../../codec/tracker/gateway-rpc.ts';
+import type { BrowserLogin } from '../../../codec/tracker/gateway-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
 import { randomToken } from '../base/tokens.ts';
 import type { ClusterKey } from '../transport/tls.ts';
-import { proposeAs, requireRules, type Requester } from './commands.ts';
+import { proposeAs, type Requester, requireRules } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** In hex. Enough to tell repeated attempts from different ones. */
 const NAME_DIGEST_LENGTH = 8;

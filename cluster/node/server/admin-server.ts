@@ -2,6 +2,7 @@
 // tracker serves them.
 
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext, Handlers, Params } from '../../../codec/wire/rpc.ts';
 import { requireGroup } from '../../state/access/guards.ts';
 import { hasOperatorAuthenticator } from '../../state/access/operator.ts';
@@ -10,16 +11,15 @@ import { hasOldRules } from '../../state/base/limits.ts';
 import type { CommandType, Payloads, ResultOf } from '../../state/log/types.ts';
 import type { Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
+import { everyGroup, everyUser } from '../../state/queries/admin-queries.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
 import { planRemoval, planSuspension, requireSuccessor } from '../../state/queries/offboarding.ts';
-import { everyGroup, everyUser } from '../../state/queries/admin-queries.ts';
 import { storedOf } from '../../state/queries/store-queries.ts';
 import { requireUser } from '../../state/rules/cluster/admin.ts';
 import { requireRules, resultOf } from './commands.ts';
 import { isServerIn } from './console.ts';
 import type { ServerContext } from './context.ts';
 import { generateLoginCode } from './login-codes.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 type Method =
   | 'store_code'

@@ -1,8 +1,9 @@
 // The reads of a file manager (codec/tracker/browse-rpc.ts and activity-rpc.ts). The state decides; this file adds the data from heartbeats.
 
+import { timeSliced } from '../../../codec/time-slices.ts';
 import type { activityReads } from '../../../codec/tracker/activity-rpc.ts';
 import { browseReads } from '../../../codec/tracker/browse-rpc.ts';
-import { timeSliced } from '../../../codec/time-slices.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { checkSchema } from '../../../codec/wire/cbor.ts';
 import { listActivity, listRecent } from '../../state/queries/activity-queries.ts';
 import { browse } from '../../state/queries/browse-queries.ts';
@@ -12,7 +13,6 @@ import { planUndo } from '../../state/queries/undo-plan.ts';
 import { requireRules } from './commands.ts';
 import type { HandlerTable, ServerContext } from './context.ts';
 import { reading } from './tree.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 async function read<R>(context: ServerContext, timeoutMs: number, query: () => R): Promise<R> {
   await context.engine.readBarrier(timeoutMs);

@@ -1,5 +1,6 @@
 // The methods of an operator's session that are no plain command of the log: listings, plans, and those with a code or a password.
 
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireGroup } from '../../state/access/guards.ts';
 import { requireNoOperator, requireOperator, requireRole, seesPaths } from '../../state/access/operator.ts';
 import { toHex } from '../../state/base/bytes.ts';
@@ -26,7 +27,6 @@ import { requireReporter } from '../../state/rules/cluster/audit.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { verdictOn } from './one-time-codes.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 export function isServerIn({ reaches }: ServerContext): IsServer {
   return (session) => reaches.of(session)?.is_server === true;

@@ -72,7 +72,9 @@ export async function logInByCode(
     ...browser,
     login_code: { id, secret_hash: fromHex(secretHash) },
   };
-  const made = await proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
+  const made = await proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(
+    adviseOldCaller(caller),
+  );
   return { ...made, group_id: null };
 }
 

@@ -3,10 +3,10 @@
 
 import { hashRecoveryCode, isBlankCode, isRecoveryCode, stepOfCode } from '../../../codec/auth/one-time-code.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { fromHex, toHex } from '../../state/base/bytes.ts';
 import type { CodeVerdict } from '../../state/log/payloads.ts';
 import type { Caller, ServerContext } from './context.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** The field of the log entry. It is absent without a code or an app. Call it behind a read barrier. */
 export function verdictOn(

@@ -4,9 +4,10 @@
 import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/auth/ticket.ts';
 import { rowsThatFit } from '../../../codec/ids.ts';
 import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_TTL_MS } from '../../../codec/limits.ts';
+import { timeSliced } from '../../../codec/time-slices.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
 import type { peopleReads } from '../../../codec/tracker/people-rpc.ts';
-import { timeSliced } from '../../../codec/time-slices.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { type Columns, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
@@ -27,8 +28,8 @@ import {
   listRequests,
   listSeeders,
   listSessions,
-  noMissingPieces,
   type MissingPiecesOf,
+  noMissingPieces,
 } from '../../state/queries/queries.ts';
 import { listRemoved } from '../../state/queries/trash.ts';
 import { history, listVersions } from '../../state/queries/version-queries.ts';
@@ -36,7 +37,6 @@ import { listLocks } from '../../state/rules/files/locks.ts';
 import { browseHandlers } from './browse.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 type Read<P, R> = (
   context: ServerContext,
@@ -204,7 +204,9 @@ export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers
   history: reading(history),
   list_seeders: seeders,
   list_sessions: reading(listSessions),
-  password_status: reading((state, actor) => ({ is_drawn: requireSession(state, actor).daemon.user.hasGeneratedPassword })),
+  password_status: reading((state, actor) => ({
+    is_drawn: requireSession(state, actor).daemon.user.hasGeneratedPassword,
+  })),
   list_computers: (context, ...call) =>
     reading((state, actor, params: Parameters<typeof listComputers>[2]) =>
       listComputers(state, actor, params, context.medianClock.nowMs()),

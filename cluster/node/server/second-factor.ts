@@ -1,6 +1,7 @@
 // Methods that show, set up and remove the caller's authenticator app.
 
 import { stepOfCode } from '../../../codec/auth/one-time-code.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { factorStatusOf } from '../../state/access/second-factor.ts';
 import { wrongAppCode } from '../../state/rules/accounts/factor-checks.ts';
@@ -8,7 +9,6 @@ import { verifyOwn } from './accounts.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { verdictOn } from './one-time-codes.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const status: Handler<'second_factor_status'> = async (context, { fingerprint }, { session }, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);

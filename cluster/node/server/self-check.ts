@@ -15,9 +15,9 @@ import { addressGroup } from '../../../codec/service/admission.ts';
 import { answersSmallPackets, LARGE_LOST } from '../../../codec/service/large-packets.ts';
 import type { DialVerdict } from '../../../codec/tracker/tracker-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { requireSessionInfo } from '../../state/lookups.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** About the timeout of a peer's own dial. */
 const DIAL_MS_MAX = 3_000;

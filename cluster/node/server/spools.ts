@@ -4,8 +4,14 @@ import { hashLinkSecret } from '../../../codec/auth/link-secret.ts';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
-import { NO_CONTENT_HASH, PROOF_FILE_NAME, SYNCED_GROUPS_MAX, type spoolPayloads } from '../../../codec/tracker/gateway-rpc.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
+import {
+  NO_CONTENT_HASH,
+  PROOF_FILE_NAME,
+  SYNCED_GROUPS_MAX,
+  type spoolPayloads,
+} from '../../../codec/tracker/gateway-rpc.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Payloads } from '../../state/log/types.ts';
 import { isMember, mayUse, standingOfBearer } from '../../state/lookups.ts';
@@ -20,7 +26,6 @@ import { requireUnlocked } from './links.ts';
 import { ticketFor } from './reads.ts';
 import { runStream, tooSlow } from './watch-stream.ts';
 import { withReach } from './with-reach.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const upload: Handler<'upload'> = async (context, caller, { request, session, ...params }, { timeoutMs }) => {
   const { manifest: bytes, as_of, expect_sha1, ...put } = params;

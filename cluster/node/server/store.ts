@@ -1,6 +1,7 @@
 // The daemons' methods that concern the server's store. The secret of its code is hashed here; the log gets only the hash.
 
 import { hashSecret } from '../../../codec/auth/invitation.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { mayUse } from '../../state/lookups.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
@@ -8,7 +9,6 @@ import { invalidStoreCode, storeWithCode } from '../../state/rules/groups/store.
 import { randomToken } from '../base/tokens.ts';
 import { isAnswered, proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, invitation_id, secret, address } = params;

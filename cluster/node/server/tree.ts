@@ -2,8 +2,9 @@
 // manifests and the data from heartbeats.
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
-import { type Commit, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
+import { type Commit, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
+import { PROTOCOL_SINCE, RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { needsProofRules, payloadOfCommit } from '../../state/log/commit-payload.ts';
@@ -19,7 +20,6 @@ import { proposeAs, requireMember, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { watchTree } from './watch-tree.ts';
 import { withReach } from './with-reach.ts';
-import { RULES_SINCE, PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 const commit: Handler<'commit'> = async (
   context,
@@ -27,7 +27,12 @@ const commit: Handler<'commit'> = async (
   { request, session, epoch, replaced, ...params },
   { timeoutMs },
 ) => {
-  await requireRules(context, needsProofRules(params) ? RULES_SINCE.freshProof : RULES_SINCE.trees, 'A synced folder', timeoutMs);
+  await requireRules(
+    context,
+    needsProofRules(params) ? RULES_SINCE.freshProof : RULES_SINCE.trees,
+    'A synced folder',
+    timeoutMs,
+  );
   await requireMember(context, caller, session, params.group_id, timeoutMs);
   if (epoch !== context.epoch) {
     throw new MtError(

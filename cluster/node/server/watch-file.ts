@@ -8,7 +8,7 @@ import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
 import { requireNotRetired, requireSession } from '../../state/access/guards.ts';
 import type { Actor } from '../../state/log/types.ts';
 import { isMember, peerOf, requireSessionInfo } from '../../state/lookups.ts';
-import { locateFile, type ContentParams } from '../../state/queries/locating.ts';
+import { type ContentParams, locateFile } from '../../state/queries/locating.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import type { FileWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';

@@ -5,6 +5,7 @@ import { rowsOfName, rowsThatFit } from '../../../codec/ids.ts';
 import { FILES_LISTED_MAX, PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import type { Reader, StateEvent } from '../../state/log/types.ts';
@@ -14,7 +15,6 @@ import type { Handler, ServerContext } from './context.ts';
 import type { ChangedGroup } from './kept-groups.ts';
 import type { GroupEvent, SessionWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
 type FileParams = SessionEvent['removed_files'][number];

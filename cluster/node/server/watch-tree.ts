@@ -2,6 +2,7 @@
 // them collapse into one. The stream ends with an error when the watcher's session or membership does.
 import type { MtError } from '../../../codec/errors.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
 import type { Actor, StateEvent } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
@@ -11,7 +12,6 @@ import { requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { type Deliverable, Deliveries } from './deliveries.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Between two notifications of one group. */
 const PAUSE_MS = 50;

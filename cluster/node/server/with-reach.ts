@@ -1,16 +1,16 @@
 // Adds the peers' further addresses, which come from heartbeats, to an answer.
 import { REACH_REPORTED_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import type { Caller, ServerContext } from './context.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
-
+import type { Caller, ServerContext } from './context.ts';
 
 /** The same peers, the first REACH_REPORTED_MAX of them with their `reach`. */
 export function withReach({ reaches, state }: ServerContext, { version }: Caller, peers: PeerInfo[]): PeerInfo[] {
   if (version() < PROTOCOL_SINCE.reach) return peers;
   const { users } = state();
   return peers.map((peer, at) => {
-    const session = at < REACH_REPORTED_MAX ? users.get(peer.user_id)?.daemons.get(peer.fingerprint)?.session : undefined;
+    const session =
+      at < REACH_REPORTED_MAX ? users.get(peer.user_id)?.daemons.get(peer.fingerprint)?.session : undefined;
     const reach = session && reaches.of(session.id);
     return reach ? { ...peer, reach } : peer;
   });

@@ -21,6 +21,7 @@ import {
 import { toMtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { type TrackerHello, trackerHelloSchema } from '../../../codec/tracker/tracker-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { Entry, NodeId } from '../../raft/types.ts';
@@ -28,7 +29,6 @@ import { CHANNEL_KEEP_ALIVE } from '../base/settings.ts';
 import { BusySignals } from './busy-signals.ts';
 import { Channel, type ChannelConnection, type ChannelOptions, otherCluster } from './channel.ts';
 import { fromWire, toWire, toWireEntry } from './wire.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** A tracker that dialled us. */
 export interface AcceptedChannel {
@@ -123,7 +123,9 @@ export class Channels {
   }
 
   #aimBusySignals(): void {
-    const channels = [...this.#byNode.values()].filter(({ rpc }) => rpc !== null && rpc.version >= PROTOCOL_SINCE.loadControl);
+    const channels = [...this.#byNode.values()].filter(
+      ({ rpc }) => rpc !== null && rpc.version >= PROTOCOL_SINCE.loadControl,
+    );
     this.busySignals.sendTo(channels.map(({ address }) => address));
   }
 

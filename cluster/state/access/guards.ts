@@ -3,11 +3,11 @@
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import { type Daemon, type Group, keyOfDaemon, type Member, type Session, type User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** An actor that brings its own session. It never comes from the wire. */
 export interface Delegate extends Actor {

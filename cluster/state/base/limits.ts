@@ -1,15 +1,10 @@
 // The state's own limits, each with its reason. All of them are part of the deterministic behaviour: changing one needs new rules
 // (RULES_VERSION in codec/tracker/logged-commands.ts), or nodes of different builds would disagree.
+
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../codec/time.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { SECOND_MS, MINUTE_MS, HOUR_MS, DAY_MS } from '../../../codec/time.ts';
 
 const GIB = 1024 ** 3;
-
-
-
-
-
-
 
 /** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
 export function hasOldRules({ version }: { readonly version: number }): boolean {

@@ -3,10 +3,10 @@
 
 import { MtError } from '../../../codec/errors.ts';
 import { rulesNeeded } from '../../../codec/tracker/since.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import { decodeCommand, encodeCommand, UnknownCommandError } from './commands.ts';
 import { payloads } from './payloads.ts';
 import type { Command } from './types.ts';
-import { RULES_VERSION } from '../../../codec/versions.ts';
 
 /** Release 0.4.0 applied every command of these rules under any earlier ones too, and its logs must replay unchanged. */
 const RULES_READ_MIN = 4;

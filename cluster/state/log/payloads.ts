@@ -21,12 +21,12 @@ import { auditDaysSchema, downloadReportEntries } from '../../../codec/tracker/a
 import { appSecretSchema, hashedCodeSchema, recoveryHashesSchema } from '../../../codec/tracker/factor-rpc.ts';
 import { browserSchema, spoolPayloads, uploadEntries, visitorSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
-import { loggedCommands, fileFields, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
+import { fileFields, loggedCommands, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
 import { addingEntries, namingEntries } from '../../../codec/tracker/people-api.ts';
 import { since } from '../../../codec/tracker/since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
-import { EXPIRED_PER_COMMAND_MAX, REPORTS_MAX } from '../base/limits.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
+import { EXPIRED_PER_COMMAND_MAX, REPORTS_MAX } from '../base/limits.ts';
 
 /** Where a login attempt came from: the IP address of its connection, without the port. */
 /** Release 0.1.0 wrote a "/64" behind IPv6 addresses, and stopped at it: such a log is read again. */
@@ -182,7 +182,10 @@ export const payloads = {
   /** See commit-payload.ts. */
   commit: since(3, commitSchema),
   /** From the leader: the commits of many folders (cluster/node/replication/report-batches.ts). */
-  reports: since(RULES_SINCE.batchedReports, v.strictObject({ reports: v.pipe(v.array(reportSchema), v.maxLength(REPORTS_MAX)) })),
+  reports: since(
+    RULES_SINCE.batchedReports,
+    v.strictObject({ reports: v.pipe(v.array(reportSchema), v.maxLength(REPORTS_MAX)) }),
+  ),
 
   // The gateway's: codec/tracker/gateway-rpc.ts.
   create_link: since(
@@ -240,7 +243,10 @@ export const payloads = {
   report_downloads: since(RULES_SINCE.audit, v.strictObject(downloadReportEntries)),
   /** From an operator, who holds the cluster key. */
   add_user: since(6, operatorsPasswordSchema),
-  remove_user: since(2, v.strictObject({ user_id: idSchema, successor: since(RULES_SINCE.operators, v.optional(idSchema)) })),
+  remove_user: since(
+    2,
+    v.strictObject({ user_id: idSchema, successor: since(RULES_SINCE.operators, v.optional(idSchema)) }),
+  ),
   set_operator: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema, on: v.boolean() })),
   suspend_user: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema })),
   resume_user: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema })),

@@ -238,7 +238,8 @@ export type StateEvent =
     } & FileParams)
   /** `fingerprint` is of its own key. At its end, cut the user's transfers under that key. */
   | ({ readonly type: 'app_password_made' | 'app_password_ended' } & GroupParams & DaemonParams)
-  | ({ readonly type: 'link_extended'; readonly link_id: string; readonly expires_at: number } & FileParams & UserParams)
+  | ({ readonly type: 'link_extended'; readonly link_id: string; readonly expires_at: number } & FileParams &
+      UserParams)
   | ({ readonly type: 'links_allowed'; readonly allow: LinkMakers } & GroupParams)
   | { readonly type: 'gateway_changed'; readonly url: string | null }
   /** By an operator. What was the user's has ended with events of its own, before this one. */

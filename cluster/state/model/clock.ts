@@ -4,8 +4,9 @@
 //
 // `elapsed` stands still while the trackers are off. So the tracker that receives a link, an invitation or an app password also
 // compares its date with the wall clock. That only refuses a request: what a wrong clock has refused works again once it is set right.
-import type { State } from './state.ts';
+
 import { HOUR_MS } from '../../../codec/time.ts';
+import type { State } from './state.ts';
 
 /** What may pass between two commands. The leader logs something more often than that (cluster/node/member.ts). */
 const STEP_MS_MAX = HOUR_MS;

@@ -499,7 +499,8 @@ export class Session extends StateRecord {
     const row = [TABLE.session, id, daemon.user.id, daemon.fingerprint, since, host, port, online, epoch];
     const ofGateway = gateway ? [gateway.kind, gateway.name, gateway.endsAt, gateway.isInherited] : ['', '', 0, false];
     const { isByClusterKey, authenticatorVersion, codeAt } = this.proof;
-    if (isByClusterKey || authenticatorVersion > 0) return [...row, ...ofGateway, isByClusterKey, authenticatorVersion, codeAt];
+    if (isByClusterKey || authenticatorVersion > 0)
+      return [...row, ...ofGateway, isByClusterKey, authenticatorVersion, codeAt];
     return gateway ? [...row, ...ofGateway] : row;
   }
 }

@@ -1,13 +1,14 @@
 // The daemons that have a version of a file. Most files of a group have the same ones, so each distinct set is stored once, and a version
 // names its set by number. A member who leaves is taken out of the sets, and no version is rewritten for that.
 // Since rules 5 a set is stored only when a version is written with it, so an entry that adds many holders stores one set, not one for each.
+
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { compareText } from '../base/ordered.ts';
 import { StateDamageError } from '../storage/database.ts';
 import type { Stored, Table } from '../storage/table.ts';
 import { derivedNumber } from './directories.ts';
 import type { Daemon, DaemonKey, Group, User } from './records.ts';
 import type { State } from './state.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const SETS = {
   name: 'sharer_sets',
@@ -67,7 +68,8 @@ export class SharerSet {
 
   /** Where the daemon is, or would be inserted. */
   indexFor(key: DaemonKey): number {
-    let [low, high] = [0, this.#items.length];
+    let low = 0;
+    let high = this.#items.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (compareDaemons(this.#items[middle]!.daemon, key) < 0) low = middle + 1;
@@ -115,7 +117,9 @@ export class SharerSets {
     );
     const completeCount = from.completeCount - Number(was?.complete === true) + Number(complete === true);
     const to =
-      this.#state.version < RULES_SINCE.batchedReports ? this.of(group, items) : new SharerSet(UNSTORED, items, completeCount);
+      this.#state.version < RULES_SINCE.batchedReports
+        ? this.of(group, items)
+        : new SharerSet(UNSTORED, items, completeCount);
     this.#last = { from, group, daemon, complete, to };
     return to;
   }

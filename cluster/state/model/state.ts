@@ -4,6 +4,7 @@
  * wrong. Loading goes through the same mutators, so derived data cannot differ.
  */
 
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
 import { invariant } from '../base/bytes.ts';
 import { FILES_PER_USER_DEFAULT, GROUPS_PER_USER_AT_FIRST, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
@@ -54,7 +55,6 @@ import type { StoreAccount, StoreChoice } from './store-records.ts';
 import { Tallies } from './tallies.ts';
 import type { Day } from './tree-records.ts';
 import { byFolder, byLockEnd, type Folder, type FolderKey, type Lock } from './tree-records.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** What the stored head has besides the tables' sums. */
 export type Head = Pick<State, 'index' | 'now' | 'elapsed' | 'version' | 'limits' | 'convertedAt'> & {

@@ -60,7 +60,8 @@ export class Tallies {
 
   /** Counts an entry of this directory (1), or no longer counts it (-1). */
   count(directory: Directory, { sharers, kind, owner }: Key, size: number, metadata: number, by: 1 | -1): void {
-    const [mebibytes, bytes] = [by * Math.floor(size / MIB), by * (size % MIB)];
+    const mebibytes = by * Math.floor(size / MIB);
+    const bytes = by * (size % MIB);
     add(this.#pending, directory, { sharers, kind, owner, count: by, mebibytes, bytes, metadata: by * metadata }, 1);
   }
 

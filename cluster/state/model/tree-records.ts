@@ -12,7 +12,6 @@ import { StateRecord } from '../storage/record-store.ts';
 import type { Stamp } from './entry.ts';
 import { type Daemon, type Group, TABLE, type User } from './records.ts';
 
-
 /** A group gets its tree with its first change under rules 3. */
 export class Tree extends StateRecord {
   readonly group: Group;

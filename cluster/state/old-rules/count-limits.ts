@@ -1,5 +1,7 @@
 // Rules 1 to 3 forget history by count, because their trackers kept it in memory. A tracker must forget exactly the same while it runs beside
 // one of those, and when it replays their log. Never change this file. Since rules 4, ../tree/expiry.ts ends history by age.
+
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { EVICTED_SHARE, hasOldRules } from '../base/limits.ts';
 import { compareText } from '../base/ordered.ts';
 import type { StateEvent } from '../log/types.ts';
@@ -8,12 +10,11 @@ import { BEFORE_ALL_EVENTS } from '../model/events.ts';
 import type { Group, User } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
-import { type Tree } from '../model/tree-records.ts';
+import type { Tree } from '../model/tree-records.ts';
 import { LIMIT, nameOfStored } from '../storage/database.ts';
 import { isNeededBySnapshot } from '../tree/timeline.ts';
 import { changeTree } from '../tree/tree.ts';
 import { forgetVersion, versionsAt } from '../tree/versions.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Earlier versions and removed files of all groups. */
 const RETIRED_FILES_MAX = 100_000;

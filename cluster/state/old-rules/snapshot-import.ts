@@ -12,6 +12,7 @@ import * as v from 'valibot';
 import { isMtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { countSchema } from '../../../codec/ids.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { checkSchema, decodeCbor } from '../../../codec/wire/cbor.ts';
 import { UnknownCommandError } from '../log/commands.ts';
 import type { Sha256 } from '../log/types.ts';
@@ -25,7 +26,6 @@ import { Lock } from '../model/tree-records.ts';
 import { addLock } from '../rules/files/locks.ts';
 import { damaged, Found, known, type Loader, loader, loadRow, RECORD_LOADERS } from '../stored-records.ts';
 import { addSpan } from '../tree/timeline.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const FORMAT_MAX = 2;
 const CHUNK_BYTES_MAX = 256 * 1024;
@@ -195,20 +195,25 @@ export class SnapshotImport {
           const kind = ENTRY_KINDS.indexOf(known(ENTRY_KINDS.find((other) => other === kindName)));
           const [hash, target] = kindName === 'file' ? [hex(content), ''] : ['', content];
           addSpan(state, group, {
-            ...{
-              dir: dir.id,
-              name,
-              tree: group.number,
-              revision,
-              author,
-              at,
-              ended,
-              end_author,
-              end_at,
-              exact_until,
-              exact_until_at,
-            },
-            ...{ pinned: false, kind, id, hash, target, size, mtime: hasTime ? time + 1 : 0, executable },
+            dir: dir.id,
+            name,
+            tree: group.number,
+            revision,
+            author,
+            at,
+            ended,
+            end_author,
+            end_at,
+            exact_until,
+            exact_until_at,
+            pinned: false,
+            kind,
+            id,
+            hash,
+            target,
+            size,
+            mtime: hasTime ? time + 1 : 0,
+            executable,
           });
           state.revisions.add(group, revision, at);
           state.revisions.add(group, ended, end_at);
@@ -259,7 +264,8 @@ export class SnapshotImport {
           state.entries.setShare(this.#version(group, name, retired), found.daemon(user, fingerprint), complete),
       ),
       loader(OLD_TABLE.sharer, ['count', 'text', 'text', 'flag'], (_, [, number, user, fingerprint, complete]) => {
-        const [last, daemon] = [this.#nextSet.at(-1), found.daemon(user, fingerprint)];
+        const last = this.#nextSet.at(-1);
+        const daemon = found.daemon(user, fingerprint);
         if (number !== this.#sets.length || (last && compareDaemons(last.daemon, daemon) >= 0)) {
           throw damaged('a sharer is out of place');
         }

@@ -77,9 +77,15 @@ export function appViewOf(state: State, { app, root }: OpenApp, nowMs: number): 
   const { user, group, firstPath } = app.terms;
   const isVacant = firstPath !== root && state.entries.at(group, firstPath) === undefined;
   return {
-    ...{ user_id: user.id, group_id: group.id, path: root, former_path: isVacant ? firstPath : null },
-    ...{ may_write: mayWrite(app), is_use_due: isUseDue(app, nowMs), ...(app.terms.isAddOnly && { add: true }) },
-    ...{ team: group.tree?.team ?? false, rules: group.tree?.rules.map(({ pattern }) => pattern) ?? [] },
+    user_id: user.id,
+    group_id: group.id,
+    path: root,
+    former_path: isVacant ? firstPath : null,
+    may_write: mayWrite(app),
+    is_use_due: isUseDue(app, nowMs),
+    ...(app.terms.isAddOnly && { add: true }),
+    team: group.tree?.team ?? false,
+    rules: group.tree?.rules.map(({ pattern }) => pattern) ?? [],
   };
 }
 
@@ -113,11 +119,20 @@ export function appRowOf(state: State, app: AppPassword): TrackedComputer {
   const { user, group, fingerprint, name, firstPath, isWritable, expiresAt } = app.terms;
   const path = openApp(state, app)?.root ?? firstPath;
   return {
-    ...{ user_id: user.id, fingerprint, name, logged_in: true, online: false, last_seen: app.usedAt, state: null },
+    user_id: user.id,
+    fingerprint,
+    name,
+    logged_in: true,
+    online: false,
+    last_seen: app.usedAt,
+    state: null,
     kind: 'app_password',
     app_password: {
-      ...{ group_id: group.id, path: pathProblem(path) === null ? path : firstPath },
-      ...{ write: isWritable, expires_at: expiresAt || null, ...(app.terms.isAddOnly && { add: true }) },
+      group_id: group.id,
+      path: pathProblem(path) === null ? path : firstPath,
+      write: isWritable,
+      expires_at: expiresAt || null,
+      ...(app.terms.isAddOnly && { add: true }),
     },
   };
 }

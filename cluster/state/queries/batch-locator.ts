@@ -6,7 +6,7 @@ import type { Daemon, Group } from '../model/records.ts';
 import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { fileInfo, fileMeant, type Located, locatedFor } from './locating.ts';
-import { noMissingPieces, type MissingPiecesOf } from './queries.ts';
+import { type MissingPiecesOf, noMissingPieces } from './queries.ts';
 
 /** About 5 MiB. */
 const REMEMBERED_MAX = 5_000;

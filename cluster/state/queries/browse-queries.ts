@@ -18,7 +18,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, nameOfStored, type Parameter, storedName } from '../storage/database.ts';
 import { directoryAt } from '../tree/tree.ts';
-import { copiesOf, noMissingPieces, type GroupParams, type MissingPiecesOf, seedersOnline } from './queries.ts';
+import { copiesOf, type GroupParams, type MissingPiecesOf, noMissingPieces, seedersOnline } from './queries.ts';
 import { totalsOf } from './totals.ts';
 import { syncedGroup } from './tree-queries.ts';
 

@@ -22,15 +22,15 @@ import type { Walk } from '../tree/walk.ts';
 import { flatBranches, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
 import {
+  type FileParams,
+  type GroupParams,
   holdersOf,
   leftOf,
+  type MissingPiecesOf,
   managedFrom,
   membersGroup,
   noMissingPieces,
-  type FileParams,
-  type GroupParams,
   type PageParams,
-  type MissingPiecesOf,
   treeSizeRow,
 } from './queries.ts';
 import { onePerComputer } from './store-queries.ts';
@@ -121,7 +121,8 @@ export function overview(
 ) {
   const { daemon } = requireSession(state, actor);
   const named: File[] = [];
-  let [only_here, requests] = [0, 0];
+  let only_here = 0;
+  let requests = 0;
   for (const alone of aloneByGroup(state, daemon, missingPiecesOf, damagedIn)) {
     only_here += alone.count;
     for (const file of alone.files('')) {
@@ -232,7 +233,9 @@ export function aloneIn(
   const damaged = [...new Set(damagedIn(group.id))]
     .sort(compareText)
     .flatMap((name) => state.entries.file(group, name) ?? []);
-  const exceptions = damaged.filter((file) => isAlone(state, file, holders, missingPiecesOf) !== isOnlyCopy(file.sharers));
+  const exceptions = damaged.filter(
+    (file) => isAlone(state, file, holders, missingPiecesOf) !== isOnlyCopy(file.sharers),
+  );
   const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
   const source: Walk<Directory, File> = {
     separator: '\u2215',

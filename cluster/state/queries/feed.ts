@@ -69,7 +69,8 @@ function onlyMoveAfter(state: State, { number, counts }: Group, since: number): 
   if (moves.length !== 1) return undefined;
   const { dir, revision } = moves[0]!;
   const moved = state.directories.get(dir);
-  const [from, to] = [prefixBefore(state, moved, revision).slice(0, -1), moved.prefix.slice(0, -1)];
+  const from = prefixBefore(state, moved, revision).slice(0, -1);
+  const to = moved.prefix.slice(0, -1);
   return pathProblem(from) === null && pathProblem(to) === null ? { from, to, revision } : undefined;
 }
 
@@ -239,8 +240,18 @@ function removalOf(state: State, group: Group, path: string, revision: number, t
 }
 
 const REMOVAL: Change = {
-  ...{ path: '', kind: 'removed', revision: 0, id: 0, began: 0, version: 0, size: 0 },
-  ...{ hash: null, mtime_ms: null, executable: false, target: '', publisher: '' },
+  path: '',
+  kind: 'removed',
+  revision: 0,
+  id: 0,
+  began: 0,
+  version: 0,
+  size: 0,
+  hash: null,
+  mtime_ms: null,
+  executable: false,
+  target: '',
+  publisher: '',
 };
 
 /** An upper bound of its encoded size. */

@@ -1,7 +1,8 @@
 // What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, the files that one shows, and the uploads that
 // wait at a gateway.
 
-import { type LinkedFile, type LinkRow } from '../../../codec/tracker/link-api.ts';
+import type { LinkedFile, LinkRow } from '../../../codec/tracker/link-api.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { mayLink, requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
@@ -14,11 +15,10 @@ import { narrow, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, wholeTre
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
 import { aloneIn } from './copy-queries.ts';
 import { requireLinkIn } from './link-queries.ts';
-import { membersGroup, noMissingPieces, type GroupParams } from './queries.ts';
+import { type GroupParams, membersGroup, noMissingPieces } from './queries.ts';
 import { type IsServer, isKeeper, makeStaysOn } from './receivers.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
 import { fileTallies } from './totals.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** With the longest paths, a page fits a frame. */
 const PAGE_LINKS_MAX = 100;
@@ -70,7 +70,8 @@ export function listLinkedFiles(
   const revision = revisionOf(link);
   const answer = { revision, entry: entryOf(state, link), files: [] as LinkedFile[], next: null as string | null };
   const staysOn = isServer && makeStaysOn(group, isServer);
-  let [bytes, readCount] = [0, 0];
+  let bytes = 0;
+  let readCount = 0;
   for (const records of link.terms.mode === 'upload' ? [] : pathsShown(state, link, params.from ?? '')) {
     if (bytes > PAGE_BYTES_MAX || readCount++ === PATHS_READ_MAX) return { ...answer, next: records.path };
     const file = fileOf(state, group, records, revision, availabilityOf, staysOn);
@@ -102,7 +103,9 @@ function checkFiles(
   availabilityOf: AvailabilityOf,
 ): { fields: Partial<LinkRow>; readCount: number } {
   const { group, revision, path } = link.terms;
-  let [goneCount, heldCount, readCount] = [0, 0, 0];
+  let goneCount = 0;
+  let heldCount = 0;
+  let readCount = 0;
   for (const records of pathsShown(state, link, '')) {
     if (++readCount > PATHS_READ_MAX) break;
     const held = fileOf(state, group, records, revision, availabilityOf)?.held;
@@ -158,7 +161,9 @@ function fileOf(
   const source = isThinned ? undefined : sourceOf(state, group, held);
   const isKept = source?.sharers.values().some(({ complete, daemon }) => complete && isKeeper(daemon, group));
   return {
-    ...{ path: held.path, size: held.size, hash: fromHex(held.content) },
+    path: held.path,
+    size: held.size,
+    hash: fromHex(held.content),
     is_bundle: isBundle(state, group, held, source),
     held: availabilityOf(source) === 'gone' ? 'gone' : isKept ? 'kept' : 'held',
     ...(staysOn && {
@@ -170,8 +175,13 @@ function fileOf(
 function rowOf({ terms, files, bytes, suspension }: Link): LinkRow {
   const { id, path, maker, expiresAt, mode, password, filesMax, bytesMax, isLive } = terms;
   return {
-    ...{ link_id: id, path, user_id: maker.id, expires_at: expiresAt },
-    ...{ upload: mode === 'upload', newest: mode === 'newest', has_password: password !== null },
+    link_id: id,
+    path,
+    user_id: maker.id,
+    expires_at: expiresAt,
+    upload: mode === 'upload',
+    newest: mode === 'newest',
+    has_password: password !== null,
     received: mode === 'upload' ? { files, bytes, files_max: filesMax, bytes_max: bytesMax } : null,
     kind: isLive ? 'live' : mode === 'fixed' ? 'fixed' : 'newest',
     ...(suspension === null ? { state: 'active' } : { state: 'suspended', suspension }),

@@ -63,7 +63,12 @@ export function viewOf(state: State, link: Link): LinkView {
   const rules = tree?.rules.map(({ pattern }) => pattern) ?? [];
   const room = { files: filesMax - link.files, bytes: bytesMax - link.bytes, team: tree?.team ?? false, rules };
   return {
-    ...{ link_id: id, user_id: maker.id, group_id: group.id, path, mode, expires_at: expiresAt },
+    link_id: id,
+    user_id: maker.id,
+    group_id: group.id,
+    path,
+    mode,
+    expires_at: expiresAt,
     revision: mode === 'fixed' ? revision : null,
     is_partial: isPartial,
     ...(purged > 0 && { purged }),

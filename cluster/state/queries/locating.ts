@@ -14,7 +14,7 @@ import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { allWith, findContent, mayHave, versionsOf } from '../tree/versions.ts';
-import { noMissingPieces, type FileParams, peerInfo, type MissingPiecesOf } from './queries.ts';
+import { type FileParams, type MissingPiecesOf, noMissingPieces, peerInfo } from './queries.ts';
 
 /** As `ofVersion` in codec/tracker/tracker-events.ts. */
 export interface ContentParams extends FileParams {
@@ -32,7 +32,12 @@ export interface Located {
   readonly epoch: number;
 }
 
-export function locateFile(state: State, actor: Actor, params: ContentParams, missingPiecesOf = noMissingPieces): Located {
+export function locateFile(
+  state: State,
+  actor: Actor,
+  params: ContentParams,
+  missingPiecesOf = noMissingPieces,
+): Located {
   const { daemon } = requireSession(state, actor);
   return locatedFor(daemon, fileMeant(state, daemon, params), missingPiecesOf);
 }

@@ -4,6 +4,7 @@
 import { MtError } from '../../../codec/errors.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 import type { ForgettingPlan, LeavingPlan, RemovalPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { manages, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
 import { nextOwnerOf } from '../access/next-owner.ts';
 import { isOver } from '../access/open-invitations.ts';
@@ -20,7 +21,6 @@ import { aloneOn, lastCopiesOf, onlyCopyOf } from './computer-queries.ts';
 import type { Alone } from './copy-queries.ts';
 import type { IsServer } from './receivers.ts';
 import { fileTallies } from './totals.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** With the longest paths, an answer still fits a frame. */
 const LISTED_MAX = 100;

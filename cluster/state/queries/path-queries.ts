@@ -13,8 +13,8 @@ import { childrenOf, narrow, recordsAt, spanAt, stateAt, wholeTree } from '../tr
 import { obstacleTo } from '../tree/similar-names.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
-import { fileMeant, type ContentParams } from './locating.ts';
-import { noMissingPieces, type GroupParams, type MissingPiecesOf } from './queries.ts';
+import { type ContentParams, fileMeant } from './locating.ts';
+import { type GroupParams, type MissingPiecesOf, noMissingPieces } from './queries.ts';
 import { computersWith } from './store-queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnown, sourceOf } from './timeline-queries.ts';
 import { totalsOf } from './totals.ts';
@@ -32,7 +32,10 @@ interface PathParams extends GroupParams {
 }
 
 /** @returns null unless the read is detailed. */
-export function detailsOf({ detailed }: Pick<PathParams, 'detailed'>, missingPiecesOf: MissingPiecesOf): AvailabilityOf | null {
+export function detailsOf(
+  { detailed }: Pick<PathParams, 'detailed'>,
+  missingPiecesOf: MissingPiecesOf,
+): AvailabilityOf | null {
   return detailed ? makeAvailabilityOf(missingPiecesOf) : null;
 }
 

@@ -10,7 +10,7 @@ import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { editsInPlace, mayConfirm, snapshotWith } from '../tree/confirmers.ts';
 import { otherHolders } from '../tree/holding.ts';
-import { membersGroup, type GroupParams, peerInfo } from './queries.ts';
+import { type GroupParams, membersGroup, peerInfo } from './queries.ts';
 
 interface Confirmer {
   readonly peer: PeerInfo;

@@ -4,6 +4,7 @@ import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { isBelow, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireOwner, requirePeopleRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import { HISTORY_ROW_BYTES, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
@@ -19,15 +20,13 @@ import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
 import { FormerDirectories, type FormerDirectory } from '../tree/former-directories.ts';
-import { membersGroup, type GroupParams } from './queries.ts';
+import { type GroupParams, membersGroup } from './queries.ts';
 import { deletedAt } from './trash.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** The versions of one content that are searched for another path's. Current versions come first. */
 const TWINS_EXAMINED_MAX = 50;
 /** The paths of one step, which its preview may name twice each. */
 const PATHS_LENGTH_MAX = 48 * 1024;
-
 
 /** What is known of one deleted path. */
 export interface PurgedPlace {
@@ -54,7 +53,9 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
   requireOwner(group, user);
   requireRemoved(state, group, path);
   const places: PurgedPlace[] = [];
-  let [cost, length, next] = [0, 0, null as string | null];
+  let cost = 0;
+  let length = 0;
+  let next = null as string | null;
   for (const { name, rows } of deletedAt(state, group, path, from ?? '')) {
     if (cost >= JOB_ROWS_PER_COMMAND || length >= PATHS_LENGTH_MAX) {
       next = name;
@@ -243,7 +244,8 @@ function originsOf(state: State, parents: readonly FormerDirectory[], leaf: stri
 /** Unix ms of the latest purge that covered the origin: of `path` before it left, or of its present path since it arrived. Else 0. */
 function purgeTimeOf({ purges, revisions }: State, { entry, leftAtMs }: Origin, path: string): number {
   const { group, dir } = entry;
-  const [before, since] = [purges.timeOf(group, path), purges.timeOf(group, entry.path)];
+  const before = purges.timeOf(group, path);
+  const since = purges.timeOf(group, entry.path);
   const hadArrived = since > 0 && revisions.madeBy(group, since) >= dir.lastMove;
   return Math.max(before < leftAtMs ? before : 0, hadArrived ? since : 0);
 }

@@ -5,7 +5,8 @@
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import { type Stored } from '../../../codec/tracker/store-api.ts';
+import type { Stored } from '../../../codec/tracker/store-api.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import {
   isRetiredFrom,
@@ -29,7 +30,6 @@ import type { Walk } from '../tree/walk.ts';
 import { flatBranches, walk } from '../tree/walk.ts';
 import { FilePage } from './file-pages.ts';
 import { computersWith, onePerComputer, storedField } from './store-queries.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Which page: behind the key `after` (null: from the start), `limit` rows at most. */
 export interface PageParams {
@@ -176,7 +176,12 @@ export function listInvitations(
 export function listFiles(
   state: State,
   actor: Reader,
-  { group_id, after, limit, manifest_hashes = false }: PageParams & GroupParams & { readonly manifest_hashes?: boolean },
+  {
+    group_id,
+    after,
+    limit,
+    manifest_hashes = false,
+  }: PageParams & GroupParams & { readonly manifest_hashes?: boolean },
   missingPiecesOf = noMissingPieces,
 ) {
   const page = new FilePage<File>(actor, limit);

@@ -1,7 +1,8 @@
 // Which computers receive a group's files, and which of them stay on.
+
+import { DAY_MS } from '../../../codec/time.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 /** A computer that has been offline for longer is not expected to fetch uploads. */
 const ABSENT_MS_MAX = 30 * DAY_MS;

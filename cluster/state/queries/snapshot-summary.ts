@@ -36,7 +36,8 @@ export class SnapshotSummary {
     const { revision } = this.#snapshot;
     const { group } = this.#snapshot.tree;
     state.directories.limitCache();
-    let [lines, left] = ['', pathCount];
+    let lines = '';
+    let left = pathCount;
     if (state.groups.get(group.id) !== group) left = 0;
     for (const records of left === 0
       ? []

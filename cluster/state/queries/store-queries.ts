@@ -1,11 +1,11 @@
 // Whether the server's store has a group, and how its copies count.
 
-import { type Stored } from '../../../codec/tracker/store-api.ts';
+import type { Stored } from '../../../codec/tracker/store-api.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import type { StoreAccount } from '../model/store-records.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Undefined for a group that is no team, and under earlier rules. A seat counts only while the store has a computer. */
 export function storedOf({ version }: State, { tree, storeMember, storeChoice }: Group): Stored | undefined {

@@ -149,7 +149,8 @@ export function listDifferences(state: State, actor: Actor, params: DifferencePa
   requireKnown(group, params.revision);
   if (params.after === null) requireScope(state, group, params);
   const differences: Difference[] = [];
-  let [bytes, pathCount] = [0, 0];
+  let bytes = 0;
+  let pathCount = 0;
   for (const records of recordsInScope(state, group, params)) {
     const { path } = records;
     if (pathProblem(path) !== null) continue;

@@ -23,7 +23,11 @@ export function totalsOf(state: State, directory: Directory | undefined): Direct
 }
 
 /** The read `directory_totals`. */
-export function directoryTotals(state: State, actor: Actor, { group_id, path }: GroupParams & { readonly path: string }) {
+export function directoryTotals(
+  state: State,
+  actor: Actor,
+  { group_id, path }: GroupParams & { readonly path: string },
+) {
   const group = syncedGroup(state, actor, group_id);
   if (path !== '' && state.entries.at(group, path)?.kind !== 'directory') {
     throw new MtError(

@@ -18,7 +18,7 @@ import { narrow, since, wholeTree } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { allFlatBranches, type Walk, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import { copiesOf, fileColumns, membersGroup, noMissingPieces, type GroupParams, type PageParams } from './queries.ts';
+import { copiesOf, fileColumns, type GroupParams, membersGroup, noMissingPieces, type PageParams } from './queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
 /** The rows and directories that one call examines, at about 20 ms. */
@@ -104,7 +104,8 @@ export function listRemoved(
   const group = membersGroup(state, actor, group_id);
   const page = new FilePage<File>(actor, limit);
   const source = walkOver(state, (dir, from) => [state.entries.versionsIn(dir, from)]);
-  let [examined, last] = [0, after];
+  let examined = 0;
+  let last = after;
   for (const { name, rows } of group.counts.versions === 0
     ? []
     : walk(source, [state.directories.topOf(group)], '', after ?? '')) {
@@ -161,7 +162,8 @@ function deletedPage(
   const files: DeletedFile[] = [];
   const others: DeletedEntry[] = [];
   const tops = new Map<string, string | null>();
-  let [examined, bytes] = [0, 0];
+  let examined = 0;
+  let bytes = 0;
   for (const { name, rows } of deletedAt(state, group, within, from ?? '', directoriesWithDeleted(state, group))) {
     if (examined++ >= EXAMINED_MAX || bytes > PAGE_BYTES_MAX) return { files, others, resume: name };
     if (rows.length === 0 || !isReachable(rows[0]!)) continue;
@@ -214,7 +216,8 @@ export function* deletedAt(
     );
   const source = walkOver(state, rowsIn, only);
   const name = fileNameOfPath(path);
-  let [parents, dirs] = [[] as Directory[], [state.directories.topOf(group)]];
+  let parents = [] as Directory[];
+  let dirs = [state.directories.topOf(group)];
   for (const leaf of path === '' ? [] : path.split('/'))
     [parents, dirs] = [dirs, dirs.flatMap((dir) => state.directories.allNamed(dir, leaf))];
   const [own] = source.items(parents, name.slice(0, name.length - lastName(path).length), lastName(path));

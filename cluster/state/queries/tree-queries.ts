@@ -3,6 +3,7 @@
 import { lastName, parentOf } from '../../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { Cursor, GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireMember, requireSession, requireTreeRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import { hasOldRules } from '../base/limits.ts';
@@ -18,8 +19,7 @@ import { isFolderMissing, receives } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
 import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
-import { leftOf, membersGroup, noMissingPieces, type GroupParams } from './queries.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
+import { type GroupParams, leftOf, membersGroup, noMissingPieces } from './queries.ts';
 
 /** The result of `changes` without `epoch`, which the state does not know. @param rowsMax ends a page early. */
 export function changes(
@@ -38,7 +38,10 @@ export function changes(
   const ofStore = daemon.user.isStore && { everyone_edits: true };
   const settings = request.after === null ? { ...settingsOf(group), ...rights, ...ofStore } : null;
   return {
-    ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings },
+    revision: tree?.revision ?? 0,
+    horizon: tree?.horizon ?? 0,
+    joined,
+    settings,
     ...feedPage(state, group, request, rowsMax),
     ...(state.version >= RULES_SINCE.freshProof && { revision_at: revisionTimeOf(state, group) }),
     ...(tree?.purged && { purged: tree.purged }),
@@ -119,7 +122,8 @@ export function checkContents(
       standing.isPresent ||= file.sharers
         .values()
         .some(
-          (share) => share.complete && leftOf(file, share, missingPiecesOf) !== 0 && !isFolderMissing(share.daemon, group),
+          (share) =>
+            share.complete && leftOf(file, share, missingPiecesOf) !== 0 && !isFolderMissing(share.daemon, group),
         );
       if (standing.retiredAt === null && standing.isPresent) break;
     }

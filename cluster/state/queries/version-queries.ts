@@ -12,10 +12,10 @@ import { displacedVersions, ownEarlier, versionsOf } from '../tree/versions.ts';
 import { FilePage } from './file-pages.ts';
 import {
   copiesOf,
-  membersGroup,
-  noMissingPieces,
   type FileParams,
   type GroupParams,
+  membersGroup,
+  noMissingPieces,
   type PageParams,
   seedersOnline,
 } from './queries.ts';

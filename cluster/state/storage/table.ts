@@ -244,7 +244,8 @@ export class Table<S extends Schema = Schema> {
   }
 
   #sum(receipt: Receipt, values: readonly unknown[]): void {
-    const [split, end] = [this.#replicatedCount, this.#names.length];
+    const split = this.#replicatedCount;
+    const end = this.#names.length;
     receipt.digest = split === 0 ? 0 : addChecksum(this.#seed, checksumOf(values, 0, split));
     receipt.checksum = addChecksum(receipt.digest, checksumOf(values, split, end));
   }

@@ -1,12 +1,12 @@
 // Whose copy another daemon may rely on when it gives up its own. A download, a single share, a watch and an ended folder do not count,
 // because their users may delete them without telling the group.
 
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import { type State, samplesWith } from '../model/state.ts';
 import type { Folder, TreeSnapshot } from '../model/tree-records.ts';
 import { isFolderMissing, receives } from './folders.ts';
 import { isReleasing } from './holding-jobs.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 export function receiversOf({ folders }: Daemon, group: Group): Folder[] {
   return folders.filter((folder) => folder.group === group && receives(folder.mode));

@@ -2,6 +2,7 @@
 // no version ends that a computer still has. Age is measured by the log's clock (clock.ts), so a wrong wall clock ends nothing.
 
 import { RETIRED_MS } from '../../../codec/limits.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import { FILE_METADATA_BYTES, HISTORY_ROW_BYTES, hasOldRules, MOVES_KEPT, TOMBSTONES_KEPT } from '../base/limits.ts';
 import type { File } from '../model/entry.ts';
 import { type Job, startJob } from '../model/jobs.ts';
@@ -12,7 +13,6 @@ import { LIMIT, storedName } from '../storage/database.ts';
 import { noteForgotten } from './link-losses.ts';
 import { changeTree } from './tree.ts';
 import { forgetVersion } from './versions.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 export function addDay(state: State, day: Day): void {
   state.days.push(day);

@@ -1,10 +1,11 @@
 // The bookkeeping for contents that many files have (log rules 5). A daemon's gain or loss of such a content would change every one of
 // those files, so it becomes a job (rules/files/holding-job.ts). A daemon has one at most for each content: that of its latest declaration.
+
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { File } from '../model/entry.ts';
 import { type Job, type JobKey, removeJob, startJob } from '../model/jobs.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** This many versions of a content never need a job, and take nothing of the budget. */
 const TWINS_FREE = 4;

@@ -1,6 +1,7 @@
 // Holding by content (log rules 3): a daemon with a folder has a content under every name and version of it in the group, and is a sharer
 // of each of those.
 
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
 import { JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
@@ -14,8 +15,6 @@ import { countsForEviction, countsWithoutProof, receiversOf } from './confirmers
 import { hasFolder } from './folders.ts';
 import { isReleasing, twinsOrJob } from './holding-jobs.ts';
 import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
-
 
 /** How many current versions the user's daemons may share in all. */
 export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {

@@ -1,13 +1,13 @@
 // A link pins nothing, so the history may lose a state that the link shows. No later read could notice that: the path seems not to have
 // existed. So each link records such a loss when it happens (log rules 5).
 import { parentOf } from '../../../codec/group-path.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Directory } from '../model/directories.ts';
 import { ENTRY_KINDS } from '../model/entry.ts';
 import type { Link, LinkLosses } from '../model/gateway-records.ts';
 import type { Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** The revisions from `from` to before `until`. */
 interface Period {
@@ -77,7 +77,8 @@ function* prefixesOf(state: State, directory: Directory, period: Period): Genera
     .map((move) => ({ parent: move.old_parent, name: move.old_name, from: move.since, until: move.revision }));
   stays.push({ parent: directory.parent!.id, name: directory.name, from: directory.row!.moved, until: period.until });
   for (const stay of stays) {
-    const [from, until] = [Math.max(period.from, stay.from), Math.min(period.until, stay.until)];
+    const from = Math.max(period.from, stay.from);
+    const until = Math.min(period.until, stay.until);
     for (const outer of from < until ? prefixesOf(state, directories.get(stay.parent), { from, until }) : [])
       yield { ...outer, prefix: `${outer.prefix}${stay.name}/` };
   }

@@ -3,13 +3,13 @@
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { isProtectedFrom } from '../access/access.ts';
 import type { Entry, File } from '../model/entry.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { talliesBelow } from './tree.ts';
 import { mayEdit } from './versions.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /**
  * Directories without any file or symlink in them do not stand in the way: older daemons can neither see nor remove them. Nor does a file
@@ -29,7 +29,8 @@ export function requirePlace(state: State, group: Group, name: string, user: Use
   if (entry?.kind === 'link') {
     throw new MtError('FORBIDDEN', `"${entry.path}" is a link in ${id}, not a directory`, 'Rename your directory.');
   }
-  if (entry?.kind === 'file' && state.version >= RULES_SINCE.freshProof && !mayRemove(entry as File, user)) throw fileAbove(entry);
+  if (entry?.kind === 'file' && state.version >= RULES_SINCE.freshProof && !mayRemove(entry as File, user))
+    throw fileAbove(entry);
   if (policy.entriesTotal === 0 || totals.entries < policy.entriesTotal) return;
   throw new MtError(
     'FORBIDDEN',

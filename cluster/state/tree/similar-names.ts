@@ -1,10 +1,10 @@
 // Finds the entry that an upload would collide with on a disk that ignores case.
 import { parentOf } from '../../../codec/group-path.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** Latin, Greek and Cyrillic letters whose other case is the same in every version of Unicode, so that all trackers agree. */
 const CASED = /[A-Za-z\u00c0-\u017e\u0386-\u03ce\u0400-\u04ff\u1e00-\u1eff]/;
@@ -20,7 +20,8 @@ export function obstacleTo(state: State, group: Group, path: string): Entry | un
 /** The entry at the path, or else one beside it whose name differs only in case: most disks cannot hold both. */
 export function entryLike(state: State, group: Group, path: string): Entry | undefined {
   const { entries } = state;
-  const [entry, place] = [entries.at(group, path), entries.place(group, path)];
+  const entry = entries.at(group, path);
+  const place = entries.place(group, path);
   if (entry || !place || state.version < RULES_SINCE.uploadNames) return entry;
   const classOf = (sign: string): string => {
     const cases = CASED.test(sign) ? [sign.toLowerCase(), sign.toUpperCase()].filter(({ length }) => length === 1) : [];

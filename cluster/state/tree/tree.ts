@@ -2,6 +2,8 @@
 // commits, and files.ts for the commands that name one file.
 //
 // Invariant: the parent of every entry has an entry. It is a directory, unless an older command made it a file.
+
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { lockOf } from '../access/access.ts';
 import { hasOldRules } from '../base/limits.ts';
 import { compareText } from '../base/ordered.ts';
@@ -16,7 +18,6 @@ import { Tree } from '../model/tree-records.ts';
 import { limitTombstones } from '../old-rules/count-limits.ts';
 import { removeLock } from './lock-records.ts';
 import { endSpan } from './timeline.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** What new directories get. */
 interface Parents {

@@ -5,6 +5,7 @@ import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { leastWorth } from '../../../codec/thinning.ts';
+import { RULES_SINCE } from '../../../codec/versions.ts';
 import { manages } from '../access/guards.ts';
 import type { Transaction } from '../access/transaction.ts';
 import { hasOldRules, LATEST_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
@@ -17,7 +18,6 @@ import type { State } from '../model/state.ts';
 import { limitVersions } from '../old-rules/count-limits.ts';
 import { isNeededBySnapshot, mayThinNow } from './timeline.ts';
 import { inheritEntry, makeFileEntry } from './tree.ts';
-import { RULES_SINCE } from '../../../codec/versions.ts';
 
 /** A file that stays empty for longer was meant to be empty. */
 const SAVE_MS_MAX = 60_000;
@@ -154,7 +154,8 @@ export function succeed(
     state.entries.update(before, { removed: false });
     addVersion(state, next, attributes);
   } else {
-    if (state.version >= RULES_SINCE.trees) Object.assign(next, inheritEntry(state, before), storedAttributes(attributes));
+    if (state.version >= RULES_SINCE.trees)
+      Object.assign(next, inheritEntry(state, before), storedAttributes(attributes));
     retireFile(state, before, false);
     state.entries.add(next);
   }

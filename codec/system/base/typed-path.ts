@@ -23,7 +23,8 @@ const warned = new Set<string>();
 export function resolveTypedPath(typed: string, env: NodeJS.ProcessEnv, folder = ''): string {
   const expanded = expandPath(typed, env);
   if (expanded === typed) return resolve(folder, typed);
-  const [literal, meant] = [resolve(folder, typed), resolve(folder, expanded)];
+  const literal = resolve(folder, typed);
+  const meant = resolve(folder, expanded);
   if (!existsSync(literal)) return meant;
   if (!warned.has(literal)) warnOnStderr(`Using ${literal} because it exists. To use ${meant}, move it there.`);
   warned.add(literal);

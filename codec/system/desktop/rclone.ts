@@ -75,7 +75,9 @@ async function mount({ url, path, source, isFixed, signal }: MountRequest): Prom
   const env = { ...Object.fromEntries(inherited), RCLONE_WEBDAV_URL: url };
   // Detached, so that Ctrl-C reaches only this process, which unmounts first.
   const child = spawn('/bin/sh', ['-c', WITH_PARENT, 'sh', findTool('rclone')!, ...words], {
-    ...{ env, cwd: '/', detached: true },
+    env,
+    cwd: '/',
+    detached: true,
     stdio: ['pipe', 'ignore', 'pipe'],
   });
   let output = '';

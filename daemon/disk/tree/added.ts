@@ -9,7 +9,8 @@ import type { TreeIndex } from './tree-index.ts';
 /** The first entry below `root` that is not in the index; null if there is none. */
 export async function findAdded(root: string, { document }: TreeIndex): Promise<string | null> {
   const known = new Set(decodeTree(document).entries.map(({ path }) => path));
-  let [parent, within] = [root, ''];
+  let parent = root;
+  let within = '';
   for (const { parentPath, name } of await readdir(root, { recursive: true, withFileTypes: true })) {
     // Computed once per directory, which may hold thousands of files.
     if (parentPath !== parent) [parent, within] = [parentPath, `${relative(root, parentPath).replaceAll(sep, '/')}/`];

@@ -62,7 +62,8 @@ async function scanDirectory(root: DirectoryHandle, at: { onDisk: string; listed
   const answer = await runTreeJob(root, { op: 'list', directory: at.onDisk }).catch((error: unknown) =>
     unreadable(directory, error),
   );
-  const [names, stats] = [answer.names!, answer.stats!];
+  const names = answer.names!;
+  const stats = answer.stats!;
   for (const [i, name] of names.entries()) {
     const listed = requireName(directory, name);
     const basisFile = seen.get(listed);

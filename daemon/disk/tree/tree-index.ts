@@ -72,7 +72,8 @@ function decode(bytes: Buffer): TreeIndex {
   let position = document.length;
   for (const { path, kind, size } of decodeTree(document).entries) {
     if (kind === 'directory') continue;
-    const [inode, mtimeNs] = [bytes.readBigInt64BE(at), bytes.readBigInt64BE(at + 8)];
+    const inode = bytes.readBigInt64BE(at);
+    const mtimeNs = bytes.readBigInt64BE(at + 8);
     const end = at + ROW_SIZE + bytes.readUInt16BE(at + 16);
     const other = bytes.toString('utf8', at + ROW_SIZE, end);
     files.push({ path: other === '' ? path : other, inode, mtimeNs, sizeBytes: size, position });

@@ -105,7 +105,12 @@ export class BatchFetcher {
     const { trackers, identity } = this.#context.ports;
     const located = await trackers.locateBatch(groupId, items, { signal });
     return await new Round({
-      ...{ groupId, items, located, signal, links: this.#links, ownFingerprint: identity.fingerprint },
+      groupId,
+      items,
+      located,
+      signal,
+      links: this.#links,
+      ownFingerprint: identity.fingerprint,
       onContent: ({ index }, bytes, content) => onContent(index, bytes, content),
     }).run();
   }

@@ -95,9 +95,14 @@ export class Round {
         continue;
       }
       this.#wanted.push({
-        ...{ item, position: this.#wanted.length, pieceSize: 2 ** shift },
+        item,
+        position: this.#wanted.length,
+        pieceSize: 2 ** shift,
         sources: sources.filter(({ has }) => has!.has(at)).map(({ peer }) => peer),
-        ...{ askedCount: 0, isDone: false, reason: undefined, next: null },
+        askedCount: 0,
+        isDone: false,
+        reason: undefined,
+        next: null,
       });
     }
     this.#hashes = Buffer.concat(this.#wanted.map(({ item }) => item.manifestHash));
@@ -200,7 +205,9 @@ export class Round {
     }
     const sizes = wanted.map(({ item }) => item.sizeBytes);
     const request: SourceRequest = {
-      ...{ ticket: located.ticket, hashes: this.#hashes, wanted: bits.toBytes() },
+      ticket: located.ticket,
+      hashes: this.#hashes,
+      wanted: bits.toBytes(),
       sizeBytes: sizes.reduce((sum, size) => sum + size),
       parser: new RecordParser(sizes, (file) => this.#onRecord(running, file)),
       onEnd: (failure) => {

@@ -45,7 +45,8 @@ export async function passPieces(guesses: readonly Guess[], passage: Passage): P
   };
   await forEachConcurrently(guesses, PIECES_AT_ONCE, async (guess) => {
     if (signal.aborted) return;
-    const [before, ended] = [last, Promise.withResolvers<void>()];
+    const before = last;
+    const ended = Promise.withResolvers<void>();
     last = ended.promise;
     const { size } = file.place(guess.piece);
     const slot = await takeSlot(pool, size);

@@ -194,7 +194,8 @@ class Reuse {
     const shift = await this.#shiftOf(probe, direction);
     // That position was already tried by hash.
     if (shift === null || this.#isToldByHash(shift)) return 0;
-    let [taken, batch] = [0, 1];
+    let taken = 0;
+    let batch = 1;
     for (let next = probe + direction; this.#isLeft(next); batch *= 2) {
       const guesses: Guess[] = [];
       for (; guesses.length < batch && this.#isLeft(next); next += direction) {
@@ -246,7 +247,10 @@ class Reuse {
     const { file, disk, old, pool, signal } = this.#parts;
     if (canPass(file)) {
       return await passPieces(guesses, {
-        ...{ pool, file, signal, onGained: this.#onGained },
+        pool,
+        file,
+        signal,
+        onGained: this.#onGained,
         read: ({ piece, runs }, into) => old.readRuns(runs, into, file.place(piece).position),
         check: ({ piece }, slot) => writePiece(file, disk, piece, slot),
       });

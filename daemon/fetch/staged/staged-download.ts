@@ -134,8 +134,16 @@ export class StagedDownload {
       }
       const { size: sizeBytes, publisher } = found.located.file;
       this.#wanted = {
-        ...{ ...file, versionRef: file, manifest: found.manifest, sizeBytes, publisher, kind: 'staged', peer: null },
-        ...{ destination, partPath: destination + PART_SUFFIX, mapPath: this.#files.mapPath(destination) },
+        ...file,
+        versionRef: file,
+        manifest: found.manifest,
+        sizeBytes,
+        publisher,
+        kind: 'staged',
+        peer: null,
+        destination,
+        partPath: destination + PART_SUFFIX,
+        mapPath: this.#files.mapPath(destination),
       };
       for (let pass = 0; pass < PASSES_MAX; pass++) {
         const content = await this.#pass(this.#wanted, found.located);

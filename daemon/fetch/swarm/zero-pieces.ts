@@ -49,7 +49,8 @@ async function zeroPiecesOf(manifest: Manifest): Promise<number[]> {
 }
 
 async function hashOfZeros(size: number): Promise<Uint8Array> {
-  const [hash, zeros] = [createHash('sha256'), Buffer.alloc(Math.min(size, CHUNK_SIZE))];
+  const hash = createHash('sha256');
+  const zeros = Buffer.alloc(Math.min(size, CHUNK_SIZE));
   for (let left = size; left > 0; left -= CHUNK_SIZE) {
     hash.update(zeros.subarray(0, left));
     if (left > CHUNK_SIZE) await nextTurn();

@@ -97,12 +97,15 @@ export function withoutDeleted(before: OwnSelection, isDeleted: (path: string) =
 function withoutEntriesAt(before: OwnSelection, path: string): OwnSelection {
   const isOutside = (entry: string): boolean => entry !== path && !isBelow(entry, path);
   const outside = (entries: readonly string[] = []): string[] => entries.filter(isOutside);
-  const [only, skip, pinned] = [outside(before.only), outside(before.skip), outside(before.pinned)];
+  const only = outside(before.only);
+  const skip = outside(before.skip);
+  const pinned = outside(before.pinned);
   if (only.length === 0 && before.only.length > 0) only.push(NO_PATH);
   const freed = outside(before.freed);
   const awaited = before.awaited?.filter((one) => isOutside(one.path)) ?? [];
   return {
-    ...{ only, skip },
+    only,
+    skip,
     ...(pinned.length > 0 && { pinned }),
     ...(freed.length > 0 && { freed }),
     ...(awaited.length > 0 && { awaited }),

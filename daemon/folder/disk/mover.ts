@@ -10,7 +10,9 @@ import { mtimeMsOf } from '../core/entries.ts';
 import { errnoOf, hasStamp, type Stat } from '../ports/disk.ts';
 import type { RealDisk } from './real-disk.ts';
 
-const [read, writeAll, fsync] = [promisify(fs.read), promisify(fs.writeFile), promisify(fs.fsync)];
+const read = promisify(fs.read);
+const writeAll = promisify(fs.writeFile);
+const fsync = promisify(fs.fsync);
 const READING = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
 const CHUNK_BYTES = 1024 * 1024;
 /** Renames between two turns of the event loop. */
@@ -43,7 +45,8 @@ export class Mover {
   /** Whether the target has an entry at this path that is not a copy of the source's. Two directories merge. */
   async isInTheWay(from: string, to = from): Promise<boolean> {
     const { source, target } = this.#parts;
-    const [ours, theirs] = [source.stat(from), target.stat(to)];
+    const ours = source.stat(from);
+    const theirs = target.stat(to);
     if (!ours || !theirs) return false;
     if (ours.kind !== theirs.kind || ours.kind === 'other') return true;
     if (ours.kind === 'link') return source.readSymlink(from) !== target.readSymlink(to);

@@ -195,7 +195,8 @@ export class RealDisk implements Disk {
 
   space(): DiskSpace {
     const stats = fs.statfsSync(this.root);
-    const [free, blockBytes] = [freeBytes(stats), blockBytesOf(stats)];
+    const free = freeBytes(stats);
+    const blockBytes = blockBytesOf(stats);
     if (free === null) return { capacityBytes: null, freeBytes: Number.MAX_SAFE_INTEGER, blockBytes: 1 };
     const capacityBytes = stats.blocks * blockBytes;
     return {

@@ -78,7 +78,8 @@ export function hasMarker(path: string, { groupId, id }: FolderRecord): boolean 
 export function hasFilesApartFrom(path: string, other: string, record: FolderRecord): boolean {
   if (path === other || !hasMarker(path, record)) return false;
   if (!hasMarker(other, record)) return true;
-  const [first, second] = [statSync(path, { bigint: true }), statSync(other, { bigint: true })];
+  const first = statSync(path, { bigint: true });
+  const second = statSync(other, { bigint: true });
   if (first.dev === second.dev) return first.ino !== second.ino;
   // Two mounts of one share have different device numbers, so only a new file can tell.
   const probe = joinPath(PRIVATE_DIRECTORY, `${TEMPORARY_PREFIX}${randomUUID()}`);

@@ -6,6 +6,7 @@ import type { Logger } from 'pino';
 import { nullOn } from '../../../codec/errors.ts';
 import { lastName } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 import { LOCK_HOURS_DEFAULT } from '../../../codec/tracker/lock-api.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { mtimeMsOf } from '../core/entries.ts';
@@ -13,7 +14,6 @@ import { isLockFile, isLockOf } from '../core/office-names.ts';
 import type { Engine, OfficeDocument } from '../engine/engine.ts';
 import { fileEntry, type Stat } from '../ports/disk.ts';
 import { publishFile } from './sync-file.ts';
-import { HOUR_MS } from '../../../codec/time.ts';
 
 const TTL_MS = 15 * 60_000;
 const RENEW_MS = TTL_MS / 3;

@@ -101,7 +101,9 @@ export class IgnoreRules {
     const from = (source: IgnoreRule['source'], patterns: readonly string[]): IgnoreRule[] =>
       patterns.map((pattern) => ({ pattern, source }));
     const group = sources.group.filter((pattern) => pattern !== GITIGNORE_DIRECTIVE);
-    const [junk, hidden, custom] = [junkOf(sources), hiddenOf(sources), [...group, ...sources.local]];
+    const junk = junkOf(sources);
+    const hidden = hiddenOf(sources);
+    const custom = [...group, ...sources.local];
     this.#sources = sources;
     const { kept = [] } = sources;
     this.usesGitignore = [sources.group, ...kept].some((list) => list.includes(GITIGNORE_DIRECTIVE));

@@ -94,7 +94,8 @@ export class FolderScrub implements ScrubSource {
         for (const row of page.filter((one) => isIntact(one) || one.marks.corrupt)) {
           const key = keyOf({ folder, row });
           shares.push({
-            ...{ group_id: folder.record.groupId, file_name: fileNameOfPath(row.path) },
+            group_id: folder.record.groupId,
+            file_name: fileNameOfPath(row.path),
             checked_at: Math.max(this.#requested.get(key) ?? 0, checkedAtMs(row, folder.view.progress.scrub)) || null,
             damaged_pieces: this.#damaged.get(key)?.pieces ?? Number(row.marks.corrupt === true),
           });

@@ -4,7 +4,8 @@ import type { Comparison } from '../../../codec/control/preview-api.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { pagesOf } from '../../../codec/pages.ts';
-import { type GroupSettings, type PastPosition } from '../../../codec/tracker/tree-rpc.ts';
+import type { GroupSettings, PastPosition } from '../../../codec/tracker/tree-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
 import { isErrno } from '../../system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
@@ -13,7 +14,6 @@ import { findingsOf } from '../core/findings.ts';
 import { GroupPast } from '../core/group-past.ts';
 import { type Disk, RootChanged } from '../ports/disk.ts';
 import type { FoundFile } from './preview-walk.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** Somebody waits for the answer. */
 const HASHING_MS_MAX = 10_000;

@@ -6,6 +6,7 @@ import type { Logger } from 'pino';
 import { nullOn, toMtError } from '../../../codec/errors.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import { type GroupSettings, stepsBeforeRules5 } from '../../../codec/tracker/tree-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { proofPortsOf } from '../../proof/ports.ts';
 import { computerName } from '../../session/computer-name.ts';
@@ -25,7 +26,6 @@ import type { FolderTrackers } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { ThinFiles } from './thin-files.ts';
 import { listVersions } from './version-listing.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** The engine blocks the daemon's thread for at most about this long. */
 const SLICE_MS = 15;

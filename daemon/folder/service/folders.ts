@@ -317,7 +317,12 @@ export class Folders implements FolderPort {
   #start(record: FolderRecord, records: readonly FolderRecord[], firstGroup?: GroupSettings): Folder {
     const { client, transfers, hasher, log, shares } = this.#parts;
     const folder: Folder = new Folder(this.#settingsOf(record, records), {
-      ...{ client, hasher, log, firstGroup, transfers: transfers(), database: this.#databasePath(record) },
+      client,
+      hasher,
+      log,
+      firstGroup,
+      transfers: transfers(),
+      database: this.#databasePath(record),
       sharedDisk: this.#sharedDisk,
       singles: {
         shares,

@@ -2,10 +2,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
 import { type InheritanceSource, keepFormerRules } from '../rules/inheritance.ts';
 import type { Folder } from './folder.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** @param group as the trackers have just told it. @throws MtError */
 export async function sourceOf(

@@ -34,7 +34,8 @@ export class ThinFiles {
 
   async #recount(wanted: number): Promise<void> {
     this.#nextAtMs = Number.POSITIVE_INFINITY;
-    let [thin, total] = [0, 0];
+    let thin = 0;
+    let total = 0;
     try {
       for await (const page of listVersions(this.#client, this.#groupId, this.#signal)) {
         total += page.length;

@@ -7,6 +7,7 @@ import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
 import type { LinkPass, LinkView } from '../../../codec/tracker/gateway-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { PathPort, ReadAccess } from '../../reader/ports.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
@@ -14,7 +15,6 @@ import type { TrackerPort, VersionRef } from '../../transfer/ports.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';
 import { Pool } from './pool.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 const ACTIVE_MAX = 512;
 /** A link follows no event stream, so a download asks this often whether other holders have come online. */
@@ -77,7 +77,8 @@ export class Links {
   #trackersOf(pass: LinkPass): TrackerPort {
     const { client, peers } = this.#parts;
     const contentOf = ({ fileName, manifestHash }: VersionRef) => ({
-      ...{ pass, file_name: fileName },
+      pass,
+      file_name: fileName,
       manifest_hash: Uint8Array.from(manifestHash!),
     });
     const locateFile: TrackerPort['locateFile'] = (file, wait) =>

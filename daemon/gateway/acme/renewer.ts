@@ -144,7 +144,9 @@ export class Renewer {
 
   /** Without an answer, the certificate's own dates decide. RFC 9773 §4.3 forbids asking about an expired one. */
   async #askForInfo(signal: AbortSignal): Promise<void> {
-    const [issued, info, nowMs] = [this.#issued, this.#info, Date.now()];
+    const issued = this.#issued;
+    const info = this.#info;
+    const nowMs = Date.now();
     if (nowMs < Math.max(info.askAtMs, this.#limits.paused_until ?? 0)) return;
     if (!issued || issued.validToDate.getTime() < nowMs) return;
     try {
@@ -205,7 +207,8 @@ export class Renewer {
   }
 
   #fail(error: unknown, port: number): void {
-    const [nowMs, pauseMs] = [Date.now(), pauseMsAfter(error)];
+    const nowMs = Date.now();
+    const pauseMs = pauseMsAfter(error);
     if (pauseMs > 0) this.#limits = { ...this.#limits, paused_until: nowMs + pauseMs };
     this.#retryAtMs = nowMs + this.#backoff.after(error);
     this.#problem = `${this.#state} ${explain(error, this.#args, port)}`;

@@ -2,8 +2,8 @@
 import type { X509Certificate } from 'node:crypto';
 import { backoffMs } from '../../../codec/backoff.ts';
 import type { CertificateStatus } from '../../../codec/control/acme.ts';
-import { AcmeError } from './transport.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
+import { AcmeError } from './transport.ts';
 
 export const FAILED_ORDERS_PER_HOUR_MAX = 4;
 /** A CA that cannot be reached has counted nothing. */

@@ -86,7 +86,10 @@ async function exchange(method: string, url: string, body: string | null, signal
     }
     const header = (name: string) => response.headersDistinct[name]?.[0] ?? null;
     return {
-      ...{ status: response.statusCode!, text, location: header('location'), nonce: header('replay-nonce') },
+      status: response.statusCode!,
+      text,
+      location: header('location'),
+      nonce: header('replay-nonce'),
       retryAfterMs: delayOf(header('retry-after') ?? ''),
     };
   } catch (error) {

@@ -90,13 +90,19 @@ export async function store(
   // A file manager sends an empty file before the content. Under a taken name, each of the two would get a number.
   const isTaken = (exists(place) || place.similar !== null) && place.entry?.own !== 'empty';
   const isPlaceholder = app.view.add && content.sizeBytes === 0 && isTaken;
-  const [directory, kind] = [requireParent(place), files.kindOf(path) ?? (isPlaceholder ? 'disposable' : null)];
+  const directory = requireParent(place);
+  const kind = files.kindOf(path) ?? (isPlaceholder ? 'disposable' : null);
   if (kind) return etagOfHash((await files.put({ path, directory, kind }, content)).id);
   const { context, view, owner, signal } = app;
   let hash = '';
   await context.spool.accept({
-    ...{ userId: view.user_id, groupId: view.group_id, path: app.groupPathOf(path), sender: { kind: 'dav', owner } },
-    ...{ sizeBytes: content.sizeBytes, body: content.body, signal },
+    userId: view.user_id,
+    groupId: view.group_id,
+    path: app.groupPathOf(path),
+    sender: { kind: 'dav', owner },
+    sizeBytes: content.sizeBytes,
+    body: content.body,
+    signal,
     publish: (manifest) => {
       hash = hexOf(manifestHash(manifest));
       return app.publish({ directory, name: lastName(path), expect, mtime_ms: content.mtimeMs }, manifest);

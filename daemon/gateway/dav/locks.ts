@@ -56,7 +56,8 @@ export async function release(request: WriteRequest, place: Place, held: DavLock
 /** The content of `lockdiscovery`. Another password's token is left out, and a lock that came from elsewhere names its user. */
 export async function discoverLocks(request: WriteRequest): Promise<string> {
   const place = await request.placeToRead();
-  const [held, group] = [request.lockOf(place), place.entry?.lock];
+  const held = request.lockOf(place);
+  const group = place.entry?.lock;
   const lifeMs = ((held ?? group)?.expires_at ?? 0) - Date.now();
   if (held?.owner === request.app.owner) return activeXml(request, { ...held, lifeMs });
   // The user's own lock from `mt lock` does not stand in the way.
@@ -70,7 +71,8 @@ async function take(request: WriteRequest, first: Place, holder: string, lifeMs:
   // File managers lock a new file before they fill it.
   if (app.view.add && first.entry && first.entry.own !== 'empty') throw onlyAdds();
   const isFree = (held: DavLock | undefined) => !held || (held.owner === app.owner && held.is_vacated === 1);
-  const [before, group] = [request.lockOf(first), first.entry?.lock];
+  const before = request.lockOf(first);
+  const group = first.entry?.lock;
   // An automatic lock without a token is that of a document which is open in a folder. UNLOCK would end it, even if it is this user's.
   if (!isFree(before) || (!before && group?.automatic)) throw lockedBy(group?.user_id ?? app.view.user_id, first);
   if (!exists(first)) {
@@ -87,8 +89,13 @@ async function take(request: WriteRequest, first: Place, holder: string, lifeMs:
   if (isInGroup ? place.entry?.lock?.user_id !== app.view.user_id : !exists(place))
     throw new DavRefusal(409, `"${path}" changed while it was being locked`);
   const taken = {
-    ...{ resource: request.resourceOf(place), owner: app.owner, token: newToken() },
-    ...{ holder, since, expires_at: Date.now() + lifeMs, is_vacated: 0 },
+    resource: request.resourceOf(place),
+    owner: app.owner,
+    token: newToken(),
+    holder,
+    since,
+    expires_at: Date.now() + lifeMs,
+    is_vacated: 0,
   };
   locks.save(taken);
   return taken;

@@ -151,7 +151,8 @@ async function moveStagedDirectory(request: WriteRequest, from: Place, to: Place
       await files.remove(staged);
       continue;
     }
-    const [directory, kind] = [requireParent(await request.placeAt(path)), files.kindOf(path)];
+    const directory = requireParent(await request.placeAt(path));
+    const kind = files.kindOf(path);
     if (kind) await files.rename(staged, { path, directory, kind });
     else await files.publish(staged, { path, directory }, async () => 'nothing');
   }

@@ -147,7 +147,9 @@ export class StagedFiles {
       const publication = staged.state === 'sent' ? loaded(sentTo!) : { ...meant, expect: await admit() };
       this.#note(id, { sentTo: stored(publication) });
       await context.spool.publishStaged(id, {
-        ...{ client: context.client, signal, path: this.#app.groupPathOf(target.path) },
+        client: context.client,
+        signal,
+        path: this.#app.groupPathOf(target.path),
         publish: (manifest, request) => this.#app.publish(publication, manifest, request),
       });
       this.#staging.discard(staged);

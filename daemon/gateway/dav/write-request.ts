@@ -107,7 +107,8 @@ export class WriteRequest {
 
   /** @throws MtError LOCKED */
   requireUnlocked(place: Place): void {
-    const [lock, user] = [this.lockOf(place), this.lockableAt(place)?.lock?.user_id ?? this.app.view.user_id];
+    const lock = this.lockOf(place);
+    const user = this.lockableAt(place)?.lock?.user_id ?? this.app.view.user_id;
     if (user !== this.app.view.user_id || (lock && !this.hasToken(lock))) throw lockedBy(user, place);
   }
 

@@ -38,12 +38,11 @@ export function accountHandlers({ client, userId }: Browser, url: string): Accou
   const parts = { client, session: { userId }, namedMax: COPIES_LISTED_MAX };
   const { create_app_password } = appPasswordHandlers(parts);
   const all = {
-    ...{
-      ...commandHandlers(parts),
-      ...groupHandlers(parts),
-      ...computerHandlers(parts),
-    },
-    ...{ ...membershipHandlers(parts), ...invitingHandlers(client, async () => url) },
+    ...commandHandlers(parts),
+    ...groupHandlers(parts),
+    ...computerHandlers(parts),
+    ...membershipHandlers(parts),
+    ...invitingHandlers(client, async () => url),
     password_status: () => client.read('password_status', {}, { timeoutMs: TIMES.trackersMs }),
     ...secondFactorHandlers(parts, async () => url),
     ...operatorHandlers(parts, async () => url),

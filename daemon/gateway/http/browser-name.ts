@@ -20,6 +20,7 @@ const SYSTEMS = {
 export function browserNameOf(userAgent: string): string {
   const find = (names: Readonly<Record<string, string>>) =>
     Object.entries(names).find(([pattern]) => new RegExp(pattern).test(userAgent))?.[1];
-  const [browser, system] = [find(BROWSERS), find(SYSTEMS)];
+  const browser = find(BROWSERS);
+  const system = find(SYSTEMS);
   return `${browser ? `${browser} browser` : 'Browser'}${system ? ` on ${system}` : ''}`;
 }

@@ -26,7 +26,10 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
     },
     explain_ignore: async ({ group_id, path, ...rest }, { signal }) => {
       if (pathProblem(path) !== null) throw new MtError('INVALID_NAME', 'This is not a path in a group');
-      const rule = ignoreRulesOf(await readSettings(client, group_id, callOptions(rest, signal))).ignoredBy(path, false);
+      const rule = ignoreRulesOf(await readSettings(client, group_id, callOptions(rest, signal))).ignoredBy(
+        path,
+        false,
+      );
       return { path, ignored: rule !== null, rule };
     },
     lock: async ({ timeout_ms, ...terms }) => ({
@@ -35,7 +38,11 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
       is_here: false,
     }),
     unlock: async ({ group_id, path, force, ...rest }) => {
-      const { user_id } = await client.command('unlock', { group_id, path, force, automatic: false }, callOptions(rest));
+      const { user_id } = await client.command(
+        'unlock',
+        { group_id, path, force, automatic: false },
+        callOptions(rest),
+      );
       return { group_id, path, user_id };
     },
     extend_link: ({ timeout_ms, ...terms }) =>

@@ -70,7 +70,8 @@ export class LinkUploads {
     const { spool, client } = this.#context;
     const { exchange, address, link } = visit;
     const endpoint: TusEndpoint<Details> = {
-      ...{ path: `/d/${address.word}`, sender: senderOf(visit) },
+      path: `/d/${address.word}`,
+      sender: senderOf(visit),
       sizeBytesMax: Math.min(link.room!.bytes, spool.sizeBytesMax),
       admit: async ({ filename: name, mtime }, sizeBytes) => {
         if (name === undefined) throw new PublicError('INVALID_NAME', 'Upload-Metadata must have a filename');
@@ -81,7 +82,8 @@ export class LinkUploads {
       reserve: (sizeBytes) => this.#makeRoom(visit, sizeBytes),
       whileAllowed: (_staged, _isChecked, work) => this.#inSlot(visit, work),
       publishing: async (staged, details, isChecked) => ({
-        ...{ client, path: isChecked ? staged.path : pathFor(visit, details.name) },
+        client,
+        path: isChecked ? staged.path : pathFor(visit, details.name),
         publish: this.#publisher(visit, details),
       }),
     };

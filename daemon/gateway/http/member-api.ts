@@ -45,10 +45,16 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
     return await client.command('edit_tree', { group_id, path, to }, wait);
   };
   return {
-    ...{ list_groups, list_members, restore_file, resume_link, allow_links, ...linkHandlers({ client }) },
+    list_groups,
+    list_members,
+    restore_file,
+    resume_link,
+    allow_links,
+    ...linkHandlers({ client }),
     list_entries: async ({ group_id, timeout_ms, ...query }, { signal }) => {
       const selector = new PageSelector<ListedEntry>(query);
-      let [total, isCut] = [0, false];
+      let total = 0;
+      let isCut = false;
       let from: string | null = null;
       do {
         const range: Awaited<ReturnType<typeof client.read<'browse'>>> = await client.read(

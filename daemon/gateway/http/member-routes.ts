@@ -213,8 +213,16 @@ export class MemberRoutes {
     const { from, node } = await this.#find(exchange, browser, wanted);
     if (version !== undefined && node.kind !== 'file') throw new MtError('NO_SUCH_FILE', 'This version is not a file');
     const row: DownloadRow = {
-      ...{ group_id, file_name: fileNameOfPath(path), state: 'downloading', bytes_done: 0, size: 0, rate: 0, peers: 0 },
-      ...{ destination: '', reason: null, reason_code: null },
+      group_id,
+      file_name: fileNameOfPath(path),
+      state: 'downloading',
+      bytes_done: 0,
+      size: 0,
+      rate: 0,
+      peers: 0,
+      destination: '',
+      reason: null,
+      reason_code: null,
     };
     const beganMs = performance.now();
     let firstBytes: number | undefined;

@@ -9,6 +9,7 @@ import { idSchema } from '../../../codec/ids.ts';
 import { sha1TextSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { describeFlaw, flawOf, GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../../folder/rules/gitignore.ts';
 import type { CallSettings } from '../../trackers/client.ts';
 import type { Browser } from '../access/browser.ts';
@@ -30,7 +31,6 @@ import {
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { findListed, ignored, ignoreRulesOf, readSettings } from './member-api.ts';
 import { serveTus, type TusEndpoint } from './tus.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 const uploadSchema = v.object({
   group_id: idSchema,
@@ -76,8 +76,14 @@ export class MemberUploads {
     const { details, ...target } = await this.#admit(exchange, browser, meant, sizeBytes ?? 0);
     await this.#whileAllowed(exchange, browser, target, (signal) =>
       this.#context.spool.accept({
-        ...{ userId: browser.userId, groupId: target.group_id, path: target.path, sender: senderOf(browser) },
-        ...{ sizeBytes, body: () => bodyOf(exchange), publish: this.#publisher(browser, target, details), signal },
+        userId: browser.userId,
+        groupId: target.group_id,
+        path: target.path,
+        sender: senderOf(browser),
+        sizeBytes,
+        body: () => bodyOf(exchange),
+        publish: this.#publisher(browser, target, details),
+        signal,
       }),
     );
     return {};
@@ -87,7 +93,9 @@ export class MemberUploads {
     const { spool } = this.#context;
     const { client, userId: user_id } = browser;
     const endpoint: TusEndpoint<Details> = {
-      ...{ path: TUS_PATH, sender: senderOf(browser), sizeBytesMax: spool.sizeBytesMax },
+      path: TUS_PATH,
+      sender: senderOf(browser),
+      sizeBytesMax: spool.sizeBytesMax,
       admit: async ({ filename: path, mtime, expect = '0', ...rest }, sizeBytes) => {
         const mtime_ms = String(parseMtime('mtime', mtime) ?? Date.now());
         const meant = checked({ ...rest, path, expect, mtime_ms }, uploadSchema);

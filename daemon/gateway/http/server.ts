@@ -148,7 +148,9 @@ export class HttpServer {
   #createTlsServer(options: ServerOptions, certificate: Certificate): TlsServer {
     const challenge = () => this.#challenge;
     const server = createTlsServer({
-      ...{ ...options, ...tlsOptionsOf(certificate), handshakeTimeout: TIMES.headersMs },
+      ...options,
+      ...tlsOptionsOf(certificate),
+      handshakeTimeout: TIMES.headersMs,
       ALPNCallback(this: TLSSocket, { protocols }) {
         const context = protocols.includes(ACME_PROTOCOL) ? challenge() : null;
         if (!context) return protocols.find((protocol) => protocol === 'http/1.1');
@@ -208,8 +210,14 @@ export class HttpServer {
     const nowMs = performance.now();
     noteTransport(socket, connection.socket);
     const watched: Watched = {
-      ...{ request, response, connection, answeredAtMs: Infinity },
-      ...{ readBytes: socket.bytesRead, readSinceMs: nowMs, writtenBytes: 0, writtenSinceMs: nowMs },
+      request,
+      response,
+      connection,
+      answeredAtMs: Infinity,
+      readBytes: socket.bytesRead,
+      readSinceMs: nowMs,
+      writtenBytes: 0,
+      writtenSinceMs: nowMs,
     };
     this.#watched.add(watched);
     // Node closes the connection of a client that asked for that, as nginx does, once the answer is written. Further bytes of a refused
@@ -225,7 +233,9 @@ export class HttpServer {
     });
     const isProxied = this.#isProxy(canonical(socket.remoteAddress ?? ''));
     return {
-      ...{ request, response, signal: closeSignal(response) },
+      request,
+      response,
+      signal: closeSignal(response),
       visitor: this.#visitorOf(request),
       isForwardedInClear: isProxied && request.headers['x-forwarded-proto'] === 'http',
       stalledMs: () => (socket.writableLength > 0 ? performance.now() - watched.writtenSinceMs : 0),

@@ -54,7 +54,12 @@ export class SmallFiles {
     });
     const located = await trackers.locateBatch(groupId, items, { signal, timeoutMs: TIMES.trackersMs });
     await new Round({
-      ...{ groupId, items, located, signal, links: this.#links, ownFingerprint: identity.fingerprint },
+      groupId,
+      items,
+      located,
+      signal,
+      links: this.#links,
+      ownFingerprint: identity.fingerprint,
       onContent: ({ index }, bytes) => {
         const copy = new Uint8Array(bytes);
         for (const file of contents[index]!) fetched.set(file, copy);
@@ -64,7 +69,8 @@ export class SmallFiles {
 
   async #readAdjacent(files: readonly FileNode[], fetched: Fetched, signal: AbortSignal): Promise<void> {
     const { reader, access, groupId } = this.#parts;
-    const [{ file_name: fileName, hash, offset: first }, last] = [files[0]!, files.at(-1)!];
+    const { file_name: fileName, hash, offset: first } = files[0]!;
+    const last = files.at(-1)!;
     const bytes = new Uint8Array(last.offset + last.size - first);
     let filled = 0;
     const keep = async (part: Uint8Array) => {

@@ -78,18 +78,20 @@ export class PeerPort {
       { take: (call, fingerprint) => requesterOf(call)?.take(call, fingerprint) ?? null },
     );
     this.#responder = new ReversalResponder({
-      ...{
-        context: createSecureContext(tls),
-        key: createPrivateKey(client.identity.keyPem),
-        trackers: this.trackers,
-        log,
-      },
+      context: createSecureContext(tls),
+      key: createPrivateKey(client.identity.keyPem),
+      trackers: this.trackers,
+      log,
       check: (call) => this.#serving.checkCall(call),
       accept: (socket, fingerprint) => this.#listener.serve(socket, fingerprint),
     });
     this.#listenPort = new ListenPort(this.#listener, listen, keptPort);
     this.addresses = new LocalAddresses({
-      ...{ listen, announce: null, mapped: () => null, ownHosts, onMoved: () => {} },
+      listen,
+      announce: null,
+      mapped: () => null,
+      ownHosts,
+      onMoved: () => {},
       listenPort: () => this.#listenPort.address,
       openListenPort: () => void this.#listenPort.open().catch(() => {}),
       hostTowardsTrackers: () => client.connection?.local.host ?? null,

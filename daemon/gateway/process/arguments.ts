@@ -59,7 +59,8 @@ const isSwitch = (name: Name): boolean => GATEWAY_OPTIONS[name].kind === 'switch
 export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv): GatewayArguments {
   const flags = parse(argv);
   const settings = loadSettings({ program: 'mt-gateway', table: GATEWAY_OPTIONS, flags, env });
-  const [certFile, keyFile] = [settings.get('cert'), settings.get('key')];
+  const certFile = settings.get('cert');
+  const keyFile = settings.get('key');
   if ((certFile === undefined) !== (keyFile === undefined)) throw usage('--cert and --key go together');
   const acme = acmeArgumentsOf(settings);
   const atLogin = (flags['at-login'] as boolean | undefined) ?? null;

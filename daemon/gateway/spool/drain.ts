@@ -248,8 +248,13 @@ export function reasonToLeave(
   const isPublished = retired_at !== 0 || uploads.some(({ is_published }) => is_published);
   if (isPublished && !purged && !isProven) return null;
   const facts = {
-    ...{ retiredAtMs: retired_at, isPinned: pinned, isPurged: purged, isProven, isOverLimit: isProven },
-    ...{ isVerified: true, handle: null },
+    retiredAtMs: retired_at,
+    isPinned: pinned,
+    isPurged: purged,
+    isProven,
+    isOverLimit: isProven,
+    isVerified: true,
+    handle: null,
     archivedAtMs: Math.max(...uploads.map(({ stored_at }) => stored_at)),
     fate: retired_at === 0 ? 'unreceived' : 'evicted',
   } as const;

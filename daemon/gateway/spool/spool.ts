@@ -116,7 +116,10 @@ export class Spool implements Holder {
     this.#storedBytes = new Map(totals.raw().all(FILE_BYTES_MIN) as [string, number][]);
     this.fileCount = db.prepare('SELECT count(*) FROM uploads').pluck().get() as number;
     this.staging = new Staging({
-      ...{ db, directory: this.#directory, hashes: this.#earlyHashes, io: this.#io },
+      db,
+      directory: this.#directory,
+      hashes: this.#earlyHashes,
+      io: this.#io,
       makeRoom: (sizeBytes, file) => this.#makeRoom(sizeBytes, file, file.group_id),
       onReceived: (bytes) => (this.receivedBytes += bytes),
     });

@@ -140,8 +140,19 @@ export class Staging {
     this.#parts.makeRoom(sizeBytes, file);
     const { kind, owner, user_id, group_id, path, key, details } = file;
     const row: Staged = {
-      ...{ id: randomBytes(12).toString('hex'), kind, owner, user_id, group_id, path, key, details },
-      ...{ size_bytes: sizeBytes, offset_bytes: 0, touched_at: Date.now(), state: 'open', request: null },
+      id: randomBytes(12).toString('hex'),
+      kind,
+      owner,
+      user_id,
+      group_id,
+      path,
+      key,
+      details,
+      size_bytes: sizeBytes,
+      offset_bytes: 0,
+      touched_at: Date.now(),
+      state: 'open',
+      request: null,
     };
     const columns = Object.keys(row).join(', ');
     this.#run(`INSERT INTO staged (${columns}) VALUES (${columns.replaceAll(/\w+/g, '@$&')})`, row);
@@ -176,7 +187,8 @@ export class Staging {
       held.superseded.abort(new MtError('CANCELLED', 'Another request has taken this upload over'));
       await held.released;
     }
-    const [superseded, { promise, resolve }] = [new AbortController(), Promise.withResolvers<void>()];
+    const superseded = new AbortController();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#held.set(id, { superseded, released: promise });
     try {
       return await work(superseded.signal);
@@ -197,7 +209,8 @@ export class Staging {
    * @throws MtError DISK_FULL, NO_SUCH_FILE; as `body`; the signal's reason.
    */
   async append(id: string, body: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {
-    const [staged, held] = [this.get(id)!, this.#held.get(id)!];
+    const staged = this.get(id)!;
+    const held = this.#held.get(id)!;
     const { offset_bytes: offsetBytes } = staged;
     let { size_bytes: sizeBytes } = staged;
     /** null: the file's name may not be durable. */

@@ -3,11 +3,11 @@
 import { nullOn } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { pagesOf } from '../../../codec/pages.ts';
-import { type SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
+import type { SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { Spool } from './spool.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 /** The trackers' answers once a spool was retired, or its user has left the group. */
 export const REFUSALS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
@@ -25,7 +25,8 @@ export class StaleClaims {
 
   /** @param user_id who has a spool here. @throws MtError */
   async release(user_id: string, signal: AbortSignal): Promise<void> {
-    const [spool, client] = [this.#spool, this.#client];
+    const spool = this.#spool;
+    const client = this.#client;
     const { connection, tracker } = client;
     if (!connection || connection.version < PROTOCOL_SINCE.spoolListing) return;
     const key = `${tracker?.clusterId} ${formatAddress(connection.local)}`;

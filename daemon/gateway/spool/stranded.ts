@@ -57,7 +57,8 @@ export function listStranded(dataDir: string): Stranded[] {
 
 /** Copies it durably to `<directory>/<group>/<path>`. If another file is there, the copy's name gets the upload's id. @returns its path. */
 export async function copyStranded(dataDir: string, upload: Stranded, directory: string): Promise<string> {
-  const [source, wanted] = [fileOf(dataDir, upload), resolve(directory, upload.group_id, upload.path)];
+  const source = fileOf(dataDir, upload);
+  const wanted = resolve(directory, upload.group_id, upload.path);
   const { dir, name, ext } = parse(wanted);
   const temporary = join(dir, TEMPORARY_PREFIX + upload.id);
   try {

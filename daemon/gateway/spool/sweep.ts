@@ -3,10 +3,10 @@
 import type { Logger } from 'pino';
 import { isMtError } from '../../../codec/errors.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { nextTick } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { Spool } from './spool.ts';
-import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 
 const SWEEP_MS = 3_000;
 

@@ -12,6 +12,7 @@ import {
   peerPayloadMax,
   type Welcome,
 } from '../../../codec/peer/peer-messages.ts';
+import { PROTOCOL_VERSION_MIN } from '../../../codec/versions.ts';
 import type { PieceMessage } from '../../pieces/messages.ts';
 import type { LinkRole } from '../../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
@@ -19,7 +20,6 @@ import { type Detail, notificationFrame, toDetail, toMessage } from './link-mess
 import type { LinkReader, PauseReason } from './link-reader.ts';
 import { LinkWriter } from './link-writer.ts';
 import { StripedWriter } from './striped-writer.ts';
-import { PROTOCOL_VERSION_MIN } from '../../../codec/versions.ts';
 
 /** A keepalive is sent after this much idle time, to tell a dead host from an idle peer. */
 const ALIVE_INTERVAL_MS = 1_000;

@@ -130,7 +130,8 @@ export class PortMapping {
     if (!isOutside(host)) throw new Error(`the router says that its own address is ${host.join('.')}`);
     const wanted = this.#granted?.address.port ?? port;
     const answer = await request(socket, mapRequest(port, wanted, TTL_S), patience);
-    const [outside, lifeMs] = [answer.readUInt16BE(10), Math.min(answer.readUInt32BE(12), TTL_S) * 1_000];
+    const outside = answer.readUInt16BE(10);
+    const lifeMs = Math.min(answer.readUInt32BE(12), TTL_S) * 1_000;
     if (outside === 0 || lifeMs === 0) throw new Error('the router granted nothing');
     this.#granted = { address: { host: host.join('.'), port: outside }, port, endsAtMs: performance.now() + lifeMs };
     return lifeMs;

@@ -145,7 +145,8 @@ export class PieceReceiver {
     const { file, hash, report, onDiskError } = this.#options;
     const isAllRight = answers.every(({ ok }) => ok);
     for (const [i, { ok, error }] of answers.entries()) {
-      const [piece, slot] = [first + i, slots[i]!];
+      const piece = first + i;
+      const slot = slots[i]!;
       if (ok) {
         file.noteWritten(piece);
         hash.onVerified(piece, slot, () => this.#give(slot));

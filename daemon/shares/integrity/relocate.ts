@@ -35,7 +35,8 @@ export async function relocate(
   if (!record) throw notSharedHere(file);
   await using source = closing(await openUpload(typed, signal));
   const { path, identity, tree } = source;
-  const [is, was] = [identity.sizeBytes, record.sizeBytes];
+  const is = identity.sizeBytes;
+  const was = record.sizeBytes;
   if (is !== was) throw otherContent(typed, record, `it has ${is} bytes instead of ${was}`);
   const manifest = await manifestOf(source, hasher, request);
   if (Buffer.compare(manifestHash(manifest), record.manifestHash) !== 0)

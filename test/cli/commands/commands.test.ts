@@ -47,8 +47,13 @@ const appPassword = {
 const requests = [{ user_id: 'bob', display_name: 'Bob', at: 1_700_000_000_000 }];
 const files = [{ file_name: 'a b.txt', size: 2_097_152, sha1: SHA1, piece_count: 32, seeders: 1 }];
 const versions = [2, 1].map((version) => ({
-  ...{ version, size: 4_096, sha1: SHA1, user_id: 'bob', at: 1_700_000_000_000 },
-  ...{ seeders: 1, copies: 2 },
+  version,
+  size: 4_096,
+  sha1: SHA1,
+  user_id: 'bob',
+  at: 1_700_000_000_000,
+  seeders: 1,
+  copies: 2,
 }));
 const events = [
   { at: 1_700_000_000_000, type: 'published' as const, user_id: 'alice', file_name: 'a b.txt', version: 1 },
@@ -102,16 +107,15 @@ const topFolder = {
 };
 const kept = [
   {
-    ...{
-      group_id: 'lab',
-      directory: '/srv/lab',
-      files: 3,
-      bytes: 7 * GB,
-      room: 500 * GB,
-      used: Math.round(12.3 * GB),
-      missing: 1,
-    },
-    ...{ state: 'full' as const, reason: 'There is no room for 1 file' },
+    group_id: 'lab',
+    directory: '/srv/lab',
+    files: 3,
+    bytes: 7 * GB,
+    room: 500 * GB,
+    used: Math.round(12.3 * GB),
+    missing: 1,
+    state: 'full' as const,
+    reason: 'There is no room for 1 file',
     troubles: [{ file_name: 'what?', message: 'the disk does not take its name' }],
   },
 ];
@@ -468,13 +472,20 @@ test.before(async () => {
     show_downloads: () => ({ downloads: [row] }),
     limits: ({ up, down }) => ({ up: up ?? 0, down: down ?? 0 }),
     watch: ({ path, group_id, subdirectories }) => ({
-      ...{ path, group_id, new_watch: subdirectories === true },
+      path,
+      group_id,
+      new_watch: subdirectories === true,
       subdirectories: subdirectories ? 12 : null,
     }),
     unwatch: ({ path }) => ({ path, group_ids: ['lab'] }),
     list_watches: () => ({ watches }),
     keep: ({ group_id, path, room, copies, versions }) => ({
-      ...{ group_id, directory: path, room, copies, versions, new_keep: true },
+      group_id,
+      directory: path,
+      room,
+      copies,
+      versions,
+      new_keep: true,
     }),
     unkeep: ({ group_id }) => ({ group_id, directory: '/tmp/srv' }),
     show_kept: () => ({ kept }),

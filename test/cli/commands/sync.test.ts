@@ -24,7 +24,13 @@ test.after(() => rmSync(home, { recursive: true }));
 
 const lab = { group_id: 'lab' };
 const troubled = folderRow({
-  ...{ path: TEAM, status: 'attention', state: 'waiting', missing: 2, pending: 3, conflicts: 1, ignored: 1 },
+  path: TEAM,
+  status: 'attention',
+  state: 'waiting',
+  missing: 2,
+  pending: 3,
+  conflicts: 1,
+  ignored: 1,
   troubles: [
     { file: 'docs/plan.txt', message: 'Your version differs from that of the group, and you may not change it' },
   ],

@@ -14,7 +14,9 @@ import type { FolderRecord } from '../../../daemon/folder/rules/settings.ts';
 
 const test = suite('desktop status');
 /** Times are in seconds here. */
-const [POLL, HOUR, DAY] = [10, 3_600, 86_400];
+const POLL = 10;
+const HOUR = 3_600;
+const DAY = 86_400;
 
 function folder(status: FolderRow['status'], more: Partial<FolderRow> = {}): FolderRow {
   const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0 };

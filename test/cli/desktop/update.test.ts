@@ -12,8 +12,8 @@ import type { Ask } from '../../../cli/client/folders.ts';
 import { VERSION } from '../../../cli/client/version.ts';
 import { findUpdate } from '../../../cli/desktop/update.ts';
 import { makeServerCertificate } from '../../../codec/auth/identity.ts';
-import { STATUS } from '../page/daemon.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
+import { STATUS } from '../page/daemon.ts';
 
 const test = suite('the update check');
 const indexOf = (version: string): string => JSON.stringify({ version, files: [] });

@@ -125,7 +125,8 @@ testOrSkip(
   reason,
   inLab([], {}, async ({ tab, asked }) => {
     await tab.evaluate(`for (let i = 0; i < 20; i++) document.dispatchEvent(new Event('visibilitychange'))`);
-    const [before, beganAtMs] = [asked('status').length, performance.now()];
+    const before = asked('status').length;
+    const beganAtMs = performance.now();
     await tab.waitForTimeout(2_500);
     const count = asked('status').length - before;
     const seconds = (performance.now() - beganAtMs) / 1_000;
@@ -234,12 +235,16 @@ testOrSkip(
 );
 
 const DOWNLOAD: Result<ControlApi, 'show_downloads'>['downloads'][number] = {
-  ...{ group_id: 'lab', file_name: 'film.mp4', state: 'paused', bytes_done: 5, size: 10, rate: 0, peers: 0 },
-  ...{
-    destination: '/film.mp4',
-    reason: 'Its disk is away. To begin anew: mt resume_download',
-    reason_code: 'PATH_NOT_FOUND',
-  },
+  group_id: 'lab',
+  file_name: 'film.mp4',
+  state: 'paused',
+  bytes_done: 5,
+  size: 10,
+  rate: 0,
+  peers: 0,
+  destination: '/film.mp4',
+  reason: 'Its disk is away. To begin anew: mt resume_download',
+  reason_code: 'PATH_NOT_FOUND',
 };
 
 const SNAPSHOT = {

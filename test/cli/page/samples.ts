@@ -81,7 +81,8 @@ export function pdfOf(texts: readonly string[], { catalog = '', page = '', passw
 function pdfLockOf(password: string) {
   const padding = Buffer.from('28bf4e5e4e758a4164004e56fffa01082e2e00b6d0683e802f0ca9fe6453697a', 'hex');
   const md5 = (...parts: Buffer[]) => createHash('md5').update(Buffer.concat(parts)).digest();
-  const [owner, id] = [Buffer.alloc(32, 1), Buffer.alloc(16, 2)];
+  const owner = Buffer.alloc(32, 1);
+  const id = Buffer.alloc(16, 2);
   const padded = Buffer.concat([Buffer.from(password), padding]).subarray(0, 32);
   const key = md5(padded, owner, Buffer.alloc(4, 0xff), id).subarray(0, 5);
   const [o, u, i] = [owner, rc4(key, padding), id].map((bytes) => `<${bytes.toString('hex')}>`);
@@ -126,7 +127,8 @@ export function zipOf(parts: Readonly<Record<string, ZipPart>>): Buffer {
     centrals.push(record('42', 0x02014b50, 20), shared, record('22244', 0, 0, 0, 0, offset), Buffer.from(name));
     offset += 30 + name.length + packed.length;
   }
-  const [count, directory] = [Object.keys(parts).length, Buffer.concat(centrals)];
+  const count = Object.keys(parts).length;
+  const directory = Buffer.concat(centrals);
   return Buffer.concat([
     ...locals,
     directory,

@@ -5,8 +5,16 @@ import type { AuditEvent } from '../../../codec/control/audit-api.ts';
 
 const test = suite('audit trail as text');
 const event = (more: Partial<AuditEvent>): AuditEvent => ({
-  ...{ index: 7, at: 0, by: 'ann', computer: null, address: null },
-  ...{ type: 'downloaded', user_id: 'ann', group_id: 'lab', detail: {}, ...more },
+  index: 7,
+  at: 0,
+  by: 'ann',
+  computer: null,
+  address: null,
+  type: 'downloaded',
+  user_id: 'ann',
+  group_id: 'lab',
+  detail: {},
+  ...more,
 });
 
 test('a name stays text in its own cell', () => {

@@ -57,7 +57,8 @@ test('the newest backup of each server is finished, and of either kind', () => {
 });
 
 test('a start waits for the addresses that it needs, and for no others', () => {
-  const [lan, loopback] = ['https://192.0.2.1:8443', 'http://127.0.0.1:8443'];
+  const lan = 'https://192.0.2.1:8443';
+  const loopback = 'http://127.0.0.1:8443';
   const cases: [ServerOptions, string, string[], boolean][] = [
     [{}, lan, ['127.0.0.1', 'fe80::1'], true],
     [{}, lan, ['127.0.0.1', '192.0.2.9'], false],
@@ -72,7 +73,8 @@ test('a start waits for the addresses that it needs, and for no others', () => {
 });
 
 test('the gateway follows only an address that has replaced its own', () => {
-  const [own, bridge] = ['192.0.2.1', '172.17.0.1'];
+  const own = '192.0.2.1';
+  const bridge = '172.17.0.1';
   const cases: [string, string[], boolean][] = [
     [own, ['192.0.2.9', bridge], true],
     [own, [own, '192.0.2.9'], false],

@@ -102,7 +102,8 @@ test('a follower that was fed a snapshot gets the history too, and checks it aga
     const eventsOf = async (number: number) => lines(await admin(cluster.dataDir(number), 'events', '--json'));
     const isWhole = async (number: number) => /g-299/.test((await eventsOf(number)).join());
     await until('both know that all is decided', async () => (await isWhole(1)) && (await isWhole(3)));
-    const [first, third] = [await eventsOf(1), await eventsOf(3)];
+    const first = await eventsOf(1);
+    const third = await eventsOf(3);
     assert.equal(third.slice(0, 300), first.slice(0, 300));
     assert.match((await admin(cluster.dataDir(3), 'verify')).stdout, /from the first entry/);
   } finally {

@@ -15,12 +15,14 @@ import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import { PASS_TTL_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../../codec/auth/relay.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
-import { withClock } from '../../harness/mock-clock.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
+import { withClock } from '../../harness/mock-clock.ts';
 
 const test = suite('relay');
 const key = () => generateKeyPairSync('ed25519').privateKey;
-const [cluster, ann, bob] = [key(), key(), key()];
+const cluster = key();
+const ann = key();
+const bob = key();
 const RATE = 1_000_000;
 
 async function meet(at: Address, own: KeyObject, pass: Uint8Array): Promise<Socket> {

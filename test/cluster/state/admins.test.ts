@@ -4,12 +4,13 @@ import * as assert from 'uvu/assert';
 import { overview } from '../../../cluster/state/queries/copy-queries.ts';
 import { listInvitations, listOwnRequests } from '../../../cluster/state/queries/queries.ts';
 import { changes } from '../../../cluster/state/queries/tree-queries.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 import { TestFolder } from './folder.ts';
 import { ALL, ok, refused, secretHashOf, World } from './world.ts';
-import { HOUR_MS } from '../../../codec/time.ts';
 
 const G = { group_id: 'g' };
-const [OLD, NEW] = ['aaaaaaaaaaaa', 'bbbbbbbbbbbb'];
+const OLD = 'aaaaaaaaaaaa';
+const NEW = 'bbbbbbbbbbbb';
 const test = suite('cluster/state admins');
 
 /** ann owns the group, and bob is an admin where the rules have them. */
@@ -31,7 +32,8 @@ const invitationsFor = (world: World, user: string) =>
 
 test("an admin changes the settings, and others' files, locks and snapshots", () => {
   const world = team();
-  const [admin, member] = [new TestFolder(world, 'bob'), new TestFolder(world, 'cat')];
+  const admin = new TestFolder(world, 'bob');
+  const member = new TestFolder(world, 'cat');
   member.commit([member.put('a')]);
   ok(world.run('cat', 'lock', { ...G, path: 'a', life_ms: HOUR_MS, automatic: false }));
   ok(world.run('cat', 'create_snapshot', { ...G, name: 's' }));

@@ -12,7 +12,7 @@ import { batchLocator } from '../../../cluster/state/queries/batch-locator.ts';
 import { listLastCopies, listOnlyCopies } from '../../../cluster/state/queries/computer-queries.ts';
 import { locateFile } from '../../../cluster/state/queries/locating.ts';
 import { locateHolders } from '../../../cluster/state/queries/proof-queries.ts';
-import { noMissingPieces, type MissingPiecesOf } from '../../../cluster/state/queries/queries.ts';
+import { type MissingPiecesOf, noMissingPieces } from '../../../cluster/state/queries/queries.ts';
 import { checkFolder } from '../../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult } from '../../../codec/tracker/tree-rpc.ts';
 import { type Holdings, hashOf, TestFolder } from './folder.ts';
@@ -277,7 +277,8 @@ test("a leave is settled while another member's holdings never are, and falls ba
 
 test('questions about a content read a bounded number of its files, and still find every holder and snapshot', () => {
   const { world, ann, bob, carol } = twins();
-  const [group, hash] = [world.state.groups.get('g')!, toHex(hashOf('same'))];
+  const group = world.state.groups.get('g')!;
+  const hash = toHex(hashOf('same'));
   const last = `f${TWINS - 1}`;
   ok(world.run(carol.daemon, 'record_share', { ...G, file_name: last, manifest_hash: hashOf('same') }));
   ok(world.run(ann.daemon, 'create_snapshot', { ...G, name: 'early' }));

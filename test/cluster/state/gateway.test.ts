@@ -23,11 +23,11 @@ import { checkSpooled, listSpoolClaims, mayReachMembers } from '../../../cluster
 import { isMtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { BROWSERS_PER_USER_MAX } from '../../../codec/limits.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 import type { SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
 import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, tokenOf, World } from './world.ts';
-import { HOUR_MS } from '../../../codec/time.ts';
 
 const test = suite('cluster/state gateway');
 const G = { group_id: 'g' };
@@ -46,8 +46,11 @@ function team() {
 function logIn(world: World, user_id: string, key: string, visitor = '198.51.100.1') {
   const actor = { fingerprint: fingerprintOf(key), session: tokenOf(`browser ${key} ${world.index}`) };
   const applied = world.run('gateway', 'login', {
-    ...{ user_id, password_version: world.state.users.get(user_id)!.password.version, session: actor.session },
-    ...{ address: ADDRESS, remote: ADDRESS.host },
+    user_id,
+    password_version: world.state.users.get(user_id)!.password.version,
+    session: actor.session,
+    address: ADDRESS,
+    remote: ADDRESS.host,
     browser: { kind: 'browser', fingerprint: actor.fingerprint, name: 'Firefox', visitor },
   });
   return { applied, actor };
@@ -55,8 +58,16 @@ function logIn(world: World, user_id: string, key: string, visitor = '198.51.100
 
 function makeLink(world: World, maker: string, secret: string, more: Partial<Payloads['create_link']> = {}) {
   return world.run(maker, 'create_link', {
-    ...{ ...G, path: 'pub', mode: 'fixed', life_ms: 2 * HOUR_MS, files_max: 3, bytes_max: 1e6, password: null },
-    ...{ secret_hash: secretHashOf(secret), fingerprint: fingerprintOf(secret), ...more },
+    ...G,
+    path: 'pub',
+    mode: 'fixed',
+    life_ms: 2 * HOUR_MS,
+    files_max: 3,
+    bytes_max: 1e6,
+    password: null,
+    secret_hash: secretHashOf(secret),
+    fingerprint: fingerprintOf(secret),
+    ...more,
   });
 }
 
@@ -78,7 +89,10 @@ const upload = (world: World, user: string, path: string, text: string, expect =
   world.run(user, 'upload', { ...G, path, expect, mtime_ms: 1, holder: HOLDER, ...realContentOf(text) });
 const send = (world: World, secret: string, name: string, text = name) =>
   world.run('gateway', 'link_upload', {
-    ...{ secret_hash: secretHashOf(secret), name, address: ADDRESS, ...realContentOf(text) },
+    secret_hash: secretHashOf(secret),
+    name,
+    address: ADDRESS,
+    ...realContentOf(text),
   });
 
 test("the restore of a server ends the browsers' sessions, and no other computer's", () => {
@@ -96,7 +110,8 @@ test("an upload follows its directory's move, and does not bring a deleted direc
   const { world, ann } = team();
   const group = world.state.groups.get('g')!;
   const at = (path: string) => world.state.entries.at(group, path);
-  const [as_of, seen] = [group.tree!.revision, at('pub/a')!.pathRevision];
+  const as_of = group.tree!.revision;
+  const seen = at('pub/a')!.pathRevision;
   const late = (path: string, expect = 0) =>
     world.run('bob', 'upload', { ...G, path, expect, as_of, mtime_ms: 1, holder: HOLDER, ...realContentOf('late') });
   ok(world.run('ann', 'edit_tree', { ...G, path: 'pub', to: 'moved' }));
@@ -367,7 +382,10 @@ test('only a recorded gateway publishes for a visitor, and no other spool learns
     ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org', key: fingerprintOf(key) }));
   const claim = (key: string, text: string) =>
     world.run(key, 'link_upload', {
-      ...{ secret_hash: secretHashOf('s'), name: 'x', address: ADDRESS, ...realContentOf(text) },
+      secret_hash: secretHashOf('s'),
+      name: 'x',
+      address: ADDRESS,
+      ...realContentOf(text),
     });
   const check = (key: string, text: string) =>
     checkSpooled(world.state, fingerprintOf(key), { ...G, user_id: 'bob', hashes: [hashOf(text)] });
@@ -455,7 +473,11 @@ test("a spool has none of its user's rights, and gives a content up only on proo
   assert.not(listMembers(world.state, world.actor('ann'), { ...G, ...ALL }).members[1]!.online);
   const evict = (by: number[]) =>
     world.run('gateway', 'release_spooled', {
-      ...{ ...G, user_id: 'bob', release: [], hold: [], evict: [{ hash: hashOf('up'), others: 0, by }] },
+      ...G,
+      user_id: 'bob',
+      release: [],
+      hold: [],
+      evict: [{ hash: hashOf('up'), others: 0, by }],
       proof: { asked_at: world.index, confirmers: [fingerprintOf('ann')] },
     }).reply;
   assert.equal([evict([]), evict([0])], Array(2).fill({ ok: true, result: { kept: [0] } }));
@@ -483,10 +505,14 @@ test('a content stays in the spool until a computer has it under each of its nam
   const { world } = team();
   const uploaders = { one: 'bob', two: 'bob', three: 'bob', four: 'cat' };
   for (const [name, user] of Object.entries(uploaders)) ok(upload(world, user, name, 'same'));
-  const [of, hash] = [{ ...G, user_id: 'cat' }, hashOf('same')];
+  const of = { ...G, user_id: 'cat' };
+  const hash = hashOf('same');
   const evict = () =>
     world.run('gateway', 'release_spooled', {
-      ...{ ...of, release: [], hold: [], evict: [{ hash, others: 1, by: [0] }] },
+      ...of,
+      release: [],
+      hold: [],
+      evict: [{ hash, others: 1, by: [0] }],
       proof: { asked_at: world.index, confirmers: [fingerprintOf('computer')] },
     }).reply.result.kept;
   ok(world.login('ann', 'computer'));
@@ -508,7 +534,11 @@ test("a retired spool's copies return with its user's next upload, and it can cl
   ok(world.run('ann', 'retire_computer', { ...G, user_id: 'bob', fingerprint: HOLDER.fingerprint }));
   const hold = () =>
     world.run('gateway', 'release_spooled', {
-      ...{ ...G, user_id: 'bob', release: [], hold: [hashOf('up'), hashOf('secret')], evict: [] },
+      ...G,
+      user_id: 'bob',
+      release: [],
+      hold: [hashOf('up'), hashOf('secret')],
+      evict: [],
       proof: { asked_at: 0, confirmers: [] },
     });
   refused(hold(), 'FORBIDDEN');
@@ -561,7 +591,10 @@ test("a leaver's uploads pass to the owner's spool, which learns only of what it
     const mayReach = () => mayReachMembers(world.state, world.state.groups.get('g')!, spool());
     assert.ok(mayReach());
     const { reply } = world.run('gateway', 'release_spooled', {
-      ...{ ...G, user_id: 'ann', release: [], hold: [hashOf('pub-secret/c')] },
+      ...G,
+      user_id: 'ann',
+      release: [],
+      hold: [hashOf('pub-secret/c')],
       evict: ['up', 'mine', 'secret'].map((text) => ({ hash: hashOf(text), others: 1, by: [0] })),
       proof: { asked_at: world.index, confirmers: [fingerprintOf('ann')] },
     });

@@ -73,7 +73,8 @@ export class ModelFiles {
       for (const version of versions) version.shares = version.shares.filter((share) => share.user !== user);
     }
     for (const file of this.#rules < 3 ? [] : this.listed) {
-      const [newest, held] = [file.versions.at(-1)!, own(file).findLast(hasCopy)];
+      const newest = file.versions.at(-1)!;
+      const held = own(file).findLast(hasCopy);
       if (held && held !== newest) publish(file, held.content, newest.publisher);
     }
     this.#sweep();

@@ -3,10 +3,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findDisplayName, listColleagues, listOwnGroups } from '../../../cluster/state/queries/people-queries.ts';
 import { listGroups, listInvitations, listMembers } from '../../../cluster/state/queries/queries.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 import type { Named } from '../../../codec/tracker/people-api.ts';
 import { TestFolder } from './folder.ts';
 import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, START_MS, secretHashOf, told, World } from './world.ts';
-import { HOUR_MS } from '../../../codec/time.ts';
 
 const test = suite('cluster/state people');
 const ID = 'aaaaaaaaaaaa';

@@ -181,7 +181,10 @@ test("a snapshot's version is confirmed by a keeper, or from an archive", () => 
 test('a cursor is refused by a copy of the log from before it, however far that has gone on', () => {
   const { world, alice } = team();
   alice.commit([alice.put('a')]);
-  const [early, copy, index, token] = [cursorOf(world), snapshotOf(world.state), world.index, alice.token];
+  const early = cursorOf(world);
+  const copy = snapshotOf(world.state);
+  const index = world.index;
+  const token = alice.token;
   alice.commit([alice.put('b')]);
   const late = cursorOf(world);
   assert.equal([feed(world, early).forked, feed(world, late).forked], [undefined, undefined]);
@@ -242,7 +245,9 @@ test('a lost content stays lost after many edits of its fallback', () => {
 
 test('earlier rules get no field of a step that rules 5 brought', () => {
   const { alice } = team(4);
-  const [put, remove, former] = [alice.put('f'), alice.remove('f'), hashOf('lost')];
+  const put = alice.put('f');
+  const remove = alice.remove('f');
+  const former = hashOf('lost');
   const steps = [
     { ...put, former, edited: former, publisher: 'bob', fallback: true },
     { ...remove, former },

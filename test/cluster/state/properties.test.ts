@@ -10,6 +10,7 @@ import { sessionInfo } from '../../../cluster/state/lookups.ts';
 import type { File } from '../../../cluster/state/model/entry.ts';
 import type { State } from '../../../cluster/state/model/state.ts';
 import { versionsOf } from '../../../cluster/state/tree/versions.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 import { fc } from '../../harness/fast-check.ts';
 import { INVITATION_HOURS, Model, OPERATOR_STEP_TYPES, STEP_TYPES, type Step } from './model.ts';
 import type { ModelFile } from './model-files.ts';
@@ -25,7 +26,6 @@ import {
   snapshotOf,
   World,
 } from './world.ts';
-import { HOUR_MS } from '../../../codec/time.ts';
 
 const RUNS = Number(process.env.RUNS ?? 100);
 const OPTIONS = { numRuns: RUNS };
@@ -176,7 +176,7 @@ function viewOfModel(model: Model) {
       everyoneEdits: group.everyoneEdits,
       members: [...group.members].sort().map((user) => `${user} ${group.roles.get(user) ?? 'member'}`),
       requests: [...group.requests].sort(),
-      ...{ files: sorted(group.files.listed, nameOf).map(viewOfFile) },
+      files: sorted(group.files.listed, nameOf).map(viewOfFile),
       removed: sorted(group.files.removed, nameOf).map(viewOfFile),
       keepers: group.files.keepers.map(({ user, daemon }) => `${user} ${daemon}`).sort(),
       past: [...group.past],
@@ -349,7 +349,8 @@ test('two states with different content have different hashes', () => {
       const seen = new Map<string, string>();
       for (const one of all) {
         runStep(world, one);
-        const [a, b] = [world.state.records.hash.a, world.state.storage.tables.map(({ digest }) => digest)];
+        const a = world.state.records.hash.a;
+        const b = world.state.storage.tables.map(({ digest }) => digest);
         const content = JSON.stringify([viewOfState(world.state), derivedOf(world.state)]);
         const known = seen.get(content);
         // Equal views may differ in rows that no view shows (times of use), so only one direction holds.

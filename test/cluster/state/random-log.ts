@@ -34,7 +34,8 @@ export class RandomLog {
   step(): Applied {
     const { world, random } = this;
     world.at += random.pick([0, 1, 1_000, 600_000]);
-    const [daemon, group_id] = [random.pick(DAEMONS), random.chance(0.85) ? 'g' : 'h'];
+    const daemon = random.pick(DAEMONS);
+    const group_id = random.chance(0.85) ? 'g' : 'h';
     const isCommit = world.state.version >= 3 && daemon !== 'dan' && random.chance(this.commitShare);
     const [kind, applied] = isCommit ? this.#commit(daemon, group_id) : this.#other(daemon, group_id);
     if (applied.reply.ok && applied.events.length > 0) for (const word of kind) this.seen.add(word);
@@ -72,7 +73,8 @@ export class RandomLog {
       [...revisions.keys()].filter((other) => other === path || other.startsWith(`${path}/`));
     for (let left = random.pick([0, 1, 1, 2, 4]); left > 0; left--) {
       const old = revisions.size > 0 ? random.pick([...revisions.keys()]) : 'a';
-      const [fresh, attributes] = [this.path(entries), { mtime_ms: random.int(0, 2), executable: random.chance(0.2) }];
+      const fresh = this.path(entries);
+      const attributes = { mtime_ms: random.int(0, 2), executable: random.chance(0.2) };
       const op = random.pick([
         'put',
         'put',

@@ -12,7 +12,8 @@ const test = suite('cluster/state restore');
 
 function setUp(rules?: number) {
   const world = World.ofToday(rules).people('alice', 'bob').group('g', 'alice', 'bob');
-  const [alice, bob] = [new TestFolder(world, 'alice'), new TestFolder(world, 'bob')];
+  const alice = new TestFolder(world, 'alice');
+  const bob = new TestFolder(world, 'bob');
   const paths = () => alice.picture().map((line) => line.replace(/ v\d+$/, ''));
   /** As `rm -r`. */
   const removeAll = (directory: string) => {

@@ -2,12 +2,12 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SnapshotSummary } from '../../../cluster/state/queries/snapshot-summary.ts';
+import { DAY_MS, MINUTE_MS } from '../../../codec/time.ts';
 import { REVERTS_MAX, type Revert } from '../../../codec/tracker/rewind-rpc.ts';
 import { COMMIT_BYTES_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { rewindIn } from './group-trackers.ts';
 import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
-import { MINUTE_MS, DAY_MS } from '../../../codec/time.ts';
 
 const G = { group_id: 'g' };
 

@@ -13,11 +13,11 @@ import { changes } from '../../../cluster/state/queries/tree-queries.ts';
 import type { Database as StateDatabase } from '../../../cluster/state/storage/database.ts';
 import { databaseOf } from '../../../cluster/store/state-file.ts';
 import type { CommitStep } from '../../../codec/tracker/tree-rpc.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import { budget } from '../../harness/budget.ts';
 import { MTIME_MS, manifestOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
 import { contentOf, hashHex, ok, World } from './world.ts';
-import { RULES_VERSION } from '../../../codec/versions.ts';
 
 const FILES = 6_000;
 const BATCH = 500;
@@ -90,7 +90,8 @@ function large() {
   world.state = createState(meter);
   world.runCluster('upgrade', { version: RULES_VERSION });
   world.people('alice', 'bob').group('g', 'alice', 'bob');
-  const [alice, bob] = [new TestFolder(world, 'alice'), new TestFolder(world, 'bob')];
+  const alice = new TestFolder(world, 'alice');
+  const bob = new TestFolder(world, 'bob');
   const publish = (from: number, to: number): void => {
     for (let first = from; first < to; first += BATCH) {
       const batch = Array.from({ length: BATCH }, (_, i) => first + i);
@@ -142,7 +143,8 @@ test('an edit, a rename of everything, a page and totals cost a few rows', () =>
   bob.pull();
   const asBob = [world.state, world.actor('bob')] as const;
   const feed = () => changes(...asBob, { group_id: 'g', since: bob.since, after: null, whole_move: true }).changes;
-  const [edit, move] = [bob.put(pathOf(0), 'edited'), bob.move('project', 'p')];
+  const edit = bob.put(pathOf(0), 'edited');
+  const move = bob.move('project', 'p');
   bounded('an edit', SMALL_ROWS_MAX, () => alice.commit([edit]));
   bounded('a rename', SMALL_ROWS_MAX, () => alice.commit([move]));
   bounded('the feed', SMALL_ROWS_MAX, () =>

@@ -31,7 +31,8 @@ function list(world: World): { paths: string[]; queryCount: number } {
 }
 
 test('its cost does not grow with the directories that have nothing deleted', () => {
-  const [small, large] = [setUp(10), setUp(100)];
+  const small = setUp(10);
+  const large = setUp(100);
   assert.equal(list(large.world), list(small.world));
   for (const { ann } of [small, large]) ann.commit([ann.remove('d7/f')]);
   assert.equal(list(large.world), list(small.world));

@@ -12,7 +12,8 @@ export function treeLog(): Uint8Array[] {
   publish('a∕b', 'one');
   publish('a∕b', 'two');
   world.runCluster('upgrade', { version: 3 });
-  const [alice, bob] = [new TestFolder(world, 'alice'), new TestFolder(world, 'bob')];
+  const alice = new TestFolder(world, 'alice');
+  const bob = new TestFolder(world, 'bob');
   alice.commit([alice.put('d/.env'), alice.put('f', 'old', true), alice.link('d/l', '../f'), alice.mkdir('empty')]);
   bob.send([bob.remove('f'), { ...bob.remove('a'), expect: 1 }]);
   bob.commit([], { hold: ['two', 'old'] });

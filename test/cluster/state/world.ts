@@ -8,7 +8,7 @@ import { decodeCommand, encodeCommand } from '../../../cluster/state/log/command
 import type { Actor, Applied, Command, CommandType, Payloads, StateEvent } from '../../../cluster/state/log/types.ts';
 import { type State, stateHash } from '../../../cluster/state/model/state.ts';
 import { createState, loadState } from '../../../cluster/state/open.ts';
-import { listFiles, type PageParams, type MissingPiecesOf } from '../../../cluster/state/queries/queries.ts';
+import { listFiles, type MissingPiecesOf, type PageParams } from '../../../cluster/state/queries/queries.ts';
 import { databaseOf } from '../../../cluster/store/state-file.ts';
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';

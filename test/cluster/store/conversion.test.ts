@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../../cluster/store/state-file.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import { LAST_RELEASE, unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { fullDiskAt, killedAt, whyNoTampering } from '../../harness/syscalls.ts';
 import { codeOf, PROGRAM, run, type TestClient, TestCluster, type TestTracker, until } from '../harness.ts';
 import { manifestOf, Publisher } from '../publisher.ts';
-import { RULES_VERSION } from '../../../codec/versions.ts';
 
 const G = { group_id: 'g' };
 const SHARED = ['before the snapshot', 'behind the snapshot'];

@@ -68,7 +68,8 @@ async function compareStates(world: World, dataDir: string): Promise<void> {
 }
 
 for (const [position, version] of RELEASES.entries()) {
-  const [trackerd, newest] = [programs[position]!, position + 1];
+  const trackerd = programs[position]!;
+  const newest = position + 1;
 
   test(`${version}: random commands`, async () => {
     for (let seed = SEED * 1_000; seed < SEED * 1_000 + SEEDS; seed++) {

@@ -118,7 +118,8 @@ test('nobody vouches for himself with a key that he does not hold', async () => 
   const own = await makeTrackerIdentity(foreign.privateKey, 2, thief);
   const authority = Buffer.from(chainOf(own)[1]!.raw);
   const mark = Buffer.from('302a300506032b6570032100', 'hex').subarray(2);
-  const [from, to] = [real.lastIndexOf(mark), authority.lastIndexOf(mark)];
+  const from = real.lastIndexOf(mark);
+  const to = authority.lastIndexOf(mark);
   real.copy(authority, to, from, from + 106);
   untrusted(
     () => verifyTrackerChain([chainOf(own)[0]!, new X509Certificate(authority)], pinOurs, NOW),
@@ -137,7 +138,8 @@ test("a tracker's certificate is valid by any clock; one with an end is valid un
 });
 
 test('a cluster key file holds one or two Ed25519 keys', () => {
-  const [first, second] = [makeClusterKeyPem(), makeClusterKeyPem()];
+  const first = makeClusterKeyPem();
+  const second = makeClusterKeyPem();
   assert.is(parseClusterKeyPem(first).length, 1);
   assert.equal(
     parseClusterKeyPem(`# old and new\n${first}\n${second}`).map(fingerprintOf),

@@ -12,7 +12,9 @@ import {
 const test = suite('one-time codes');
 /** RFC 6238, appendix B. A code of six digits is the end of its code of eight. */
 const SECRET = new TextEncoder().encode('12345678901234567890');
-const [AT_MS, STEP, CODE] = [1_111_111_109_000, 37_037_036, '081804'];
+const AT_MS = 1_111_111_109_000;
+const STEP = 37_037_036;
+const CODE = '081804';
 
 test("an app's code counts for one step either way", () => {
   const steps = [-2, -1, 0, 1, 2].map((offset) => stepOfCode(SECRET, CODE, AT_MS + offset * 30_000));

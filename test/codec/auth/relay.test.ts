@@ -18,7 +18,10 @@ import { isMtError } from '../../../codec/errors.ts';
 const test = suite('relay');
 const key = () => generateKeyPairSync('ed25519').privateKey;
 const publicOf = (privateKey: KeyObject) => fingerprintOf(privateKey);
-const [cluster, ann, bob, eve] = [key(), key(), key(), key()];
+const cluster = key();
+const ann = key();
+const bob = key();
+const eve = key();
 const nonce = Uint8Array.from(randomBytes(32));
 const pass = (clusterKey = cluster, expires_at = PASS_TTL_MS) =>
   signPass({ call: 'a'.repeat(32), user_id: 'bob', between: [publicOf(bob), publicOf(ann)], expires_at }, clusterKey);

@@ -21,7 +21,8 @@ const fileOf = (path: string) => ({
   hash: 'a'.repeat(64),
   offset: 0,
 });
-const [asked, errors] = [[], []];
+const asked = [];
+const errors = [];
 const tree = {
   find: async (path) => {
     asked.push(path);
@@ -67,7 +68,8 @@ async function send(method: string, path: string, headers = {}, body: string | B
 
 /** The texts of the elements with this name. It throws unless the XML is well-formed. */
 function textsOf(xml: string, wanted: string): string[] {
-  const [reader, texts] = [parser(true, { xmlns: true }), []];
+  const reader = parser(true, { xmlns: true });
+  const texts = [];
   let name = '';
   reader.onerror = (error) => assert.unreachable(error.message);
   reader.onopentag = ({ local }) => (name = local);
@@ -110,7 +112,8 @@ test('ranges and conditions follow RFC 9110', async () => {
       JSON.stringify(headers),
     );
   }
-  const [empty, head] = [await send('GET', '/empty', { range: 'bytes=0-' }), await send('HEAD', '/breaks')];
+  const empty = await send('GET', '/empty', { range: 'bytes=0-' });
+  const head = await send('HEAD', '/breaks');
   assert.equal([empty.status, empty.text, head.status, head.headers['content-length']], [200, '', 200, '2']);
   assert.ok(Date.parse(head.headers['last-modified']) <= Date.now());
   assert.is((await send('HEAD', '/offline')).status, 503);

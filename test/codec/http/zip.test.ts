@@ -56,7 +56,8 @@ testOrSkip(
   async () => {
     const sizes = [0, 1, 65_534, 65_535, 65_536, 2 * 65_535, MIB + 1];
     const disguised = { ...filesOf([3])[0]!, path: 'gpj.\u202eexe' };
-    const [source, path] = [join(scratch, 'Lister.java'), join(scratch, 'small.zip')];
+    const source = join(scratch, 'Lister.java');
+    const path = join(scratch, 'small.zip');
     writeFileSync(source, JAVA_LISTER);
     writeFileSync(path, await bytesOf(await archiveOf([...filesOf(sizes), disguised])));
     const { stdout, stderr } = await runTool('java', ['-XX:TieredStopAtLevel=1', source, path]);
@@ -75,7 +76,8 @@ test('any range is that part of the whole archive', async () => {
     fc.nat(600).map((back) => whole.length - 1 - back),
   );
   const property = fc.asyncProperty(place, place, async (a, b) => {
-    const [first, last] = [Math.min(a, b), Math.max(a, b)];
+    const first = Math.min(a, b);
+    const last = Math.max(a, b);
     assert.ok((await bytesOf(archive, first, last - first + 1)).equals(whole.subarray(first, last + 1)));
   });
   await fc.assert(property, { numRuns: 100 });

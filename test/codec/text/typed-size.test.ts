@@ -12,7 +12,9 @@ import {
 } from '../../../codec/text/typed-size.ts';
 
 const test = suite('typed size');
-const [K, M, G] = [2 ** 10, 2 ** 20, 2 ** 30];
+const K = 2 ** 10;
+const M = 2 ** 20;
+const G = 2 ** 30;
 
 function read(parse: typeof parseSize, text: string): { bytes: number; warns: boolean } {
   let warns = false;

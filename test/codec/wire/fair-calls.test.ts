@@ -22,7 +22,8 @@ test('a lone call runs at once', () => {
 
 test('a flood in one lane does not hold up another one, and keeps its own order', async () => {
   const calls = new FairCalls();
-  const [flood, quiet] = [calls.lane(always), calls.lane(always)];
+  const flood = calls.lane(always);
+  const quiet = calls.lane(always);
   const order: number[] = [];
   for (let i = 0; i < 200; i++) {
     flood.push((done) => {
@@ -48,7 +49,8 @@ test('a lane that is not ready waits for its wake, and a closed one is forgotten
   const calls = new FairCalls();
   let ready = false;
   let ran = 0;
-  const [held, gone] = [calls.lane(() => ready), calls.lane(() => false)];
+  const held = calls.lane(() => ready);
+  const gone = calls.lane(() => false);
   held.push(() => ran++, 10);
   gone.push(() => assert.unreachable(), 10);
   assert.is(calls.waitingBytes, 20);
@@ -64,7 +66,9 @@ test('a lane that is not ready waits for its wake, and a closed one is forgotten
 
 test('large jobs under way are bounded in bytes, lanes in turn; small ones of others pass them', async () => {
   const calls = new FairCalls();
-  const [mallory, eve, alice] = [calls.lane(always), calls.lane(always), calls.lane(always)];
+  const mallory = calls.lane(always);
+  const eve = calls.lane(always);
+  const alice = calls.lane(always);
   const size = LARGE_CALLS_AT_WORK_BYTES_MAX / 2;
   const begun: string[] = [];
   const ends = new Map<string, () => void>();
@@ -124,7 +128,8 @@ test('calls of all lanes under way are bounded; what lasts long does not count, 
 
 test('a large call is not kept waiting by smaller ones that would fit', async () => {
   const calls = new FairCalls();
-  const [many, one] = [calls.lane(always), calls.lane(always)];
+  const many = calls.lane(always);
+  const one = calls.lane(always);
   const ends: (() => void)[] = [];
   let small = 0;
   const job = (done: () => void) => {

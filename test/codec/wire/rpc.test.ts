@@ -143,7 +143,8 @@ test('both sides may serve and call at once', async () => {
   const [near, far] = duplexPair();
   const make = (duplex: Duplex) =>
     new RpcConnection(duplex, { ...OPTIONS, calls: api, serves: api, handlers: new Server().handlers });
-  const [left, right] = [make(near), make(far)];
+  const left = make(near);
+  const right = make(far);
   const [a, b] = await Promise.all([left.call('add', { a: 1, b: 1 }), right.call('add', { a: 2, b: 2 })]);
   assert.equal([a.sum, b.sum], [2, 4]);
 });
@@ -462,7 +463,8 @@ test('methods that do not exist, and names of object properties, are refused one
 test('an error code that only a newer program knows fails its own call, with its message; the others go on', async () => {
   const { connection, send } = rawPeer({ versions: { min: 1, max: 9 }, hello: { name: 'newer', mood: 'good' } });
   assert.equal(await connection.ready, { name: 'newer' }, 'a field more in its hello');
-  const [unknown, other] = [connection.call('wait', {}), connection.call('add', { a: 1, b: 2 })];
+  const unknown = connection.call('wait', {});
+  const other = connection.call('add', { a: 1, b: 2 });
   const wire = { code: 'MOON_IN_THE_WAY', message: 'Wait for the moon', suggestion: 'Look up', phase: 0.5 };
   send('error', [1, wire]);
   const error = (await unknown.catch((cause: unknown) => cause)) as MtError;

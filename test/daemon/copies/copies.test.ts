@@ -57,7 +57,10 @@ test(
       const bytes = Buffer.from('text');
       const { hash } = hashBytes(bytes);
       await spool.accept({
-        ...{ userId: 'ann', groupId: GROUP, path: 'file', sizeBytes: bytes.length },
+        userId: 'ann',
+        groupId: GROUP,
+        path: 'file',
+        sizeBytes: bytes.length,
         body: async function* () {
           yield bytes;
         },

@@ -87,7 +87,8 @@ test('while the verifying thread is behind, the main thread verifies a few piece
   const disk = new PieceDisk(pool, (error) => {
     throw error;
   });
-  const [fd, map] = [openSync(join(dir, 'data'), 'w+'), openSync(join(dir, 'map'), 'w+')];
+  const fd = openSync(join(dir, 'data'), 'w+');
+  const map = openSync(join(dir, 'map'), 'w+');
   const writtenHere: number[] = [];
   const write = (to: number, bytes: Uint8Array, position: number): number => {
     writtenHere.push(position / MIB);

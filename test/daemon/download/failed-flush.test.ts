@@ -107,7 +107,8 @@ test("a folder's large download is flushed before its end without the timer, and
   mock.method(globalThis, 'setInterval', (run: () => void, ms: number) =>
     setInterval(run, ms === SYNC_INTERVAL_MS ? 2 ** 30 : ms),
   );
-  const [content, destination] = [Buffer.alloc(40 * 2 ** 20, CONTENT), join(bob.folder.root, 'staged')];
+  const content = Buffer.alloc(40 * 2 ** 20, CONTENT);
+  const destination = join(bob.folder.root, 'staged');
   mkdirSync(bob.folder.root, { recursive: true });
   const request = { ...alice.sync('file', content), groupId: GROUP, destination, signal: new AbortController().signal };
   const written = mock.method(PieceFile.prototype, 'noteWritten').mock;
@@ -175,7 +176,8 @@ testOrSkip(test, 'a sync program without -f is no failed flush', NO_SYNCFS, asyn
 });
 
 test('a database does not rely on a WAL whose flush has failed', async ({ bob }) => {
-  const [path, withoutWal] = [join(bob.dir, 'own.sqlite'), join(bob.dir, 'copy.sqlite')];
+  const path = join(bob.dir, 'own.sqlite');
+  const withoutWal = join(bob.dir, 'copy.sqlite');
   const db = openStore(path);
   withoutFsync(db, () => db.exec('CREATE TABLE late AS SELECT 7'));
   void failOnce('EIO', () => true);

@@ -186,7 +186,8 @@ testOrSkip(
   'a hard link to a private file, made where others may write, is not shared',
   noHandles,
   async ({ shared, home }) => {
-    const [secret, link] = [join(home, 'secret'), join(shared, 'report')];
+    const secret = join(home, 'secret');
+    const link = join(shared, 'report');
     chmodSync(secret, 0o600);
     linkSync(secret, link);
     for (const mode of [0o777, 0o755]) {
@@ -228,7 +229,8 @@ testOrSkip(
 testOrSkip(test, 'a file that is a link every other moment leads nowhere else', noHandles, async ({ home }) => {
   const colleague = new Colleague();
   try {
-    const [secret, report] = [join(home, 'secret'), join(colleague.place, 'report')];
+    const secret = join(home, 'secret');
+    const report = join(colleague.place, 'report');
     chmodSync(secret, 0o600);
     writeFileSync(report, 'for all, and longer than any secret');
     const { size } = statSync(report);

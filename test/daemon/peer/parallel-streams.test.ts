@@ -94,7 +94,8 @@ test('content comes over all connections that joined, and what is said over the 
 });
 
 test('nobody joins the link of another, or one that is not there, or without end', async (context) => {
-  const [bob, eve] = [await makeDaemonIdentity(Date.now()), await makeDaemonIdentity(Date.now())];
+  const bob = await makeDaemonIdentity(Date.now());
+  const eve = await makeDaemonIdentity(Date.now());
   const { number, socket } = await enter(context, bob, 'bob');
   const join = async (identity: TlsIdentity, link: number) => {
     const other = await connect(context, identity);
@@ -126,7 +127,8 @@ test('who says in the hello that it has what cannot be is not served', async (co
 });
 
 test('with several receivers each has one connection', async (context) => {
-  const [bob, carol] = [await makeDaemonIdentity(Date.now()), await makeDaemonIdentity(Date.now())];
+  const bob = await makeDaemonIdentity(Date.now());
+  const carol = await makeDaemonIdentity(Date.now());
   assert.type((await enter(context, bob, 'bob')).number, 'number');
   assert.is((await enter(context, carol, 'carol')).number, undefined);
 });

@@ -3,7 +3,8 @@ import * as assert from 'uvu/assert';
 import { have, offer, picture, type Scene } from './picture.ts';
 
 const test = suite('holdback');
-const [SEEDER, LEECHER] = [1, 2];
+const SEEDER = 1;
+const LEECHER = 2;
 
 /** A seeder and so many leechers that have nothing, as this node has. */
 function crowd({ pieces = 64, leechers = 3 } = {}): Scene {

@@ -9,7 +9,8 @@ const RTT_MS = 200;
 const WINDOW = 40;
 const RECEIVERS = 4;
 /** What happens between these two is measured. */
-const [FROM_MS, END_MS] = [10_000, 20_000];
+const FROM_MS = 10_000;
+const END_MS = 20_000;
 
 interface Line {
   readonly pieceMs?: (nowMs: number) => number;
@@ -22,7 +23,11 @@ function run({ pieceMs = () => 25, delayMs = () => 0 }: Line): { busy: number; q
   const pacer = new Pacer();
   const due = new Map<number, ((nowMs: number) => void)[]>();
   const at = (ms: number, work: (nowMs: number) => void) => due.set(ms, [...(due.get(ms) ?? []), work]);
-  let [underWay, sent, freeAtMs, busyMs, queueMs] = [0, 0, 0, 0, 0];
+  let underWay = 0;
+  let sent = 0;
+  let freeAtMs = 0;
+  let busyMs = 0;
+  let queueMs = 0;
   for (let sentAtMs = 0; sentAtMs < END_MS; sentAtMs++) {
     for (const work of due.get(sentAtMs) ?? []) work(sentAtMs);
     for (; underWay < Math.min(WINDOW, 2 + sent / 4) && pacer.take(sentAtMs); underWay++) {

@@ -45,7 +45,8 @@ test('who comes late, or wanted nothing for a while, does not catch up on the pa
 
 test('who takes other files too gets a part of its share of each, and is never left out of one', () => {
   const files = new UserFiles();
-  const [shares, others] = [new UserShares(files), [new UserShares(files), new UserShares(files)]];
+  const shares = new UserShares(files);
+  const others = [new UserShares(files), new UserShares(files)];
   for (const connection of ['a1', 'b1', 'b2', 'b3']) shares.join(userOf(connection));
   for (const other of others) other.join('b');
   // Whatever it got of those first.
@@ -59,7 +60,8 @@ test('who takes other files too gets a part of its share of each, and is never l
 
 test('one connection and several files each: the shares are balanced', () => {
   const files = new UserFiles();
-  const [shares, other] = [new UserShares(files), new UserShares(files)];
+  const shares = new UserShares(files);
+  const other = new UserShares(files);
   for (const user of ['a', 'b']) shares.join(user);
   other.join('b');
   const { a, b } = serve(shares, ['a1', 'b1'], 900);

@@ -19,7 +19,10 @@ function start(memory: ReadAhead, { last = 999, stopAt = 20 } = {}) {
     ahead: () => read.demands.filter(({ level }) => level === 'ahead').length,
   };
   const done = memory.run({
-    ...{ first: 0, last, sliceSize: MIB, signal: abort.signal },
+    first: 0,
+    last,
+    sliceSize: MIB,
+    signal: abort.signal,
     load: async (_index, demand) => {
       read.demands.push(demand);
       await nextTurn();
@@ -35,7 +38,8 @@ function start(memory: ReadAhead, { last = 999, stopAt = 20 } = {}) {
 }
 
 test('a fast consumer gets a window of 16 MiB, and nothing beyond its range is loaded', async () => {
-  const [long, short] = [start(new ReadAhead(), { stopAt: 60 }), start(new ReadAhead(), { last: 4 })];
+  const long = start(new ReadAhead(), { stopAt: 60 });
+  const short = start(new ReadAhead(), { last: 4 });
   await until('it has stopped', () => long.isStopped);
   await short.done;
   assert.equal([long.ahead(), short.demands.length], [16, 5]);
@@ -58,9 +62,11 @@ test('a hundred reads share 32 MiB of read-ahead, and a new read takes it from t
 });
 
 test('slow consumers do not take read-ahead from each other, so a crowd of them loads each slice once', async () => {
-  const [memory, { now }] = [new ReadAhead(), performance];
+  const memory = new ReadAhead();
+  const { now } = performance;
   const { signal } = new AbortController();
-  let [nowMs, loadCount] = [0, 0];
+  let nowMs = 0;
+  let loadCount = 0;
   const consuming: (() => void)[] = [];
   const load = async () => {
     loadCount++;

@@ -26,7 +26,8 @@ import { until } from '../../harness/until.ts';
 import { GROUP, type TestDaemon, World } from '../data-plane-world.ts';
 
 const test = suite('daemon/reader');
-const [KIB, MIB] = [2 ** 10, 2 ** 20];
+const KIB = 2 ** 10;
+const MIB = 2 ** 20;
 const BYTES = randomBytes(64 * MIB);
 
 interface ReadOptions {
@@ -137,7 +138,8 @@ function inScene(body: (scene: Scene) => Promise<void>): () => Promise<void> {
 
 /** Flips one byte in every `step`, and leaves no sign of the write. */
 function corrupt(path: string, step: number, from = 0): void {
-  const [fd, bytes] = [openSync(path, 'r+'), readFileSync(path)];
+  const fd = openSync(path, 'r+');
+  const bytes = readFileSync(path);
   for (let at = from; at < bytes.length; at += step) writeSync(fd, Buffer.of(bytes[at]! ^ 1), 0, 1, at);
   closeSync(fd);
   utimesSync(path, 1_000, 1_000);

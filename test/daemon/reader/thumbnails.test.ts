@@ -16,7 +16,8 @@ async function framesIn(chunks: readonly Buffer[], sizeMax: number): Promise<str
 }
 
 test('frames arrive whole wherever the stream is cut, and a large one is refused', async () => {
-  const [texts, stream] = [['', 'one', '', '', 'three', ''], new PassThrough()];
+  const texts = ['', 'one', '', '', 'three', ''];
+  const stream = new PassThrough();
   for (const text of texts) writeFrame(stream, Buffer.from(text));
   const bytes: Buffer = Buffer.concat(await stream.end().toArray());
   for (let at = 0; at <= bytes.length; at++)

@@ -8,6 +8,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { FileHasher } from '../../../daemon/disk/hash.ts';
@@ -22,7 +23,6 @@ import { failsWith } from '../../harness/fails-with.ts';
 import { manifestOf } from '../../harness/files.ts';
 import { until } from '../../harness/until.ts';
 import { cleanUp, daemon, FILE, log, share, temporary, tracker } from './sharing.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('share');
 test.after.each(cleanUp);

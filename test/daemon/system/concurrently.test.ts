@@ -6,7 +6,9 @@ import { forEachConcurrently } from '../../../daemon/system/concurrently.ts';
 const test = suite('forEachConcurrently');
 
 test('jobs start in order, and no two running jobs have the same worker number', async () => {
-  const [started, busy, used] = [[], new Set(), new Set()];
+  const started = [];
+  const busy = new Set();
+  const used = new Set();
   await forEachConcurrently(Array(20).keys(), 3, async (item, worker) => {
     assert.not(busy.has(worker));
     busy.add(worker);

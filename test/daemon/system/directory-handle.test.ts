@@ -120,7 +120,8 @@ testOrSkip(test, 'links are followed when it is named, and never again', noHandl
     unlinkSync(root);
   }
   // By way of a place where others may write.
-  const [open, way] = [join(dir, 'open'), join(dir, 'open', 'way')];
+  const open = join(dir, 'open');
+  const way = join(dir, 'open', 'way');
   mkdirSync(open);
   chmodSync(open, 0o777);
   symlinkSync('open/way', root);
@@ -156,12 +157,14 @@ async function refused(held: Parameters<typeof DirectoryHandle.again>[0]): Promi
 
 test('who may change names where, and which hard links others may have made', async ({ root }) => {
   const of = (mode: number, uid = own, gid = own) => ({ mode: BigInt(mode), uid: BigInt(uid), gid: BigInt(gid) });
-  const [other, lab] = [own + 1, own + 2];
+  const other = own + 1;
+  const lab = own + 2;
   assert.equal(
     [of(0o755), of(0o775), of(0o775, 0, 0), of(0o775, own, lab), of(0o757), of(0o700, other)].map(mayOthersWrite),
     [false, false, false, true, true, true],
   );
-  const [open, ofLab] = [of(0o777), of(0o770, own, lab)];
+  const open = of(0o777);
+  const ofLab = of(0o770, own, lab);
   const linked = (mode: number, gid = own) => ({ ...of(mode, own, gid), nlink: 2n });
   assert.ok(mayBePlanted(linked(0o600), open));
   assert.ok(mayBePlanted(linked(0o600), ofLab));
@@ -171,7 +174,8 @@ test('who may change names where, and which hard links others may have made', as
   assert.not(mayBePlanted(linked(0o600), of(0o755)), 'nobody else writes there');
   assert.not(mayBePlanted({ ...linked(0o600), nlink: 1n }, open));
 
-  const [outer, inner] = [join(root, 'a'), join(root, 'a', 'b')];
+  const outer = join(root, 'a');
+  const inner = join(root, 'a', 'b');
   chmodSync(inner, 0o777);
   assert.equal([await findOpenDirectory(inner), await findOpenDirectory(`${inner}/.`)], [null, inner]);
   chmodSync(outer, 0o777);

@@ -9,7 +9,10 @@ const test = suite('the shape of a read');
 test('only a tracker that knows by_mark is asked with it', () => {
   const params = { group_id: 'g', items: [] };
   const asked = (version) => withShape('check_purged', { ...params, by_mark: true }, version);
-  assert.equal([asked(PROTOCOL_SINCE.pathDetails - 1), asked(PROTOCOL_SINCE.pathDetails)], [params, { ...params, by_mark: true }]);
+  assert.equal(
+    [asked(PROTOCOL_SINCE.pathDetails - 1), asked(PROTOCOL_SINCE.pathDetails)],
+    [params, { ...params, by_mark: true }],
+  );
 });
 
 test.run();

@@ -157,7 +157,8 @@ test('killed between sending and the answer: the next process delivers it under 
 
 test('what no tracker heard before a restart is not told to another group of the same name', async () => {
   const directory = temporary();
-  let [created_at, told] = [1, 0];
+  let created_at = 1;
+  let told = 0;
   const one = await tracker({
     list_members: () => ({ members: [], created_at, next: null }),
     share_file: () => (++told === 1 ? never() : { new_file: true }),
@@ -182,7 +183,8 @@ test('what no tracker heard before a restart is not told to another group of the
 
 test('nor is it announced there after the next login', async () => {
   const directory = temporary();
-  let [created_at, told] = [1, 0];
+  let created_at = 1;
+  let told = 0;
   const one = await tracker({
     list_members: () => ({ members: [], created_at, next: null }),
     share_file: () => {

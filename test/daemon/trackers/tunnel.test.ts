@@ -156,7 +156,8 @@ test('a receiver that does not read stops the sender, in both directions, and th
   await using cleanup = new AsyncDisposableStack();
   const { url, directory } = await startGateway(cleanup);
   const sockets = await listenIn(directory, cleanup);
-  const [chunk, chunksMax] = [Buffer.alloc(250_000), 400];
+  const chunk = Buffer.alloc(250_000);
+  const chunksMax = 400;
   for (const at of [0, 1]) {
     const { stream } = await openTunnel({ url, proxy: null }, signal);
     const socket = await until('it arrives', () => sockets[at]);
@@ -283,7 +284,8 @@ test('proxies and web addresses, as people write them', () => {
 test('a tracker on one address offers it only after --tunnel, and a typed switch replaces its stored opposite', () => {
   const offers = (host: string, stored = {}, typed = {}) =>
     offersTunnel({ host, port: 5353 }, reachVariables(mergeOptions(stored, typed, [])));
-  const [on, off] = [{ tunnel: true }, { 'no-tunnel': true }];
+  const on = { tunnel: true };
+  const off = { 'no-tunnel': true };
   assert.equal([offers('::'), offers('0.0.0.0'), offers('10.8.0.1', off, on)], [true, true, true]);
   safety.equal([offers('10.8.0.1'), offers('127.0.0.1'), offers('::', on, off)], [false, false, false]);
   assert.throws(() => offers('::', {}, { ...on, ...off }), /do not go together/);

@@ -69,7 +69,8 @@ testOrSkip(
     await ops.ok('display_name', 'Sales', '--group', 'sales');
 
     // Bob is suspended while he downloads in every way, and the leader dies.
-    const [his, hers] = [new Folder(bob, 'sales'), new Folder(cat, 'sales')];
+    const his = new Folder(bob, 'sales');
+    const hers = new Folder(cat, 'sales');
     his.write({ 'plan.txt': 'first' });
     await settle(await his.sync(), await hers.sync());
     await cat.ok('upload_file', cat.file('large.bin', LARGE).path, 'hr');

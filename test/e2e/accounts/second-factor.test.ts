@@ -168,7 +168,8 @@ run('once the app is set up at a terminal, the password alone gets no file at an
   await desk.ok('logout');
   await desk.ok('login', 'ann', passwordOf('ann'));
   await desk.ok('logout');
-  const [browser, drive] = [await gateway.browserOf({ name: 'ann' }), gateway.visitor()];
+  const browser = await gateway.browserOf({ name: 'ann' });
+  const drive = gateway.visitor();
   const read = (password: string) => drive.send('/dav/lab/plan.txt', { headers: basic('ann', password) });
   assert.is((await read(passwordOf('ann'))).text, 'the plan');
 
@@ -334,7 +335,8 @@ run('ten parallel guesses from invented addresses block the right code, until th
 run('release 0.6.0 is told what to do, and logs in with a login code', async () => {
   await createUser('fay');
   await turnOn('fay');
-  const [code, atPage] = [await loginCode(), await loginCode()];
+  const code = await loginCode();
+  const atPage = await loginCode();
   world.bins = unpackRelease('0.6.0', world.dir);
   try {
     const [old, oldGateway] = await Promise.all([world.daemon('old').start(), new Gateway(world).start()]);

@@ -21,7 +21,8 @@ const read = (path: string): string => (existsSync(path) ? readFileSync(path, 'u
 
 /** The computer of the world's own user. Its xdg-open and notify-send write down what they are given. */
 function computerIn(world: World, session: NodeJS.ProcessEnv) {
-  const [bin, polls] = [join(world.dir, 'bin'), join(world.dir, 'polls')];
+  const bin = join(world.dir, 'bin');
+  const polls = join(world.dir, 'polls');
   mkdirSync(bin);
   for (const name of ['xdg-open', 'notify-send'])
     writeFileSync(join(bin, name), `#!/bin/sh\necho "$@" >> "$0.log"\n`, { mode: 0o755 });

@@ -93,7 +93,8 @@ runSideBySide('paths and the optional group', [
       const { group, ann } = scene;
       await ann.ok('create_group', `${group}-other`);
       const [a] = await scene.pair({ 'plan.md': 'x', [`${group}-other`]: 'named like a group', 'build/o': 'o' });
-      const [inside, outside] = [typedIn(scene, a, 'build'), typedIn(scene, a, ann.dir)];
+      const inside = typedIn(scene, a, 'build');
+      const outside = typedIn(scene, a, ann.dir);
       assert.match(await inside.ok('wait'), `${group} is up to date`);
       assert.match(await inside.ok('history'), 'published');
       assert.match(await inside.ok('history', 'plan.md'), /^(.* plan\.md\n)+$/);

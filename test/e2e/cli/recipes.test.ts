@@ -23,7 +23,8 @@ function shellOf({ world, group }: Scene, member: Daemon) {
   const env = { HOME: home, PATH: `${home}:${process.env.PATH}`, MT_SOCKET: member.socket };
   const wordsOf = (script: string) => ['-c', `cd; ${script.replaceAll(/(?<=mt \w+ )lab/g, group)}`];
   return {
-    ...{ home, install },
+    home,
+    install,
     run: (script: string) => runTool('bash', wordsOf(script), env),
     start: (script: string) => spawn('bash', wordsOf(script), { env, detached: true, stdio: 'ignore' }),
   };

@@ -65,7 +65,8 @@ const run = inWorld(async (world) => {
   writeFileSync(a.path('Logo.png'), blackPng(40, 40));
   await settle(a, b);
   const atHome = (name: string) => new Folder(bob, 'lab', join(world.env.HOME!, name));
-  const [moved, other] = [atHome('Moved'), atHome('Private')];
+  const moved = atHome('Moved');
+  const other = atHome('Private');
   other.write({ 'salaries.txt': 'secret' });
   // As the folder of another group has it.
   mkdirSync(other.path('.mt-kept'));

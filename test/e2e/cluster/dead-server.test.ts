@@ -50,7 +50,8 @@ test(
     await first.ready();
     const { ann, bob } = await world.people('ann', 'bob');
     await world.group('lab', ann, bob);
-    const [a, b] = [new Folder(ann, 'lab'), new Folder(bob, 'lab')];
+    const a = new Folder(ann, 'lab');
+    const b = new Folder(bob, 'lab');
     a.write({ 'before.txt': '1' });
     await expectEverywhere([await a.sync(), await b.sync()], { 'before.txt': '1' });
     const secret = secretOf(key);
@@ -101,7 +102,8 @@ test(
     await ann.ok('create_group', 'later');
 
     const place = [world.trackerInfo, '3'];
-    const [whole, bad] = [readFileSync(file), join(world.dir, 'bad')];
+    const whole = readFileSync(file);
+    const bad = join(world.dir, 'bad');
     const flipped = Buffer.from(whole);
     flipped[whole.indexOf(secretOf(key)) + 40]! ^= 1;
     for (const bytes of [whole.subarray(0, whole.length / 2), flipped, Buffer.from('a text'), Buffer.alloc(0)]) {

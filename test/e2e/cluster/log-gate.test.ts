@@ -53,16 +53,29 @@ async function prepare(cluster: TestCluster, ann: TestClient, group_id: string):
   const hashes = TEXTS.map((text) => manifestHash(manifestOf(text)));
   const revisions = [0, revision];
   return {
-    ...{
-      session: [ann.session],
-      group_id: [group_id],
-      user_id: ['ann-lee', 'bob'],
-      created_at: [settings!.created_at],
-    },
-    ...{ path: PATHS, to: PATHS, file_name: ['f', 'd\u2215f', 'new'], manifest: TEXTS.map(manifestOf), epoch: [epoch] },
-    ...{ hash: hashes, manifest_hash: hashes, hashes, hold: hashes, release: hashes, replaces: hashes },
-    ...{ expect: revisions, revision: revisions, parent: revisions, previous: [0], password: ['secret'] },
-    ...{ old_password: ['secret'], host: ['127.0.0.1'], port: [cluster.tracker(1).port] },
+    session: [ann.session],
+    group_id: [group_id],
+    user_id: ['ann-lee', 'bob'],
+    created_at: [settings!.created_at],
+    path: PATHS,
+    to: PATHS,
+    file_name: ['f', 'd\u2215f', 'new'],
+    manifest: TEXTS.map(manifestOf),
+    epoch: [epoch],
+    hash: hashes,
+    manifest_hash: hashes,
+    hashes,
+    hold: hashes,
+    release: hashes,
+    replaces: hashes,
+    expect: revisions,
+    revision: revisions,
+    parent: revisions,
+    previous: [0],
+    password: ['secret'],
+    old_password: ['secret'],
+    host: ['127.0.0.1'],
+    port: [cluster.tracker(1).port],
   };
 }
 

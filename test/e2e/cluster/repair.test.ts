@@ -81,7 +81,8 @@ clusterTest(
     const ann = await withAnn(cluster);
     const tracker = cluster.tracker(1);
     const wal = join(tracker.dataDir, `${STATE_FILE}-wal`);
-    const [stale, kept] = [join(cluster.dir, 'stale-wal'), join(cluster.dir, 'kept')];
+    const stale = join(cluster.dir, 'stale-wal');
+    const kept = join(cluster.dir, 'kept');
     // A reader keeps the tracker from deleting its WAL when it stops.
     const reader = new Database(join(tracker.dataDir, STATE_FILE), { readonly: true });
     reader.pragma('user_version');

@@ -47,7 +47,8 @@ test(
     const stateBefore = await groupState(world, old, team.member);
     for (const { program } of members) await program.stop();
     await world.trackers.get(1)!.stop();
-    const [filesBefore, contentBefore] = [folders.map(filesOf), folders.map((folder) => folder.content())];
+    const filesBefore = folders.map(filesOf);
+    const contentBefore = folders.map((folder) => folder.content());
 
     world.bins = BINS;
     await world.startTrackers();
@@ -96,7 +97,8 @@ test(
   inWorld(async (world) => {
     const { bobs } = restoreFolders(world, RELEASE);
     const { member } = bobs;
-    const [store, saved] = [member.path('data/peerd.sqlite'), member.path('saved.sqlite')];
+    const store = member.path('data/peerd.sqlite');
+    const saved = member.path('saved.sqlite');
     const inStore = <T>(work: (db: Database.Database) => T): T => {
       const db = new Database(store);
       try {
@@ -162,7 +164,8 @@ test(
     await world.startTrackers();
     const { ann, kim } = await world.people('ann', 'kim');
     await world.group('lab', ann, kim);
-    const [out, kept] = [new Folder(ann, 'lab'), new Folder(kim, 'lab')];
+    const out = new Folder(ann, 'lab');
+    const kept = new Folder(kim, 'lab');
     out.write({ 'photos/cat': 'meow', 'old/dog': 'woof', edited: 'one', removed: 'r', stopped: 's' });
     for (const path of ['photos', 'old']) await ann.ok('upload_file', out.path(path), 'lab');
     await ann.ok('watch', out.root, 'lab');
@@ -227,7 +230,8 @@ test(
     await ann.ok('create_group', 'lab', '--team');
     await bob.ok('join_group', 'lab');
     await ann.ok('accept_request', 'lab', 'bob');
-    const [a, b] = [new Folder(ann, 'lab'), new Folder(bob, 'lab')];
+    const a = new Folder(ann, 'lab');
+    const b = new Folder(bob, 'lab');
     const unseen = { '.hidden/file': 'h', empty: null, [`${'d'.repeat(200)}/${'f'.repeat(200)}`]: 'long' };
     a.write({ 'docs/plan': 'one', 'docs/gone': 'x', ...unseen });
     b.write({ 'mine/note': 'by bob', 'mine/gone': 'y' });
@@ -264,7 +268,8 @@ test(
     await world.startTrackers();
     const { ann, bob } = await world.people('ann', 'bob');
     await world.group('lab', ann, bob);
-    const [a, b] = [new Folder(ann, 'lab'), new Folder(bob, 'lab')];
+    const a = new Folder(ann, 'lab');
+    const b = new Folder(bob, 'lab');
     a.write({ f: 'of ann' });
     b.write({ g: 'of bob', gone: 'x' });
     await a.sync();

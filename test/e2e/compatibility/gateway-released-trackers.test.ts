@@ -22,11 +22,9 @@ test(
     const a = new Folder(ann, 'lab');
     a.write(manyFiles('d', 3));
     await (await a.sync()).ok('wait');
-    const [browser, link, inbox] = [
-      await gateway.browserOf(ann),
-      await linkTo(a, 'd'),
-      await linkTo(a, 'd', '--upload'),
-    ];
+    const browser = await gateway.browserOf(ann);
+    const link = await linkTo(a, 'd');
+    const inbox = await linkTo(a, 'd', '--upload');
     for (const path of [link.bytes, '/api/download?group_id=lab&path=d'])
       assert.match((await browser.send(path)).text, 'text 2');
     const { headers } = await browser.send(`${link.bytes}/1`);

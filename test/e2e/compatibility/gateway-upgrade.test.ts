@@ -27,7 +27,8 @@ interface Newer {
 
 /** App passwords keep their rights, and a save and an upload that the release had begun are finished. */
 async function finishNewer(gateway: Gateway, team: Folder, { apps, lockToken, partial, live }: Newer): Promise<void> {
-  const [reader, writer] = [new DavApp(gateway, apps.reader), new DavApp(gateway, apps.writer)];
+  const reader = new DavApp(gateway, apps.reader);
+  const writer = new DavApp(gateway, apps.writer);
   safety.is(await reader.text('plan.txt'), 'plan');
   safety.ok((await reader.put('plan.txt', 'by a reader')) >= 400);
   safety.ok((await writer.status('GET', '/dav/lab/plan.txt')) >= 400);
@@ -44,7 +45,8 @@ for (const release of releasesSince('0.4.0'))
     `${release}: links, a login and the spool work with either gateway, and the backup restores`,
     inWorld(
       async (world) => {
-        const [ann, bob] = [world.daemon('ann'), world.daemon('bob')];
+        const ann = world.daemon('ann');
+        const bob = world.daemon('bob');
         restoreWorldAtItsDate(gatewayDataOf(release), world);
         const { links, cookie, newer } = JSON.parse(readFileSync(join(world.dir, 'addresses.json'), 'utf8'));
         const tracker = await world.startTracker(1);

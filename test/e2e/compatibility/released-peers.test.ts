@@ -57,7 +57,8 @@ test(
       if (release === '0.1.0') return;
       const synced = `synced${index}`;
       await world.group(synced, ann, old);
-      const [a, b] = [await new Folder(ann, synced).sync(), new Folder(old, synced)];
+      const a = await new Folder(ann, synced).sync();
+      const b = new Folder(old, synced);
       // In one directory, the keeper of 0.2.0 may fetch a file's first version while its watch publishes the second.
       const outbox = release === '0.2.0' ? new Folder(old, synced, old.path('outbox')) : b;
       for (const folder of [b, outbox]) folder.write({});

@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import { sha1Of } from '../../harness/files.ts';
 import { expectEverywhere, Scene, startFrom } from '../../harness/folders.ts';
 import { BINS, type Bins } from '../../harness/program.ts';
@@ -11,7 +12,6 @@ import { LAST_RELEASE, unpackRelease } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
-import { RULES_VERSION } from '../../../codec/versions.ts';
 
 const test = suite('rolling upgrade');
 const NUMBERS = [1, 2, 3] as const;

@@ -25,7 +25,8 @@ for (const release of releasesSince('0.5.0'))
     `${release}: a server starts with its options and data, and its backup replaces it`,
     inWorld(
       async (world) => {
-        const [server, next] = [new Computer(world, 'server'), new Computer(world, 'next')];
+        const server = new Computer(world, 'server');
+        const next = new Computer(world, 'next');
         for (const computer of [server, next]) onLoopback(computer, world);
         restoreWorldAtItsDate(serverDataOf(release), world);
         const { link, app, invitation } = JSON.parse(readFileSync(join(world.dir, 'addresses.json'), 'utf8'));
@@ -73,7 +74,8 @@ for (const release of releasesSince('0.6.0'))
     findTool('restic') ? null : 'restic is not installed',
     inWorld(
       async (world) => {
-        const [server, next] = [new Computer(world, 'server'), new Computer(world, 'next')];
+        const server = new Computer(world, 'server');
+        const next = new Computer(world, 'next');
         for (const computer of [server, next]) onLoopback(computer, world);
         restoreWorldAtItsDate(serverDataOf(release), world);
         const recovery = server.path('lab.recovery');

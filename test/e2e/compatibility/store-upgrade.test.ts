@@ -20,7 +20,8 @@ const test = suite('an upgrade to the store');
 test(
   'nothing is stored twice, fetched again or lost',
   withComputers(async (add, world) => {
-    const [server, laptop] = [add('server'), add('laptop')];
+    const server = add('server');
+    const laptop = add('laptop');
     laptop.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
     const released = unpackRelease('0.6.0', world.dir);
     const onLaptop = <T = Record<string, unknown>>(...words: string[]): Promise<T> => {

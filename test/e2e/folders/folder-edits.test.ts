@@ -342,7 +342,8 @@ m[:] = b'2222'`;
     name: 'a file with an NFD name that another member edits stays one file',
     async run(scene) {
       const [a, b] = await scene.pair({});
-      const [nfd, nfc] = ['re\u0301sume\u0301/cafe\u0301.txt', 'r\u00e9sum\u00e9/caf\u00e9.txt'];
+      const nfd = 're\u0301sume\u0301/cafe\u0301.txt';
+      const nfc = 'r\u00e9sum\u00e9/caf\u00e9.txt';
       a.write({ [nfd]: 'first' });
       await settle(a, b);
       b.write({ [nfc]: 'second' });

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { DaemonClient } from '../../../cli/client/daemon-client.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { tagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import type { Params } from '../../../codec/wire/rpc-types.ts';
 import { clockOffBy } from '../../harness/clock.ts';
 import { Folder } from '../../harness/folders.ts';
@@ -15,7 +16,6 @@ import { testOrSkip } from '../../harness/skip.ts';
 import { createStoredGroup, startStore } from '../../harness/store.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('store folders');
 const MIB = 2 ** 20;
@@ -114,7 +114,8 @@ testOrSkip(
       // A keeper leaves 64 MiB free.
       await withMount(store.path('disk'), 'size=74m', async () => {
         await store.ok('top_folder', store.path('disk'));
-        const [old, fresh] = [new Folder(ann, 'old'), new Folder(ann, 'fresh')];
+        const old = new Folder(ann, 'old');
+        const fresh = new Folder(ann, 'fresh');
         const stored = ({ group }: Folder) => new Folder(store, group, store.path('disk', group));
         for (const folder of [old, fresh]) {
           await createStoredGroup(world, ann, folder.group);

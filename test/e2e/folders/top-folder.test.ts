@@ -76,7 +76,8 @@ runSideBySide('top folder', [
     name: 'a missing top folder is not made again, and a moved one takes its folders along',
     run: async (scene) => {
       const dan = await scene.member('dan');
-      const [top, moved] = [dan.path('Acme'), dan.path('Moved')];
+      const top = dan.path('Acme');
+      const moved = dan.path('Moved');
       const first = await team(scene.ann, 'first');
       await admit(first, dan);
       await topFolder(dan, top);

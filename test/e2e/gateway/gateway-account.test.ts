@@ -43,8 +43,10 @@ runSideBySide('the account at the gateway', [
       const [a] = await scene.join({ members: [laptop, scene.bob] });
       a.write(manyFiles('only', 103));
       await settle(await a.sync());
-      const [{ name, group }, link] = [{ ...laptop, group: a.group }, await linkTo(a, 'only', '--live')];
-      const [phone, stolen] = [await gateway.browserOf(laptop), await gateway.browserOf(laptop)];
+      const { name, group } = { ...laptop, group: a.group };
+      const link = await linkTo(a, 'only', '--live');
+      const phone = await gateway.browserOf(laptop);
+      const stolen = await gateway.browserOf(laptop);
       const dav = (password: string) =>
         stolen.status(`/dav/${group}/`, { method: 'PROPFIND', headers: { depth: '0', ...basic(name, password) } });
       safety.is(await dav(`pw-${name}`), 207);
@@ -61,7 +63,9 @@ runSideBySide('the account at the gateway', [
       const { only_copies, unnamed } = await ok(phone, 'list_only_copies', lost);
       assert.equal([only_copies.length, unnamed], [100, 3]);
       safety.equal(await ok(phone, 'forget_computer', lost), {
-        ...{ logged_out: true, only_copies, unnamed },
+        logged_out: true,
+        only_copies,
+        unnamed,
         suspended_links: [{ group_id: group, link_id: link.id, path: 'only' }],
       });
       await laptop.fails('NOT_LOGGED_IN', 'list_members', group);
@@ -184,7 +188,8 @@ runSideBySide('the account at the gateway', [
       appendFileSync(world.trackerInfo, `${hostIn(world, 9)}\n5353\n`);
       const gateway = await Gateway.of(world);
 
-      const [plain, drawn] = [await ann.mt('invite', group, '--uses', '2'), await ann.mt('invite', '--qr')];
+      const plain = await ann.mt('invite', group, '--uses', '2');
+      const drawn = await ann.mt('invite', '--qr');
       const code = plain.stdout.trim();
       assert.match(plain.stdout, /^mt1\w+\n$/);
       assert.match(plain.stderr, `\n${gateway.url}/#join=${code}\n`);
@@ -214,7 +219,8 @@ runSideBySide('the account at the gateway', [
       const made = await ok(await gateway.browserOf(ann), 'invite', { group_id: group, ...WEEK });
       const invitation = decodeInvitation(made.url!);
       assert.equal(invitation.trackers, [world.trackerAddress(1)]);
-      const [guesser, wrong] = [gateway.visitor(), encodeInvitation({ ...invitation, secret: new Uint8Array(16) })];
+      const guesser = gateway.visitor();
+      const wrong = encodeInvitation({ ...invitation, secret: new Uint8Array(16) });
       for (let n = 0; n < 25; n++) await ok(guesser, 'open_invitation', { code: made.code });
       const guesses = [
         () => errorOf(guesser, 'open_invitation', { code: wrong }),

@@ -113,7 +113,9 @@ runSideBySide('clients of the gateway', [
     name: "a class sends a link's password at once, and a phone with an old password does not lock a laptop out",
     async run(scene) {
       const [gateway, { carol: c }] = await Promise.all([Gateway.of(scene.world), scene.lab(['carol'])]);
-      const [school, home, link] = [gateway.visitor(), gateway.visitor(), await linkTo(c, '/', 'password=sesame')];
+      const school = gateway.visitor();
+      const home = gateway.visitor();
+      const link = await linkTo(c, '/', 'password=sesame');
       const { name } = c.member;
       const forms = Array.from({ length: 10 }, () =>
         school.status(link.page, { method: 'POST', body: 'password=sesame' }),
@@ -139,7 +141,8 @@ runSideBySide('clients of the gateway', [
     name: 'a form is read only as far as its files are stored, and each file gets its own answer',
     async run(scene) {
       const [gateway, [a]] = await Promise.all([Gateway.of(scene.world), scene.pair({ 'in/IMG_1.JPG': 'ours' })]);
-      const [visitor, link] = [gateway.visitor(), await linkTo(a, 'in', '--upload', '--max-files', '20')];
+      const visitor = gateway.visitor();
+      const link = await linkTo(a, 'in', '--upload', '--max-files', '20');
       const dated = { method: 'PUT', headers: { 'x-oc-mtime': '1500000000' }, body: 'theirs' };
       assert.is(await visitor.status(`${link.bytes}/IMG_1.jpg`, dated), 201);
       const mixed = await visitor.send(
@@ -214,7 +217,9 @@ runSideBySide('clients of the gateway', [
       const content = { ...manyFiles('item', 1_100), 'item/5.d/deep': 'deep', 'item/6': 'x'.repeat(MIB) };
       a.write(content);
       await a.upload(a.path('item'));
-      const [visitor, link, saved] = [gateway.visitor(), await linkTo(a, 'item'), scene.bob.path(`${a.group}.zip`)];
+      const visitor = gateway.visitor();
+      const link = await linkTo(a, 'item');
+      const saved = scene.bob.path(`${a.group}.zip`);
       const first = (await visitor.send(link.page)).text;
       const second = (await visitor.send(/href="([^"]+)">More files/.exec(first)![1]!)).text;
       assert.equal(
@@ -231,23 +236,18 @@ runSideBySide('clients of the gateway', [
     name: 'every address lists its methods',
     async run(scene) {
       const [gateway, [a]] = await Promise.all([Gateway.of(scene.world), scene.pair({ 'in/x': 'x' })]);
-      const [browser, shown, inbox] = [
-        await gateway.browserOf(scene.ann),
-        await linkTo(a, 'in'),
-        await linkTo(a, 'in', '--upload'),
-      ];
+      const browser = await gateway.browserOf(scene.ann);
+      const shown = await linkTo(a, 'in');
+      const inbox = await linkTo(a, 'in', '--upload');
       for (const [path, allow] of Object.entries({
-        ...{
-          '/': 'GET, HEAD, OPTIONS',
-          [shown.page]: 'GET, HEAD, OPTIONS',
-          [`${shown.bytes}/x`]: 'GET, HEAD, OPTIONS',
-        },
-        ...{
-          [inbox.page]: 'GET, HEAD, POST, OPTIONS',
-          [`${inbox.bytes}/x`]: 'PUT, OPTIONS',
-          '/api/upload': 'POST, PUT',
-        },
-        ...{ '/api/download': 'POST, GET, HEAD', '/api/ask/history': 'POST' },
+        '/': 'GET, HEAD, OPTIONS',
+        [shown.page]: 'GET, HEAD, OPTIONS',
+        [`${shown.bytes}/x`]: 'GET, HEAD, OPTIONS',
+        [inbox.page]: 'GET, HEAD, POST, OPTIONS',
+        [`${inbox.bytes}/x`]: 'PUT, OPTIONS',
+        '/api/upload': 'POST, PUT',
+        '/api/download': 'POST, GET, HEAD',
+        '/api/ask/history': 'POST',
       })) {
         const { status, headers } = await browser.send(path, { method: 'DELETE' });
         assert.equal([status, headers.allow], [405, allow], path);

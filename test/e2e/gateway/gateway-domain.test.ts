@@ -134,7 +134,8 @@ testOrSkip(
     await pebble.start();
     const { host, directory, validationPort, pemFile } = pebble;
     const site = new Site(pebble);
-    const [old, next] = [new Computer(world, 'old'), new Computer(world, 'next')];
+    const old = new Computer(world, 'old');
+    const next = new Computer(world, 'next');
     for (const { env } of [old, next])
       Object.assign(env, { NODE_EXTRA_CA_CERTS: pemFile, MT_PEERD_ADDRESS: `${host}:18000` });
     try {
@@ -245,7 +246,8 @@ testOrSkip(test, 'it takes port 443, or else 8443 and says what to forward', net
             ...['gateway', '--domain', DOMAIN, '--acme-directory', 'https://127.0.0.1:1/dir', '--agree-tos', '--json'],
             ...['--tracker-info', own.trackerInfo, '--data-dir', name, '--peer-listen', '127.0.0.1:0'],
           ]);
-        const [first, second] = [await readyLineOf(start('first')), await readyLineOf(start('second'))];
+        const first = await readyLineOf(start('first'));
+        const second = await readyLineOf(start('second'));
         assert.equal([first.port, first.notice, second.port, second.url], [443, undefined, 8443, `https://${DOMAIN}`]);
         assert.match(second.notice!, `Forward port 443 of ${DOMAIN} to port 8443`);
       },

@@ -20,8 +20,10 @@ test(
     a.write({ 'plan.txt': 'first', 'unread.txt': 'unread', in: null, ...manyFiles('Trip', 20) });
     await a.sync();
     await a.ok('wait');
-    const [visitor, browser] = [gateway.visitor(), await gateway.browserOf(ann)];
-    const [all, inbox] = [await linkTo(a, '/', '--newest'), await linkTo(a, 'in', '--upload')];
+    const visitor = gateway.visitor();
+    const browser = await gateway.browserOf(ann);
+    const all = await linkTo(a, '/', '--newest');
+    const inbox = await linkTo(a, 'in', '--upload');
 
     const first = await visitor.send(`${all.bytes}/plan.txt`);
     const version = first.headers['content-location']!;

@@ -23,7 +23,8 @@ testOrSkip(
       const folder = new Folder(ann, 'lab');
       folder.write({ 'one.txt': 'one' });
       await settle(await folder.sync());
-      const [pinned, data] = [join(world.dir, 'pinned.txt'), join(world.dir, 'gateway')];
+      const pinned = join(world.dir, 'pinned.txt');
+      const data = join(world.dir, 'gateway');
       const { code } = await folder.ok<{ code: string }>('invite');
       writeFileSync(pinned, `${homes.address(10)}:5353\nkey ${decodeInvitation(code).fingerprint}\n`);
       const gateway = world.spawn('gateway', BINS.mt, ['gateway', '--tracker-info', pinned, '--data-dir', data]);
@@ -35,7 +36,8 @@ testOrSkip(
         const { stdout, stderr } = await runTool('ip', [...inNetns(homes.netns('dave')).slice(1), ...words]);
         return stdout + stderr;
       };
-      const [link, inbox] = [await linkTo(folder, 'one.txt'), await linkTo(folder, '/', '--upload')];
+      const link = await linkTo(folder, 'one.txt');
+      const inbox = await linkTo(folder, '/', '--upload');
       // On a busy machine, a call may take longer than a request waits.
       await until('the link has the file', async () => (await curl(link.bytes)) === 'one', { everyMs: 500 });
       await curl(`${inbox.bytes}/two.txt`, '-X', 'PUT', '-d', 'two');

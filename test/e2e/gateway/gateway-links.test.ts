@@ -46,7 +46,8 @@ runSideBySide('links', [
     name: 'a link shows what was there when it was made, or with --newest what is there now',
     async run(scene) {
       const [visitor, [a, b]] = await Promise.all([visitorOf(scene), scene.pair({ 'd/plan.txt': 'first' })]);
-      const [fixed, newest] = [await linkTo(a, 'd'), await linkTo(b, 'd', '--newest')];
+      const fixed = await linkTo(a, 'd');
+      const newest = await linkTo(b, 'd', '--newest');
       a.write({ 'd/plan.txt': 'second', 'd/later.txt': 'later' });
       await settle(a, b);
       safety.is((await visitor.send(`${fixed.bytes}/plan.txt`)).text, 'first');
@@ -74,7 +75,8 @@ runSideBySide('links', [
       const { world } = scene;
       const [first, [a]] = await Promise.all([Gateway.of(world), scene.pair({ 'in/plan.txt': 'plan' })]);
       const second = await new Gateway(world, ['--url', first.url, '--cluster-key', join(world.dir, 'none')]).start();
-      const [link, visitor] = [await linkTo(a, 'in', '--upload'), second.visitor()];
+      const link = await linkTo(a, 'in', '--upload');
+      const visitor = second.visitor();
       const sent = { method: 'PUT', body: 'sent', headers: { origin: first.url } };
       const refused = await visitor.send(`${link.bytes}/sent.txt`, sent);
       safety.is(refused.status, 403);
@@ -90,7 +92,8 @@ runSideBySide('links', [
     name: 'a wrong, an expired and a revoked link get the same 404',
     async run(scene) {
       const [visitor, [a]] = await Promise.all([visitorOf(scene), scene.pair({ 'plan.txt': 'plan' })]);
-      const [expired, revoked] = [await linkTo(a, 'plan.txt', '--days', '0.00001'), await linkTo(a, 'plan.txt')];
+      const expired = await linkTo(a, 'plan.txt', '--days', '0.00001');
+      const revoked = await linkTo(a, 'plan.txt');
       assert.is(await visitor.status(revoked.bytes), 200);
       await a.ok('link', '--revoke', revoked.id);
       await until('the link has expired', async () => (await visitor.status(expired.bytes)) === 404, { everyMs: 300 });
@@ -140,7 +143,8 @@ runSideBySide('links', [
         symlinkSync(target, a.path(`pub/${name}`));
       }
       await settle(a);
-      const [link, ofFile] = [await linkTo(a, 'pub'), await linkTo(a, 'pub/ok.txt')];
+      const link = await linkTo(a, 'pub');
+      const ofFile = await linkTo(a, 'pub/ok.txt');
       safety.is((await visitor.send(`${link.bytes}/same`)).text, 'ok');
       const spellings = [
         ...['/../s.txt', '/%2e%2e/s.txt', '/..%2fs.txt', '/..%5cs.txt', '/..\\s.txt', '/%252e%252e/s.txt', '//s.txt'],
@@ -218,8 +222,11 @@ runSideBySide('links', [
       assert.is(posted.status, 413);
       assert.match(posted.text, /&#60;b&#62;größe\.txt.*two\.txt.*no room/s);
       await expectEverywhere([a, b], {
-        ...{ 'in/report.txt': 'ours', 'in/report (2).txt': '', 'in/report (3).txt': 'theirs' },
-        ...{ 'in/<b>größe.txt': 'one', 'in/two.txt': 'two' },
+        'in/report.txt': 'ours',
+        'in/report (2).txt': '',
+        'in/report (3).txt': 'theirs',
+        'in/<b>größe.txt': 'one',
+        'in/two.txt': 'two',
       });
       const { events } = await a.ok<{ events: { type: string; path: string }[] }>('history');
       assert.equal(
@@ -232,7 +239,8 @@ runSideBySide('links', [
     name: 'an interrupted upload publishes nothing and leaves no partial file',
     async run(scene) {
       const [gateway, [a]] = await Promise.all([new Gateway(scene.world).start(), scene.pair({ in: null })]);
-      const [visitor, link] = [gateway.visitor(), await linkTo(a, 'in', '--upload')];
+      const visitor = gateway.visitor();
+      const link = await linkTo(a, 'in', '--upload');
       const form = formOf([['cut.txt', 'x'.repeat(MIB)]]);
       const begin = async (path: string, sent: typeof form | { method: string; headers: object }) => {
         const headers = { ...sent.headers, 'content-length': form.body.length };
@@ -261,7 +269,8 @@ runSideBySide('links', [
     async run(scene) {
       const [visitor, { carol }] = await Promise.all([visitorOf(scene), scene.lab(['carol'])]);
       await carol.upload(carol.file('only.bin', 1_000).path);
-      const [link, ofAll] = [await linkTo(carol, 'only.bin'), await linkTo(carol, '/')];
+      const link = await linkTo(carol, 'only.bin');
+      const ofAll = await linkTo(carol, '/');
       await carol.member.program.stop();
       const replies = await Promise.all([
         visitor.send(link.bytes),
@@ -300,7 +309,8 @@ runSideBySide('links', [
       const copied = await rclone('copy', '--create-empty-src-dirs', `:webdav:${scene.group}`, target);
       safety.equal([copied.code, contentOf(target)], [0, content], copied.stderr);
 
-      const [file, headers] = [`/dav/${scene.group}/page.html`, basic('bob', 'pw-bob')];
+      const file = `/dav/${scene.group}/page.html`;
+      const headers = basic('bob', 'pw-bob');
       for (const method of ['PUT', 'DELETE', 'MKCOL', 'MOVE', 'COPY', 'PROPPATCH', 'LOCK', 'POST']) {
         safety.ok([403, 405].includes(await visitor.status(file, { method, headers })), method);
       }

@@ -216,7 +216,8 @@ runSideBySide("the manual's commands", [
       const d = new Folder(dave, scene.group);
       d.write({ 'zz.txt': 'only dave has it', 'zz-bundle/inner': 'inner' });
       for (const name of ['zz.txt', 'zz-bundle']) await d.upload(d.path(name));
-      const [link, browser] = [await linkTo(c, '/'), await gateway.browserOf(carol)];
+      const link = await linkTo(c, '/');
+      const browser = await gateway.browserOf(carol);
       const expectRefusal = async (status: number) => {
         await until(
           `the archive gets ${status}`,
@@ -274,7 +275,8 @@ runSideBySide("the manual's commands", [
       const { gateway, c, goOffline } = await setUp(scene, { 'pack/data/run1.csv': '1,2' }, 'own');
       const link = await linkTo(c, 'pack', '--newest', 'password=sesame');
       const fetch = async (password: string, secret = link.secret) => {
-        const [shell, [command]] = [new Shell(scene), commandsOf('password')];
+        const shell = new Shell(scene);
+        const [command] = commandsOf('password');
         const code = await shell.run(
           command!.replace(ORIGIN, gateway.url).replace('<secret>', secret),
           `${password}\n`,
@@ -300,7 +302,8 @@ runSideBySide("the manual's commands", [
       writeFileSync(shell.path('scan.pdf'), 'scan');
       const send = (path: string) => shell.run(commandsOf('upload')[0]!.replace(/https:\S+/, gateway.url + path));
       const open = await linkTo(c, 'Inbox', '--upload', '--max-files', '2');
-      const [locked, shown] = [await linkTo(c, 'Inbox', '--upload', 'password=sesame'), await linkTo(c, 'Inbox')];
+      const locked = await linkTo(c, 'Inbox', '--upload', 'password=sesame');
+      const shown = await linkTo(c, 'Inbox');
       const refused = [
         open.page,
         open.bytes,
@@ -367,7 +370,9 @@ runSideBySide("the manual's commands", [
           '--timeout',
           '60',
         );
-        const [made, shell, visitor] = [JSON.parse(stdout), new Shell(scene), gateway.visitor()];
+        const made = JSON.parse(stdout);
+        const shell = new Shell(scene);
+        const visitor = gateway.visitor();
         const pathOf = (url: string) => new URL(url).pathname;
         assert.is(await visitor.status(pathOf(made.url)), 200, words);
         if (words.includes('--upload')) continue;

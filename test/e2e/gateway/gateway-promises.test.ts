@@ -42,7 +42,8 @@ runSideBySide('the promises of the gateway', [
         new Gateway(scene.world, [], 'http').start(),
         scene.pair({ in: null }),
       ]);
-      const [visitor, link] = [gateway.visitor(), await linkTo(a, 'in', '--upload')];
+      const visitor = gateway.visitor();
+      const link = await linkTo(a, 'in', '--upload');
       const heads = [
         '',
         'GET / HTTP/1.1\r\nHost: x\r\nX: ',
@@ -87,7 +88,8 @@ runSideBySide('the promises of the gateway', [
     async run(scene) {
       const starting = new Gateway(scene.world).start();
       const [gateway, { ann: a }] = await Promise.all([starting, scene.lab(['ann', 'bob'])]);
-      const [ofAnn, ofBob] = [await gateway.browserOf(scene.ann), await gateway.browserOf(scene.bob)];
+      const ofAnn = await gateway.browserOf(scene.ann);
+      const ofBob = await gateway.browserOf(scene.bob);
       await ofBob.upload(a.group, 'lost.txt', 'same');
       const spool = join(gateway.dataDir, 'spool');
       const lost = readdirSync(spool).find((name) => name !== 'incoming')!;
@@ -110,7 +112,8 @@ runSideBySide('the promises of the gateway', [
       await settle(await c.sync());
       const link = await linkTo(c, 'in', '--upload');
       await carol.program.stop();
-      const [browser, source] = [await gateway.browserOf(carol), carol.file('source', 2 * MIB + 5)];
+      const browser = await gateway.browserOf(carol);
+      const source = carol.file('source', 2 * MIB + 5);
       safety.is((await browser.upload(c.group, 'new/member.bin', readFileSync(source.path))).status, 200);
       safety.is((await gateway.visitor().put(`${link.bytes}/visitor.txt`, 'from outside')).status, 201);
       await gateway.program.kill();
@@ -137,7 +140,8 @@ runSideBySide('the promises of the gateway', [
       ]);
       await carol.ok('create_group', scene.group, '--team');
       await scene.admit(carol, dave);
-      const [c, d] = [new Folder(carol, scene.group), new Folder(dave, scene.group)];
+      const c = new Folder(carol, scene.group);
+      const d = new Folder(dave, scene.group);
       const link = await linkTo(d, '/', '--upload');
       for (const name of ['kept', 'purged'])
         safety.is((await gateway.visitor().put(`${link.bytes}/${name}`, name)).status, 201);
@@ -154,7 +158,8 @@ runSideBySide('the promises of the gateway', [
     name: '5: a stranded upload is reported, and returns with the next upload; a part of a file is refused',
     async run(scene) {
       const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);
-      const [browser, link] = [await gateway.browserOf(c.member), await linkTo(c, '/', '--upload')];
+      const browser = await gateway.browserOf(c.member);
+      const link = await linkTo(c, '/', '--upload');
       for (const path of [uploadPath(c.group, 'part'), `${link.bytes}/part`]) {
         const part = { method: 'PUT', headers: { 'content-range': 'bytes 6-9/10' }, body: 'tail' };
         safety.is(await browser.status(path, part), 400);
@@ -201,7 +206,8 @@ runSideBySide('the promises of the gateway', [
     async run(scene) {
       const [gateway, [a]] = await Promise.all([new Gateway(scene.world).start(), scene.pair({})]);
       const browser = await gateway.browserOf(scene.ann);
-      const [spool, incoming] = [join(gateway.dataDir, 'spool'), join(gateway.dataDir, 'spool', 'incoming')];
+      const spool = join(gateway.dataDir, 'spool');
+      const incoming = join(gateway.dataDir, 'spool', 'incoming');
       for (const flushed of ['file', 'directory']) {
         const request = browser.begin(uploadPath(a.group, 'plan.txt'), { method: 'PUT' });
         const reply = replyTo(request);
@@ -257,7 +263,8 @@ runSideBySide('the promises of the gateway', [
         scene.member('dave'),
       ]);
       const group_id = a.group;
-      const [member, stranger] = [await gateway.browserOf(carol), await gateway.browserOf(dave)];
+      const member = await gateway.browserOf(carol);
+      const stranger = await gateway.browserOf(dave);
       const path = downloadPath(group_id, 'plan.txt');
       safety.is((await member.send(path)).text, 'plan');
       safety.equal([await stranger.status(path), await gateway.visitor().status(path)], [403, 401]);
@@ -281,7 +288,9 @@ runSideBySide('the promises of the gateway', [
       safety.is((await member.upload(group_id, 'new', 'new')).status, 403);
       const terms = { mode: 'fixed', life_ms: 60_000, password: null, files_max: 0, bytes_max: 0 };
       for (const [method, params] of Object.entries({
-        ...{ make_directory: { path: 'e' }, move_entry: { path: 'd', to: 'e' }, delete_entry: { path: 'd' } },
+        make_directory: { path: 'e' },
+        move_entry: { path: 'd', to: 'e' },
+        delete_entry: { path: 'd' },
         create_link: { path: 'd', ...terms },
       })) {
         safety.is((await member.ask(method, { group_id, ...params })).error?.code, 'FORBIDDEN', method);
@@ -316,7 +325,8 @@ runSideBySide('the promises of the gateway', [
       const names = ['a.html', 'a.svg', 'a.js', 'a.xml', 'a.png', 'a'];
       const content = Object.fromEntries(names.map((name) => [name, script]));
       const [gateway, [a]] = await Promise.all([Gateway.of(scene.world), scene.pair(content)]);
-      const [browser, link] = [await gateway.browserOf(scene.bob), await linkTo(a, '/')];
+      const browser = await gateway.browserOf(scene.bob);
+      const link = await linkTo(a, '/');
       for (const path of names) {
         const preview = JSON.parse((await browser.post('/api/preview', { group_id: a.group, path })).text).result.url;
         for (const address of [
@@ -341,7 +351,8 @@ runSideBySide('the promises of the gateway', [
     async run(scene) {
       const { world } = scene;
       const [gateway, { a, carol }] = await Promise.all([Gateway.of(world), withCarol(scene, { 'in/x': 'x' })]);
-      const [visitor, login] = [gateway.visitor(), { user_id: carol.name, password: `pw-${carol.name}` }];
+      const visitor = gateway.visitor();
+      const login = { user_id: carol.name, password: `pw-${carol.name}` };
       const [cookie] = (await visitor.post('/api/login', login)).headers['set-cookie']!;
       safety.match(cookie!, /^__Host-.*; HttpOnly; Secure; SameSite=Strict$/);
       visitor.cookie = cookie!.split(';')[0];
@@ -393,7 +404,8 @@ runSideBySide('the promises of the gateway', [
         ['--trust-proxy', proxy.address, '--url', 'https://files.example'],
         'http',
       ).start();
-      const [guesser, proxied] = [gateway.visitor(), Object.assign(gateway.visitor(), { address: proxy.address })];
+      const guesser = gateway.visitor();
+      const proxied = Object.assign(gateway.visitor(), { address: proxy.address });
       const from = (address: string) => ({ 'x-forwarded-for': address });
       const link = await linkTo(a, 'plan.txt', 'password=link-password');
       const logIn = async (visitor: Visitor, password: string, address: string): Promise<string> =>
@@ -425,7 +437,8 @@ runSideBySide('the promises of the gateway', [
       const [gateway, { ann: a }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['ann'])]);
       const { path } = a.file('three.bin', 3 * MIB);
       await a.upload(path);
-      const [link, saved] = [await linkTo(a, 'three.bin'), a.member.path(`saved-${a.group}`)];
+      const link = await linkTo(a, 'three.bin');
+      const saved = a.member.path(`saved-${a.group}`);
       await withMount(join(gateway.dataDir, 'cache'), 'size=64k', async () => {
         safety.is((await gateway.visitor().curl('-fo', saved, link.bytes)).code, 0);
       });
@@ -439,10 +452,12 @@ runSideBySide('the promises of the gateway', [
     hasOwnCluster: true,
     async run(scene) {
       const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);
-      const [visitor, browser] = [gateway.visitor(), await gateway.browserOf(c.member)];
+      const visitor = gateway.visitor();
+      const browser = await gateway.browserOf(c.member);
       await c.upload(c.file('cached.bin', 1_000).path);
       await browser.upload(c.group, 'spooled.txt', 'spooled');
-      const [link, ofAll] = [await linkTo(c, 'cached.bin'), await linkTo(c, '/')];
+      const link = await linkTo(c, 'cached.bin');
+      const ofAll = await linkTo(c, '/');
       safety.is(await visitor.status(link.bytes), 200);
       await until('it is cached', () => gateway.filesIn('cache').includes(1_000));
       for (const name of ['cached.bin', 'spooled.txt']) await c.ok('remove_file', name);

@@ -24,9 +24,12 @@ runSideBySide('removal at the gateway', [
       const [a, c] = await scene.join({ members: [scene.ann, carol] });
       a.file('d/large.bin', LARGE);
       await settle(await a.sync());
-      const [file, directory] = [await linkTo(a, 'd/large.bin'), await linkTo(a, 'd')];
-      const [ofCarol, inbox] = [await linkTo(c, 'd/large.bin'), await linkTo(a, 'd', '--upload')];
-      const [visitor, phone] = [gateway.visitor(), await gateway.browserOf(carol)];
+      const file = await linkTo(a, 'd/large.bin');
+      const directory = await linkTo(a, 'd');
+      const ofCarol = await linkTo(c, 'd/large.bin');
+      const inbox = await linkTo(a, 'd', '--upload');
+      const visitor = gateway.visitor();
+      const phone = await gateway.browserOf(carol);
       const { computers } = await carol.ok<Computers>('computers');
       const tablet = await gateway.browserOf(carol);
       const dav = { headers: basic(carol.name, `pw-${carol.name}`) };

@@ -23,7 +23,8 @@ test(
     const [gateway, { ann, bob }] = await Promise.all([new Gateway(world).start(), world.people('ann', 'bob')]);
     await world.group('lab', ann, bob);
     const a = new Folder(ann, 'lab');
-    const [browser, link] = [await gateway.browserOf(ann), await linkTo(new Folder(bob, 'lab'), '/', '--upload')];
+    const browser = await gateway.browserOf(ann);
+    const link = await linkTo(new Folder(bob, 'lab'), '/', '--upload');
     // The backup has a spool of ann's, and none of bob's.
     assert.is((await browser.upload('lab', 'before.txt', 'before')).status, 200);
     await world.group('drained', ann, bob);

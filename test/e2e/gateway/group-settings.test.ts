@@ -3,14 +3,13 @@
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
+import { DAY_MS } from '../../../codec/time.ts';
 import { findBrowser } from '../../cli/page/browser.ts';
 import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { type Folder, runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, Gateway, linkTo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';
-import { DAY_MS } from '../../../codec/time.ts';
-
 
 async function inspect(page: Page, view: string): Promise<void> {
   for (const width of [390, 1280]) {
@@ -35,7 +34,8 @@ runSideBySide("a group's settings", [
     name: 'at the gateway, only the owner purges, and only with the password',
     async run(scene) {
       const [gateway, [a, b]] = await Promise.all([Gateway.of(scene.world), scene.pair({ pay: 'pay', live: 'live' })]);
-      const [ann, bob] = [await gateway.browserOf(scene.ann), await gateway.browserOf(scene.bob)];
+      const ann = await gateway.browserOf(scene.ann);
+      const bob = await gateway.browserOf(scene.bob);
       const group_id = a.group;
       await a.ok('remove_file', 'pay');
       await settle(a, b);
@@ -69,7 +69,8 @@ runSideBySide("a group's settings", [
     name: "ignore rules, locks and links follow the member's rights",
     async run(scene) {
       const [gateway, [a, b]] = await Promise.all([Gateway.of(scene.world), scene.join()]);
-      const [ann, bob] = [await gateway.browserOf(scene.ann), await gateway.browserOf(scene.bob)];
+      const ann = await gateway.browserOf(scene.ann);
+      const bob = await gateway.browserOf(scene.bob);
       const group_id = a.group;
       const file = { group_id, path: 'plan' };
       await ann.upload(group_id, 'plan', 'plan');

@@ -192,7 +192,8 @@ runSideBySide('the life of a link', [
     async run(scene) {
       const [visitor, laptop] = await Promise.all([visitorOf(scene), scene.member('laptop')]);
       const [a, l] = await scene.pair({ a: 'a' }, { members: [scene.ann, laptop] });
-      const [open, fixed] = [await linkTo(l, '/', '--newest'), await linkTo(l, 'a')];
+      const open = await linkTo(l, '/', '--newest');
+      const fixed = await linkTo(l, 'a');
       const { computers } = await a.ok<{ computers: { computer_id: string; user_id: string }[] }>('computers');
       const { computer_id } = computers.find(({ user_id }) => user_id === laptop.name)!;
       const { stdout } = await a.member.mt('computers', a.group, '--forget', computer_id, '--timeout', '60');
@@ -213,7 +214,8 @@ runSideBySide('the life of a link', [
         return program.stdout;
       };
       const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, { 'out/a': 'a', 'same/b': 'b' })]);
-      const [newest, fixed] = [await linkTo(a, 'out', '--newest'), await linkTo(a, 'out/a')];
+      const newest = await linkTo(a, 'out', '--newest');
+      const fixed = await linkTo(a, 'out/a');
       const backup = join(world.dir, 'lab.backup');
       await trackerd('backup', backup, '--with-key');
       await a.ok('link', '--revoke', newest.id);
@@ -233,7 +235,8 @@ runSideBySide('the life of a link', [
       await settle(a);
       safety.equal(await listed(a, newest, fixed), ['out newest suspended', 'out/a fixed active']);
 
-      const [edited, same] = [await linkTo(a, 'out'), await linkTo(a, 'same')];
+      const edited = await linkTo(a, 'out');
+      const same = await linkTo(a, 'same');
       a.write({ 'out/a': 'edited' });
       await a.ok('wait');
       await trackerd('limits', '--history-per-group', '64K', '--tracker-info', world.trackerInfo);

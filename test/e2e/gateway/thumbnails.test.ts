@@ -94,7 +94,8 @@ const thumbnailsIn = (dataDir: string) =>
   );
 
 async function askDaemon({ socket }: Daemon, path: string): Promise<string | null> {
-  const [daemon, { signal }] = [new DaemonClient(socket, 60_000), new AbortController()];
+  const daemon = new DaemonClient(socket, 60_000);
+  const { signal } = new AbortController();
   return (await daemon.ask('read_thumbnail', { group_id: 'lab', path }, { signal }).finally(() => daemon.close()))
     .image;
 }
@@ -141,8 +142,11 @@ check(
   "HEIC is decoded by the system's decoder within limits, and leaves no file",
   () =>
     withDecoder(PATIENT, async (decoder) => {
-      const [heic, burst] = [heicOf(photo(), world.dir), heicOf(photo(), world.dir, 2)];
-      const [temporary, tools, { env }] = [join(world.dir, 'temporary'), join(world.dir, 'tools'), process];
+      const heic = heicOf(photo(), world.dir);
+      const burst = heicOf(photo(), world.dir, 2);
+      const temporary = join(world.dir, 'temporary');
+      const tools = join(world.dir, 'tools');
+      const { env } = process;
       for (const directory of [temporary, tools]) mkdirSync(directory);
       const before = { PATH: env.PATH, TMPDIR: tmpdir() };
       env.TMPDIR = temporary;
@@ -193,7 +197,9 @@ check('a decoder that hangs is killed, an idle one ends, and one that cannot sta
 });
 
 check('a link has thumbnails while it lasts, and a stranger cannot queue without bound', async () => {
-  const [link, visitor, member] = [await linkTo(a, 'Photos'), gateway.visitor(), await gateway.browserOf(bob)];
+  const link = await linkTo(a, 'Photos');
+  const visitor = gateway.visitor();
+  const member = await gateway.browserOf(bob);
   const [bomb, cut, , first, second, ...others] = await imagesOf(visitor, link.page);
   assert.is(others.length, 43, 'text has none');
   const typeOf = async (url: string) => (await visitor.send(url)).headers['content-type'];

@@ -238,7 +238,8 @@ onPhone("a link's page sends each file once, although an answer is lost", async 
 });
 
 byHand('tus: only its sender can continue an upload, and bad requests change nothing', async () => {
-  const [link, other] = [await linkTo(a, '/', '--upload'), await linkTo(a, '/', '--upload')];
+  const link = await linkTo(a, '/', '--upload');
+  const other = await linkTo(a, '/', '--upload');
   const { send, create, patch, head } = tus(gateway.visitor());
   const mtime = String(DATE.getTime() / 1_000);
   const url = (await create(link.bytes, 6, { filename: 'tus.txt', mtime })).headers.location!;
@@ -274,7 +275,8 @@ byHand("tus: a link's idle uploads make room, and go when the link ends", async 
     await patch(url, 0, randomBytes(100));
     return url;
   };
-  const [first, second] = [await begin(), await begin()];
+  const first = await begin();
+  const second = await begin();
   safety.equal(
     [await head(first), await head(second)],
     [

@@ -75,8 +75,12 @@ function samples(): Record<string, string | Buffer> {
       <w:p><w:hyperlink r:id="run">${words('run it')}</w:hyperlink></w:p><w:p><w:hyperlink r:id="go">${words('go there')}</w:hyperlink></w:p>
       ${['near', 'far', 'huge'].map(docxPictureOf).join('')}<w:altChunk r:id="html"/>`,
       {
-        ...{ run: ['hyperlink', 'javascript:alert(1)'], go: ['hyperlink', TRAP], html: ['aFChunk', 'a.html'] },
-        ...{ near: ['image', 'a.png'], far: ['image', TRAP], huge: ['image', 'b.png'] },
+        run: ['hyperlink', 'javascript:alert(1)'],
+        go: ['hyperlink', TRAP],
+        html: ['aFChunk', 'a.html'],
+        near: ['image', 'a.png'],
+        far: ['image', TRAP],
+        huge: ['image', 'b.png'],
       },
       { 'word/a.png': flatPngOf(300, 200), 'word/b.png': flatPngOf(16_000, 16_000), 'word/a.html': HTML },
     ),

@@ -173,7 +173,8 @@ runSideBySide('saving through WebDAV', [
         'P.rtfd/text': 'old',
         'P.rtfd/gone': 'old',
       });
-      const [link, box] = [await linkTo(a, 'd/X', '--live'), 'd/X.sb-1a2b3c4d-AbCdEf'];
+      const link = await linkTo(a, 'd/X', '--live');
+      const box = 'd/X.sb-1a2b3c4d-AbCdEf';
       for (const aside of [`${box}/old`, 'd/X.sb-1a2b3c4d-GhIjKl']) {
         assert.equal(
           [await app.status('MKCOL', box), await app.status('MKCOL', box), await app.list(box)],

@@ -112,7 +112,8 @@ runSideBySide('writing through WebDAV', [
     skip: whyNo('soffice'),
     async run(scene) {
       const { app, a, home } = await setUp(scene, { 'pub/plan.txt': 'first\n' });
-      const [opened, mayClose] = [home.path('opened'), home.path('may-close')];
+      const opened = home.path('opened');
+      const mayClose = home.path('may-close');
       const macro = `Sub Edit
         Dim options(2) As New com.sun.star.beans.PropertyValue
         options(0).Name = "Hidden" : options(0).Value = True

@@ -76,7 +76,12 @@ runSideBySide('keepers', [
       await cem.upload(before.path);
       const directory = bob.path('kept');
       assert.equal(await bob.ok('keep', directory), {
-        ...{ group_id: scene.group, directory, room: null, copies: null, versions: 0, new_keep: true },
+        group_id: scene.group,
+        directory,
+        room: null,
+        copies: null,
+        versions: 0,
+        new_keep: true,
       });
       await until('both are here', async () => (await keptBy(bob)).files === 2);
       const { state, missing, bytes } = await keptBy(bob);

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MadeLink } from '../../../codec/control/link-control.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import { shellBlocks } from '../../containers/guide.ts';
 import { atTerminal, newAccount } from '../../harness/at-terminal.ts';
 import { clockOffBy } from '../../harness/clock.ts';
@@ -13,7 +14,6 @@ import { forSafety, safety } from '../../harness/safety.ts';
 import { type Computer, onLoopback, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('a closed server');
 
@@ -47,7 +47,8 @@ function reserve({ download_url }: MadeLink, sizeMib: number): Promise<string> {
 test(
   'it admits only the invited, keeps room for their uploads, and refuses what has passed its date',
   withComputers(async (add, world) => {
-    const [server, bob] = [add('server'), add('bob')];
+    const server = add('server');
+    const bob = add('bob');
     bob.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
     // A store would take the uploads and the laptop's files.
     const options = [...onLoopback(server, world).options, '--spool', '8M', '--store', 'off'];
@@ -126,7 +127,8 @@ testOrSkip(
   'a first start proposes invitations, and a folder that outgrows the disk leaves room for uploads',
   mountRefusal(),
   withComputers(async (add, world) => {
-    const [server, bob] = [add('server'), add('bob')];
+    const server = add('server');
+    const bob = add('bob');
     bob.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
     await withMount(server.home, 'size=200m,mode=700', async () => {
       const words = ['server', 'start', '--no-at-login', '--store', 'off', ...onLoopback(server, world).options];

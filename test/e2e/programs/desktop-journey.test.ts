@@ -146,7 +146,8 @@ for (const one of CASES.filter(({ name }) => name.includes(process.env.CASE ?? '
       await using cleanup = new AsyncDisposableStack();
       const internet = cleanup.use(new Internet(one.server));
       internet.open(one.laptop);
-      const [server, laptop] = [add('server', internet.netns('server')), add('laptop', internet.netns('laptop'))];
+      const server = add('server', internet.netns('server'));
+      const laptop = add('laptop', internet.netns('laptop'));
       await server.ok('server', 'start', '--packages', PACKAGES, ...one.options);
       await server.ok('create_user', 'ann', PASSWORD);
       await server.ok('login', 'ann', PASSWORD);

@@ -47,7 +47,8 @@ testOrSkip(
   spawnSync('git', ['--version']).status === 0 ? null : 'git is needed',
   inWorld(async (world) => {
     const url = commitSources(join(world.dir, 'repository'));
-    const [prefix, project] = [join(world.dir, 'prefix'), join(world.dir, 'project')];
+    const prefix = join(world.dir, 'prefix');
+    const project = join(world.dir, 'project');
     mkdirSync(project);
     writeFileSync(join(project, 'package.json'), '{}');
     await Promise.all([npmInstall(world.dir, '-g', '--prefix', prefix, url), npmInstall(project, url)]);

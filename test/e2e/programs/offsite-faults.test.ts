@@ -83,7 +83,8 @@ async function firstStart(site: Site): Promise<void> {
 
 async function absentAndFullBucket(site: Site): Promise<void> {
   const { server } = site;
-  const [content, pings] = [contentOf(server.path('Team')), pingCount(site)];
+  const content = contentOf(server.path('Team'));
+  const pings = pingCount(site);
   renameSync(site.path(REPOSITORY), site.path('bucket/away'));
   await server.fails('PATH_NOT_FOUND', 'offsite', 'run');
   await server.fails('PATH_NOT_FOUND', 'offsite', 'start', site.path(REPOSITORY), '--recovery', site.recoveryFile);
@@ -109,7 +110,8 @@ async function joinedWeeklyRun(site: Site): Promise<void> {
   const { checks } = JSON.parse((await server.mt('doctor', '--json')).stdout) as { checks: Finding[] };
   assert.is(checks.find(({ check }) => check === 'offsite')?.level, 'broken');
   const pings = pingCount(site);
-  let [said, exit] = ['', null as number | null];
+  let said = '';
+  let exit = null as number | null;
   const status = await site.during(
     FOLDER_BACKUP,
     () => answerOf(server, 0, 'offsite', 'run'),
@@ -150,7 +152,8 @@ async function diskWithoutOwners({ server, recoveryFile }: Site): Promise<void> 
 
 async function missingFolder(site: Site): Promise<void> {
   const { server } = site;
-  const [content, pings] = [contentOf(server.path('Team')), pingCount(site)];
+  const content = contentOf(server.path('Team'));
+  const pings = pingCount(site);
   renameSync(server.path('Team'), server.path('unmounted'));
   mkdirSync(server.path('Team'));
   const { state, problem } = await answerOf(server, 9, 'offsite', 'run');

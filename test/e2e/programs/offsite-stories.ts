@@ -77,7 +77,11 @@ async function teamWithHistory(site: Site): Promise<{ bob: Computer; link: strin
   const bob = await joinAsBob(site, server);
   writeFiles(bob.path('Team'), {
     ...manyFiles('data', 16),
-    ...{ 'plan.txt': 'plan 1', 'old.txt': 'deleted', 'run.sh': 'true', 'empty.txt': '', vacant: null },
+    'plan.txt': 'plan 1',
+    'old.txt': 'deleted',
+    'run.sh': 'true',
+    'empty.txt': '',
+    vacant: null,
     'größe.bin': randomBytes(100_000).toString('hex'),
   });
   chmodSync(bob.path('Team/run.sh'), 0o755);

@@ -97,7 +97,9 @@ testOrSkip(
   'a new hire, a forgotten password, a theft, a leaver, a failed copy and the export',
   findBrowser() === null ? 'there is no browser here (install chromium)' : whyNo('oathtool', 'restic'),
   withComputers(async (add, world) => {
-    const [server, bob, cat] = [add('server'), add('bob'), add('cat')];
+    const server = add('server');
+    const bob = add('bob');
+    const cat = add('cat');
     const { options } = onLoopback(server, world);
     const { url } = await server.ok<{ url: string }>('server', 'start', '--registration', 'invited', ...options);
     await world.mt('', ['trackerd', 'users', 'add', 'ann', '--password-stdin'], server.home, server.env, PASSWORD);

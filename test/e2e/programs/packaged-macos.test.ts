@@ -45,11 +45,9 @@ testOrSkip(
       const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/get/`;
       const line = macInstallLine({ version: '1.0.0', files: [file] }, url)!;
 
-      const [home, tools, temporary] = [
-        join(world.dir, "Bob's Mac"),
-        join(world.dir, 'tools'),
-        join(world.dir, 't mp'),
-      ];
+      const home = join(world.dir, "Bob's Mac");
+      const tools = join(world.dir, 'tools');
+      const temporary = join(world.dir, 't mp');
       for (const directory of [home, tools, temporary]) mkdirSync(directory);
       writeFileSync(join(tools, 'osascript'), '#!/bin/sh\ncat >> "$0.log"\n', { mode: 0o755 });
       const PATH = `${home}/.local/bin:${tools}:${world.env.PATH}`;

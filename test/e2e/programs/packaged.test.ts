@@ -141,7 +141,8 @@ testOrSkip(test, 'the executable confines a program, and has the list of common 
   writeFileSync(join(directory, 'own'), 'readable');
   const read = (path: string) =>
     spawnSync(executable, ['confine-worker', findTool('cat')!, path], { cwd: directory, encoding: 'utf8' });
-  const [own, other] = [read('own'), read(import.meta.filename)];
+  const own = read('own');
+  const other = read(import.meta.filename);
   rmSync(directory, { recursive: true });
   assert.ok(readFileSync(executable).includes('\niloveyou\n'));
   if (own.stderr.includes('the kernel refuses Landlock')) return;

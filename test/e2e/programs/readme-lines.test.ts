@@ -57,10 +57,12 @@ class Shell {
 test(
   'a server, a synced folder, undo and a link',
   withComputers(async (add, world) => {
-    const [server, laptop] = [add('server'), add('laptop')];
+    const server = add('server');
+    const laptop = add('laptop');
     const { options } = onLoopback(server, world);
     laptop.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
-    const [ann, bob] = [new Shell(world, server), new Shell(world, laptop)];
+    const ann = new Shell(world, server);
+    const bob = new Shell(world, laptop);
     const answer = (computer: Computer, line: string, answers: Answers): Promise<void> =>
       atTerminal(world, computer, line.split(' ').slice(1), answers);
 

@@ -18,7 +18,9 @@ testOrSkip(
   'a shell on the server is always enough, and nothing else lets a password in',
   whyNo('oathtool', 'script'),
   withComputers(async (add, world) => {
-    const [server, hotel, next] = [add('server'), add('hotel'), add('next')];
+    const server = add('server');
+    const hotel = add('hotel');
+    const next = add('next');
     const { host, options } = onLoopback(server, world);
     const piped = async (lines: string[], ...words: string[]) => {
       const input = lines.join('\n');

@@ -19,7 +19,8 @@ import { until } from '../../harness/until.ts';
 import type { World } from '../../harness/world.ts';
 
 const test = suite('mt server, unattended');
-const [ADDRESS, NEXT_ADDRESS] = ['192.0.2.10', '198.51.100.10'];
+const ADDRESS = '192.0.2.10';
+const NEXT_ADDRESS = '198.51.100.10';
 const SLOWLY = { everyMs: 700 };
 
 function run(name: string, body: (server: Computer, world: World) => Promise<void>): void {
@@ -52,7 +53,8 @@ async function createTeam(server: Computer): Promise<void> {
 
 run('an upgrade is noticed, systemd keeps the server, and backups go only to their disk', async (server, world) => {
   fakeSystemd(server);
-  const [disk, unmounted] = [server.path('disk'), server.path('unmounted')];
+  const disk = server.path('disk');
+  const unmounted = server.path('unmounted');
   const backups = () => readdirSync(disk).filter((name) => name.endsWith('.backup'));
   world.bins = unpackRelease('0.5.0', world.dir);
   await server.ok('server', 'start', '--backup', disk);
@@ -102,7 +104,8 @@ run('it outlasts taken ports, a logout and a new address', async (server) => {
   server.env.XDG_RUNTIME_DIR = runtime;
   await server.ok('server', 'start');
   await server.ok('server', 'stop');
-  const [freeTracker, freeGateway] = [await occupy(server, 5353), await occupy(server, 8443)];
+  const freeTracker = await occupy(server, 5353);
+  const freeGateway = await occupy(server, 8443);
   const started = await server.mt('server', 'start');
   assert.is(started.code, 9);
   assert.match(started.stderr, /The tracker does not run, and the server keeps trying.*5353/);

@@ -21,6 +21,7 @@ import type { Finding } from '../../../cli/doctor/checks.ts';
 import { backupName } from '../../../cli/server/backup-names.ts';
 import type { ServerStatus } from '../../../cli/server/status.ts';
 import { decodeInvitation } from '../../../codec/auth/invitation.ts';
+import { DAY_MS } from '../../../codec/time.ts';
 import { RunningMt } from '../../cli/run-mt.ts';
 import { budget } from '../../harness/budget.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
@@ -31,7 +32,6 @@ import { safety } from '../../harness/safety.ts';
 import { type Computer, onLoopback, ownMemoryMiB, SUPERVISOR_MIB_MAX, withComputers } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('mt server');
 const run = (name: string, reason: string | null, body: () => Promise<void>) =>

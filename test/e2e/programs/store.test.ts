@@ -70,7 +70,8 @@ testOrSkip(
   () =>
     withSite(findTool('restic')!, async (site) => {
       const { server, world } = site;
-      const [bob, cat] = [site.computer(), site.computer()];
+      const bob = site.computer();
+      const cat = site.computer();
       const { url } = await server.ok<{ url: string }>(...START!, ...onLoopback(server, world).options);
       const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'ann', '--json'));
       await server.ok('login', 'ann', password);
@@ -202,9 +203,11 @@ testOrSkip(
   'each of its troubles has a warning that names the cause, and members keep syncing',
   mountRefusal(),
   withComputers(async (add, world) => {
-    const [server, bob] = [add('server'), add('bob')];
+    const server = add('server');
+    const bob = add('bob');
     bob.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
-    const [disk, stored] = [server.path('disk'), server.path('disk/groups')];
+    const disk = server.path('disk');
+    const stored = server.path('disk/groups');
     const save = async (name: string): Promise<void> => {
       writeFiles(bob.path('Team'), { [name]: name });
       await untilHas(server.path('Team', name), name);

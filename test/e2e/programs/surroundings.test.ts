@@ -95,7 +95,8 @@ testOrSkip(
   "mt invite warns once a single tracker's address is gone; after recover, a new code moves the members",
   refusal,
   atHomes(['dave'], async (_people, homes, world) => {
-    const [there, remote] = [homes.netns('carol'), world.daemon('bob', homes.netns('dave'))];
+    const there = homes.netns('carol');
+    const remote = world.daemon('bob', homes.netns('dave'));
     const state = join(world.env.XDG_STATE_HOME!, 'mini-torrent');
     const start = async () => {
       const tracker = world.spawn('own tracker', BINS.trackerd, [], there);

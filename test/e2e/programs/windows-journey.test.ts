@@ -105,7 +105,8 @@ testOrSkip(
     });
     cleanup.defer(() => windows.close());
     cleanup.defer(() => desktop.screenshot('windows-end'));
-    const [program, icon] = [join(windows.disk, 'mt.exe'), await windowsIcon()];
+    const program = join(windows.disk, 'mt.exe');
+    const icon = await windowsIcon();
     const find = (pattern: string): string | undefined => globSync(join(windows.disk, 'users/*/AppData', pattern))[0];
 
     const server = add('server');

@@ -56,7 +56,8 @@ testOrSkip(
     await mt('join_group', 'lab');
     await ann.ok('accept_request', 'lab', 'bob');
 
-    const [got, ours] = [join(windows.disk, 'got'), join(windows.disk, 'Ours')];
+    const got = join(windows.disk, 'got');
+    const ours = join(windows.disk, 'Ours');
     for (const directory of [got, ours]) mkdirSync(directory);
     const { path, sha1 } = ann.file('large.bin', 5 * MIB);
     makeTree(ann.path('tree'), { 'deep/größe.txt': 'one', 'deep/large': 2 * MIB, empty: '' });

@@ -214,7 +214,8 @@ async function hiddenEdits(world: World): Promise<void> {
   await bob.ok('upload_file', 'tree', 'lab', '--replace');
 
   rot(carol.path('f'), 9);
-  const [file, inTree] = [sha1Of(carol.path('f')), edit(carol.path('tree', 'mine'))];
+  const file = sha1Of(carol.path('f'));
+  const inTree = edit(carol.path('tree', 'mine'));
   for (const name of ['f', 'tree']) {
     const { warning } = JSON.parse((await carol.mt('download_file', 'lab', name, '.', '--json')).stdout);
     assert.match(warning, `It is kept as "${carol.path(name)}.old"`);

@@ -31,7 +31,8 @@ const test = suite('version siblings');
 test(
   'whatever a file or directory becomes, its next version arrives as it is, and little travels',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
-    const [up, down] = [await Meter.of(alice), await Meter.of(bob)];
+    const up = await Meter.of(alice);
+    const down = await Meter.of(bob);
     const path = alice.path('thing');
     const bring = async (what: string, bytesMax: number) => {
       await up.ask('upload_file', { path, group_id: 'lab', replace: true });
@@ -116,7 +117,8 @@ test(
   'a version that came by another way counts, an earlier one over the newest is no edit, and a namesake is no version',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     mkdirSync(alice.path('new'));
-    const [path, copy] = [alice.path('new', 'notes'), bob.path('notes')];
+    const path = alice.path('new', 'notes');
+    const copy = bob.path('notes');
     const text = () => readFileSync(copy, 'utf8');
     writeFileSync(alice.path('notes'), 'first');
     await alice.ok('upload_file', 'notes', 'lab');

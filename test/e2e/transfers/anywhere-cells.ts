@@ -51,7 +51,8 @@ export function testCell(test: Test, cell: Cell): void {
 /** A small and a large file in each direction. @returns the SHA-1 of `NAME-1.bin`, which `other` wrote. */
 async function exchange(one: UserComputer, other: UserComputer, name: string): Promise<string> {
   const send = async (from: UserComputer, to: UserComputer, stem: string): Promise<string> => {
-    const [small, large] = [from.write(`${stem}.txt`, 900), from.write(`${stem}.bin`, 5 * MIB)];
+    const small = from.write(`${stem}.txt`, 900);
+    const large = from.write(`${stem}.bin`, 5 * MIB);
     await Promise.all([to.receives(`${stem}.txt`, small), to.receives(`${stem}.bin`, large)]);
     return large;
   };

@@ -93,7 +93,8 @@ runSideBySide('mt cat', [
       const { ann, bob, group, world } = scene;
       await scene.join();
       await upload(scene, ann, 8 * MIB);
-      const [closed, interrupted] = [startCat(scene, bob, 'f'), startCat(scene, bob, 'f')];
+      const closed = startCat(scene, bob, 'f');
+      const interrupted = startCat(scene, bob, 'f');
       await Promise.all([closed, interrupted].map(({ child }) => once(child.stdout, 'readable')));
       // Once the pipe is full, it writes no more.
       let written = '';

@@ -4,12 +4,12 @@ import { existsSync, readdirSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../../cli/doctor/checks.ts';
+import { DAY_MS, HOUR_MS } from '../../../codec/time.ts';
 import { clockOffBy } from '../../harness/clock.ts';
 import { atHomes, homesRefusal } from '../../harness/homes.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { until } from '../../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../../harness/world.ts';
-import { HOUR_MS, DAY_MS } from '../../../codec/time.ts';
 
 const test = suite('wrong clocks');
 

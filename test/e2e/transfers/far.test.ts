@@ -12,7 +12,9 @@ import { WideNetwork, wideRefusal } from '../../harness/wide-network.ts';
 import { type Daemon, World } from '../../harness/world.ts';
 
 const test = suite('far');
-const [TRACKER, SEEDER, LEECHER] = [1, 2, 3];
+const TRACKER = 1;
+const SEEDER = 2;
+const LEECHER = 3;
 const SIZE = 12 * 1024 * 1024;
 const ESTABLISHED = '01';
 /** A source that owes a piece for so long loses it. */

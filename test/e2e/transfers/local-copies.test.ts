@@ -124,7 +124,8 @@ let people: Record<'ann' | 'bob' | 'cy', Daemon>;
 let wire: Relay;
 
 async function prepare(group: string, { make }: Kind): Promise<void> {
-  const [ann, bob] = [new Folder(people.ann, group), new Folder(people.bob, group)];
+  const ann = new Folder(people.ann, group);
+  const bob = new Folder(people.bob, group);
   await people.bob.ok('create_group', group, '--team');
   for (const member of [people.ann, people.cy]) {
     await member.ok('join_group', group);
@@ -208,7 +209,8 @@ testKinds('a folder', async (group) => {
 
 test('a file inside a bundle is used although a peer is listed; a purged content and one of another group are not', async () => {
   const { ann, cy } = people;
-  const [lab, other] = [new Folder(cy, 'listed'), new Folder(ann, 'other')];
+  const lab = new Folder(cy, 'listed');
+  const other = new Folder(ann, 'other');
   await world.group('listed', cy, ann);
   await world.group('other', cy, ann);
   const { path } = cy.file('wanted', SIZES.large);
@@ -231,7 +233,8 @@ test('a file inside a bundle is used although a peer is listed; a purged content
 });
 
 test('a file and a bundle by their own names: in the archive, and in a paused folder', async () => {
-  const [ann, cy] = [new Folder(people.ann, 'own'), new Folder(people.cy, 'own')];
+  const ann = new Folder(people.ann, 'own');
+  const cy = new Folder(people.cy, 'own');
   await people.cy.ok('create_group', 'own', '--team');
   await ann.ok('join_group');
   await cy.ok('accept_request', 'ann');

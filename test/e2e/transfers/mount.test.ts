@@ -107,13 +107,15 @@ runSideBySide('mt mount', [
       const { bob, world, group } = scene;
       const [a, keeper] = await scene.join({ members: [scene.ann, await scene.member('carl')] });
       await scene.admit(scene.ann, bob);
-      const [before, after] = ['a'.repeat(4 * MIB), 'b'.repeat(5 * MIB)];
+      const before = 'a'.repeat(4 * MIB);
+      const after = 'b'.repeat(5 * MIB);
       a.write({ 'd/f': before, 'd/g': 'old' });
       await (await a.sync()).ok('wait');
       // Its archive will have the earlier versions.
       await (await keeper.sync()).ok('wait');
       await a.ok('snapshot', 'before');
-      const [live, fixed] = [bob.path('live'), bob.path('fixed')];
+      const live = bob.path('live');
+      const fixed = bob.path('fixed');
       await withDrive(startMount(world, bob, [group, live, ...PATIENT]), async () => {
         const file = await open(join(live, 'd/f'));
         const start = (await file.read({ buffer: Buffer.alloc(1_000) })).buffer;

@@ -7,6 +7,7 @@ import { decodeInvitation, encodeInvitation, hashSecret } from '../../../codec/a
 import { hashRecoveryCode } from '../../../codec/auth/one-time-code.ts';
 import { hasCause } from '../../../codec/causes/causes.ts';
 import { isMtError } from '../../../codec/errors.ts';
+import { HOUR_MS } from '../../../codec/time.ts';
 import { closeState, fingerprintOf, hashHex, ok } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 import {
@@ -21,7 +22,6 @@ import {
   STEP_MS,
 } from './model.ts';
 import { ADDRESS, CALL, type Checked, type Method, type Outcome, Trackers } from './trackers.ts';
-import { HOUR_MS } from '../../../codec/time.ts';
 
 const ACTION_COUNT = 200;
 const USERS = ['ann', 'ann', 'ann', 'bob'];
@@ -370,9 +370,22 @@ class History {
     return { text, hashed: { id: drawn.id, secret_hash: hashSecret(drawn) } };
   }
 
-  #addLoginCode(text: string, account: Account, madeBy: LoginCode['madeBy'], lifeMs: number, isByClusterKey = false): void {
+  #addLoginCode(
+    text: string,
+    account: Account,
+    madeBy: LoginCode['madeBy'],
+    lifeMs: number,
+    isByClusterKey = false,
+  ): void {
     this.#secrets.push(hex(decodeInvitation(text).secret), text);
-    this.#model.loginCodes.push({ text, account, madeBy, endsAtMs: this.#nowMs + lifeMs, isByClusterKey, hasEnded: false });
+    this.#model.loginCodes.push({
+      text,
+      account,
+      madeBy,
+      endsAtMs: this.#nowMs + lifeMs,
+      isByClusterKey,
+      hasEnded: false,
+    });
   }
 
   #someSession(): Session | undefined {

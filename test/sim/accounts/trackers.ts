@@ -2,9 +2,9 @@
 // commits it, so other requests can pass between a tracker's check and its log entry, as with several trackers.
 import { generateKeyPairSync } from 'node:crypto';
 import { accountHandlers } from '../../../cluster/node/server/accounts.ts';
+import { operatorHandlers } from '../../../cluster/node/server/admin-server.ts';
 import type { Caller, ServerContext } from '../../../cluster/node/server/context.ts';
 import { invitationHandlers } from '../../../cluster/node/server/invitations.ts';
-import { operatorHandlers } from '../../../cluster/node/server/admin-server.ts';
 import { secondFactorHandlers } from '../../../cluster/node/server/second-factor.ts';
 import { clusterKeyOf } from '../../../cluster/node/transport/tls.ts';
 import type { Applied, Command, PasswordHash } from '../../../cluster/state/log/types.ts';

@@ -7,13 +7,13 @@ import type { Command, Reply } from '../../../cluster/state/log/types.ts';
 import { credentials } from '../../../cluster/state/lookups.ts';
 import { versionsOf } from '../../../cluster/state/tree/versions.ts';
 import { INVITATION_TTL_MS_MAX } from '../../../codec/limits.ts';
+import { RULES_VERSION } from '../../../codec/versions.ts';
 import { type GroupOutput, INVITATION_USES, type SimInput } from './groups-model.ts';
 import type { Operation } from './linearizability.ts';
 import type { SimNode } from './node.ts';
 import type { Prng } from './prng.ts';
 import type { Answer } from './surroundings.ts';
 import type { World } from './world.ts';
-import { RULES_VERSION } from '../../../codec/versions.ts';
 
 /** Unix ms at virtual time 0. */
 const EPOCH_MS = 1_700_000_000_000;

@@ -150,7 +150,8 @@ function without(group: Group, user: string): Group | null {
   const members = group.members.filter((u) => u !== user);
   if (members.length === 0) return null;
   const drop = (versions: readonly Version[]) => versions.map((one) => dropped(one, user));
-  const [plan, gone] = [fallenBack(drop(group.plan)), ofSomebody(drop(group.gone))];
+  const plan = fallenBack(drop(group.plan));
+  const gone = ofSomebody(drop(group.gone));
   // The plan leaves the group when nobody has any of its own versions.
   const isGone = plan.at(-1)?.holders.length === 0;
   const plans = isGone ? { plan: [], gone: ofSomebody([...gone, ...plan]) } : { plan, gone };

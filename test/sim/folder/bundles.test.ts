@@ -782,7 +782,8 @@ for (const trackers of ['these', 'older'])
         for (const step of type === 'commit' && trackers === 'older' ? payload.steps : []) delete step.contents;
         return run(user, type, payload, ...more);
       };
-      const [before, whole] = [group(), ann.content()];
+      const before = group();
+      const whole = ann.content();
       const needed = Object.keys(bob.content()).length;
       sim.trackers.limitEntries(needed - 1);
       sh(bob, 'put s/b');

@@ -136,7 +136,9 @@ export class Computer {
       },
     };
     const clock: Clock = {
-      ...{ wallMs: () => sim.nowMs, surelyMs: () => sim.nowMs, monotonicMs: () => sim.nowMs },
+      wallMs: () => sim.nowMs,
+      surelyMs: () => sim.nowMs,
+      monotonicMs: () => sim.nowMs,
       isSliceOver: () => sim.prng.chance(0.05),
       pause: process.gate,
       at: (atMs, run) => {
@@ -163,7 +165,10 @@ export class Computer {
     running.engine = new Engine(
       { record: this.record, nested: [] },
       {
-        ...{ database: this.#databases.at(-1)!, disk: running.disk, clock, computerName: this.name },
+        database: this.#databases.at(-1)!,
+        disk: running.disk,
+        clock,
+        computerName: this.name,
         ...peersOf(sim, this, process),
         trackers: running.trackers,
         log: { error, warn } as never,

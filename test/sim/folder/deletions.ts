@@ -44,7 +44,8 @@ export class Deletions {
 
   /** Before the file is removed. */
   onUserDeletes(computer: Computer, diskPath: string, node: Node): void {
-    const [path, hash] = [diskPath.normalize(), hashOf(node.text)];
+    const path = diskPath.normalize();
+    const hash = hashOf(node.text);
     const { engine, record, selection, fs } = computer;
     this.#byUsers.add(hash);
     this.#forgetSynced();

@@ -1,6 +1,7 @@
 // What goes wrong, and what administrators do. Each returns false if it does not apply now.
 
 import { isDeepStrictEqual } from 'node:util';
+import { DAY_MS } from '../../../codec/time.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { isSelected } from '../../../daemon/folder/core/selection.ts';
 import { markerPath } from '../../../daemon/folder/rules/ignore.ts';
@@ -16,10 +17,8 @@ import { takeSnapshot } from './rewinds.ts';
 import type { Sim } from './sim.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
 import { browse, RULED_NAME, User, visibleEntries } from './users.ts';
-import { DAY_MS } from '../../../codec/time.ts';
 
 type Fault = (sim: Sim, computer: Computer) => unknown;
-
 
 /** The user destroys files without the daemon's knowledge. */
 export function destroy(sim: Sim, computer: Computer, files: readonly [string, Node][]): void {

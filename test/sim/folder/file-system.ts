@@ -138,7 +138,8 @@ export class FileSystem {
   }
 
   rename(from: string, to: string): void {
-    const [node, replaced] = [this.find(from), this.find(to)];
+    const node = this.find(from);
+    const replaced = this.find(to);
     if (!node) throw errno('ENOENT', from);
     if (replaced && replaced !== node && (replaced.kind === 'directory' || node.kind === 'directory'))
       throw errno('EISDIR', to);

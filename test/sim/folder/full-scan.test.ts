@@ -79,7 +79,8 @@ play('an edit that the watcher reports is published before the scan ends', {}, a
 
 play('an edit in a directory that the scan has not reached is published before the scan ends', {}, async (script) => {
   const { ann, bob } = script;
-  let [stepCount, seen] = [0, ''];
+  let stepCount = 0;
+  let seen = '';
   await scan(script, () => {
     if (bob.computer.running!.disk.watched.has('a') && ++stepCount === 8) bob.write({ 'z/file': 'edited' });
     seen = textAt(ann, 'z/file')!;

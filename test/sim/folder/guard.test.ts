@@ -33,13 +33,15 @@ async function secondsPass({ sim }: Script, seconds = 8): Promise<void> {
   }
 }
 
-const [OLD, COPIES] = [files('old', 15), files('copy', 15)];
+const OLD = files('old', 15);
+const COPIES = files('copy', 15);
 const PHOTOS = files('photos', 20, (index) => `photo ${index}`);
 const SOME_PHOTOS = files('photos', 15, () => 'encrypted');
 const sameText = () => 'same';
 
 type Step = { write: Content } | { remove: Content } | { seconds: number };
-const [pause, moment] = [{ seconds: 8 }, { seconds: 1 }];
+const pause = { seconds: 8 };
+const moment = { seconds: 1 };
 const CASES: [name: string, status: string, steps: Step[], content?: Content][] = [
   ['copies, then the originals go', 'up_to_date', [{ write: COPIES }, pause, { remove: OLD }]],
   ['the same at once', 'up_to_date', [{ write: COPIES }, { remove: OLD }]],

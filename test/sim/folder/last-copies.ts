@@ -65,7 +65,8 @@ export class LastCopies {
     const { world } = trackers;
     const leavers = { ...PAGE, user_id: computer.name, fingerprint: null };
     const named = listLastCopies(world.state, world.actor('owner'), leavers).files.map(({ path }) => path);
-    const [before, index] = [trackers.tree(), world.index];
+    const before = trackers.tree();
+    const index = world.index;
     trackers.remove(computer.name);
     const after = { ...PAGE, file_name: null, after: `${index + 1}.0` };
     const events = history(world.state, world.actor('owner'), after).events;

@@ -299,7 +299,8 @@ async function keepFor(sim: Sim, desk: Desk, texts: readonly string[], bytesMax 
 
 play("a fixed link's copies go with their last link, unless the file has changed", async ({ sim, ann, daysPass }) => {
   const texts = ['ann out/a', 'ann out/sub/b'];
-  const [first, second] = [await keepFor(sim, ann, texts), await keepFor(sim, ann, texts)];
+  const first = await keepFor(sim, ann, texts);
+  const second = await keepFor(sim, ann, texts);
   assert.equal([first.kept, second.kept, ann.archived()], [texts, texts, texts]);
   const revoke = (link_id: string) => {
     ok(sim.trackers.world.run('owner', 'revoke_link', { group_id: 'g', link_id }));
@@ -744,7 +745,8 @@ play('a rewind moves no directory back into the link of another parent', async (
 });
 
 play('a live link follows its directory back into a parent that the rewind makes again', async ({ sim, ann }) => {
-  const [id, { revision }] = [makeLink(sim, 'out/sub', 'newest', true), sim.trackers];
+  const id = makeLink(sim, 'out/sub', 'newest', true);
+  const { revision } = sim.trackers;
   for (const command of ['mv out/sub mine', 'rm out']) {
     sh(ann, command);
     await sim.rest();

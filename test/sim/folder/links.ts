@@ -19,8 +19,16 @@ export function makeLink({ trackers: { world } }: Sim, path: string, mode: LinkM
   ok(world.runCluster('set_gateway_url', { url: 'https://files.example.org' }));
   ok(
     world.run('owner', 'create_link', {
-      ...{ group_id: 'g', path, mode, life_ms: 86_400_000, files_max: 1, bytes_max: 1, password: null },
-      ...{ secret_hash: secretHashOf(secret), fingerprint: fingerprintOf(secret), ...(live && { live }) },
+      group_id: 'g',
+      path,
+      mode,
+      life_ms: 86_400_000,
+      files_max: 1,
+      bytes_max: 1,
+      password: null,
+      secret_hash: secretHashOf(secret),
+      fingerprint: fingerprintOf(secret),
+      ...(live && { live }),
     }),
   );
   return toHex(secretHashOf(secret)).slice(0, 12);
@@ -85,7 +93,8 @@ export class Links {
     if (this.#unaware.has(computer)) return;
     const ids = new Map<Node, number>();
     for (let above = parentOf(path); engine && above !== ''; above = parentOf(above)) {
-      const [{ base }, directory] = [engine.view.rows.get(above.normalize()), fs.find(above)!];
+      const { base } = engine.view.rows.get(above.normalize());
+      const directory = fs.find(above)!;
       const isKnown = base?.local.kind === 'directory' && Number(base.local.ctime.slice(0, -6)) === directory.birthMs;
       const { id } = this.#sim.trackers.entryAt(above.normalize()) ?? {};
       if (isKnown && base.remote.id !== 0)

@@ -61,7 +61,8 @@ async function trace(name: string, scenario: Scenario): Promise<boolean> {
 /** Goes on after a failure. @param ranges the first seed of each range; they take turns. */
 async function many(ranges: readonly number[], offset: number, count: number): Promise<boolean> {
   const endMs = Number(values.seconds ?? Number.POSITIVE_INFINITY) * 1_000;
-  let [passed, failed] = [0, 0];
+  let passed = 0;
+  let failed = 0;
   for (let index = 0; index < count && performance.now() < endMs; index++) {
     const seed = ranges[index % ranges.length]! + offset + Math.floor(index / ranges.length);
     const scenario = scenarioOf(seed);

@@ -19,7 +19,8 @@ function play(name: string, content: Record<string, string>, body: (script: Scri
 /** Collects the paths that the daemon probes from now on. */
 function probesOf({ computer }: Desk): string[] {
   const { disk } = computer.running!;
-  const [paths, stat] = [[] as string[], disk.stat.bind(disk)];
+  const paths = [] as string[];
+  const stat = disk.stat.bind(disk);
   disk.stat = (path) => {
     paths.push(path);
     return stat(path);
@@ -32,7 +33,8 @@ play(
   CONTENT,
   async (script) => {
     const { sim, ann, bob } = script;
-    const [probes, start] = [probesOf(bob), sim.lines.length];
+    const probes = probesOf(bob);
+    const start = sim.lines.length;
     ann.computer.fs.remove('d');
     await sim.rest();
     assert.equal([bob.content(), bob.archived()], [{}, TEXTS]);

@@ -26,7 +26,8 @@ export class PrivateOracle {
   /** The daemon has had time to see the file under these rules. @param isNegated a `!` rule of the group names the file. */
   onSeen(path: string, rules: readonly Rule[], isNegated: boolean): void {
     for (const rule of rules) {
-      const [matcher, inner] = [ignore().add(rule.pattern), path.slice(rule.prefix?.length)];
+      const matcher = ignore().add(rule.pattern);
+      const inner = path.slice(rule.prefix?.length);
       const isOfDirectory = inner.includes('/') && matcher.ignores(`${parentOf(inner)}/`);
       if (matcher.ignores(inner) && (isOfDirectory || !isNegated || rule.source === 'local'))
         this.#reasons.push({ ...rule, isOfDirectory });

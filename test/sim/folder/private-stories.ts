@@ -12,7 +12,9 @@ import { PrivateOracle, type Rule } from './private-oracle.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 
 const STEPS = 14;
-const [NAME, SECRET, NEGATION] = ['.env', 'secret', '!.env'];
+const NAME = '.env';
+const SECRET = 'secret';
+const NEGATION = '!.env';
 
 /** @returns what it has done, or false if it does not apply now. */
 type Step = () => string | false;
@@ -137,7 +139,8 @@ class Story {
 
   #addRule(): string | false {
     const { sim, bob } = this.#script;
-    const [pattern, isLocal] = [this.#patternFor(this.#path), this.#prng.chance(0.4)];
+    const pattern = this.#patternFor(this.#path);
+    const isLocal = this.#prng.chance(0.4);
     if (!this.#path || this.#rules.some((rule) => rule.pattern === pattern)) return false;
     if (!isLocal) sim.trackers.setRules([pattern], []);
     else if (!bob.computer.configure({ localRules: [...bob.computer.record.localRules, pattern] })) return false;
@@ -179,14 +182,16 @@ class Story {
   }
 
   #renameTop(desk: Desk): string | false {
-    const [from, to] = [this.#topOf(desk), this.#prng.pick(['p', 'q', 'r', 's'])];
+    const from = this.#topOf(desk);
+    const to = this.#prng.pick(['p', 'q', 'r', 's']);
     if (desk.computer.fs.find(to)) return false;
     desk.computer.fs.rename(from, to);
     return `${desk.computer.name} renames ${from} to ${to}`;
   }
 
   #renameDirectory(): string | false {
-    const [from, to] = [this.#path, `${parentOf(this.#path)}/d${this.#told.length}`];
+    const from = this.#path;
+    const to = `${parentOf(this.#path)}/d${this.#told.length}`;
     if (!from) return false;
     this.#script.bob.computer.fs.rename(from, to);
     this.#oracle.onDirectoryRenamedByUser();
@@ -195,7 +200,8 @@ class Story {
 
   #toggleFile(): string | false {
     const { bob } = this.#script;
-    const [path, isThere] = [`${this.#path}/${NAME}`, this.#directory.children.has(NAME)];
+    const path = `${this.#path}/${NAME}`;
+    const isThere = this.#directory.children.has(NAME);
     if (!this.#path) return false;
     if (isThere) bob.computer.fs.remove(path);
     else bob.write({ [path]: SECRET });
@@ -204,7 +210,8 @@ class Story {
 
   #toggleAway(): string {
     const { bob } = this.#script;
-    const [from, to] = [this.#path, `${this.#topOf(bob)}/d${this.#told.length}`];
+    const from = this.#path;
+    const to = `${this.#topOf(bob)}/d${this.#told.length}`;
     if (from) bob.computer.fs.remove(from);
     else bob.computer.fs.add(to, this.#directory);
     this.#oracle.onDirectoryRenamedByUser();
@@ -247,8 +254,10 @@ export function storyOf(seed: number): () => Promise<void> {
 if (import.meta.main) {
   const text = { type: 'string' } as const;
   const { values } = parseArgs({ options: { seeds: text, start: text, 'stop-at-first': { type: 'boolean' } } });
-  const [start, count] = [Number(values.start ?? randomInt(1e9)), Number(values.seeds ?? 1_000)];
-  let [passed, failed] = [0, 0];
+  const start = Number(values.start ?? randomInt(1e9));
+  const count = Number(values.seeds ?? 1_000);
+  let passed = 0;
+  let failed = 0;
   console.log(`--seeds ${count} --start ${start}`);
   for (let seed = start; seed < start + count && !(failed > 0 && values['stop-at-first']); seed++) {
     try {

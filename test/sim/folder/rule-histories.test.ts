@@ -65,7 +65,8 @@ class History {
     if (choice < 5) this.#add(prng.chance(0.8) ? this.top : prng.pick(TOPS));
     else if (choice < 9 && this.rules.length > 0) this.#remove();
     else if (choice < 15) {
-      const [desk, to] = [prng.pick([ann, bob]), prng.pick(TOPS.filter((top) => top !== this.top))];
+      const desk = prng.pick([ann, bob]);
+      const to = prng.pick(TOPS.filter((top) => top !== this.top));
       this.#beforeRename();
       desk.computer.fs.rename(this.top, to);
       this.steps.push(`${desk.computer.name} renames ${this.top} to ${to}`);

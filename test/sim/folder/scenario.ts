@@ -257,10 +257,8 @@ function themedScenarioOf(seed: number): Scenario {
   const disks = [0, 1, 2].map(() => ({ ignoresCase: prng.chance(0.25), hasHardLinks: prng.chance(0.8) }));
   // Each seed leaves some kinds out, so that the others meet more often.
   const some = (all: ActionKind[]) => all.filter(() => prng.chance(0.6));
-  const [work, faults] = [
-    [...DAILY_WORK, ...some(OTHER_WORK)],
-    [...CRASHES, ...some(OTHER_FAULTS)],
-  ];
+  const work = [...DAILY_WORK, ...some(OTHER_WORK)];
+  const faults = [...CRASHES, ...some(OTHER_FAULTS)];
   const faultShare = prng.pick([0, 0.2, 0.4]);
   const actions = Array.from({ length: prng.int(10, 40) }, (_, index) => ({
     kind: prng.pick(index > 2 && prng.chance(0.35) ? themed : prng.chance(faultShare) ? faults : work),

@@ -202,7 +202,8 @@ export class SimDisk implements Disk {
 
   rename(from: string, to: string) {
     this.#process.step(`rename ${from} ${to}`);
-    const [node, replaced] = [this.#fs.find(from), this.#fs.find(to)];
+    const node = this.#fs.find(from);
+    const replaced = this.#fs.find(to);
     this.#fs.rename(from, to);
     if (node!.kind === 'directory') for (const path of [from, to]) this.#process.onDirectoryChanged(path);
     if (replaced && replaced !== node) this.#onUnlinked(to, replaced);
@@ -241,7 +242,8 @@ export class SimDisk implements Disk {
   }
 
   async flush(files: Iterable<string>, directories: Iterable<string>, listener?: FlushListener) {
-    const [paths, directoryCount] = [[...files], [...directories].length];
+    const paths = [...files];
+    const directoryCount = [...directories].length;
     const failing = paths.find((path) => this.#fs.find(path)?.failsFlush);
     if (failing) {
       this.#fs.find(failing)!.failsFlush = false;

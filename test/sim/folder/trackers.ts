@@ -341,7 +341,8 @@ export class Trackers {
     if (commit.epoch !== tokenOf(`epoch ${this.#epoch}`)) throw new MtError('VERSION_CONFLICT', 'another epoch');
     const payload = payloadOfCommit(commit);
     this.world.at = this.#sim.tick();
-    const [before, tree] = [this.#protectedFrom(computer.name), this.tree()];
+    const before = this.#protectedFrom(computer.name);
+    const tree = this.tree();
     this.#sim.links.observe();
     const { reply } = this.world.run(computer.name, 'commit', payload);
     this.#tree = null;

@@ -1,12 +1,12 @@
 // Scripted cases of files that a program is still writing.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { MINUTE_MS } from '../../../codec/time.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { syncFile } from '../../../daemon/folder/locks/sync-file.ts';
 import { waitForFolders } from '../../../daemon/folder/service/wait.ts';
 import { type Script, scripted } from './script.ts';
 import { sh } from './shell.ts';
-import { MINUTE_MS } from '../../../codec/time.ts';
 
 const test = suite('files that are being written');
 const CONTENT = { results: 'the old text', other: 'another text' };

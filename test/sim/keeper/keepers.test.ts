@@ -7,7 +7,8 @@ const test = suite('simulated keepers');
 
 test('copies, room and peace hold while keepers join, fill up and die', () => {
   const first = Number(process.env.SEED ?? 1);
-  let [givenUp, refused] = [0, 0];
+  let givenUp = 0;
+  let refused = 0;
   for (let seed = first; seed < first + (process.env.SEED ? 1 : Number(process.env.SEEDS ?? SEEDS)); seed++) {
     const sim = new KeepSim(seed);
     try {

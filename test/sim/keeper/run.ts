@@ -3,12 +3,12 @@
 
 import * as assert from 'uvu/assert';
 import { RETIRED_MS } from '../../../codec/limits.ts';
+import { MINUTE_MS } from '../../../codec/time.ts';
 import { peakOf } from '../../../daemon/folder/core/room.ts';
 import { listedIn, retiredOf } from '../../cluster/state/rows.ts';
 import { contentOf, ok, START_MS, World } from '../../cluster/state/world.ts';
 import { Clock, seededRandom } from '../swarm/clock.ts';
 import { GROUP, type Held, keyOf, SimKeeper } from './keeper.ts';
-import { MINUTE_MS } from '../../../codec/time.ts';
 
 const MB = 1024 * 1024;
 /** People work for so long; afterwards the keepers settle, and then they must be still. */

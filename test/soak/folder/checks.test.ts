@@ -9,7 +9,8 @@ import { differences, leaks, markOf, marksBelow } from './checks.ts';
 
 const test = suite('folder soak checks');
 const dir = mkdtempSync(join(tmpdir(), 'mt-soak-'));
-const [left, right] = [join(dir, 'left'), join(dir, 'right')];
+const left = join(dir, 'left');
+const right = join(dir, 'right');
 makeTree(left, { 'd/same': 'x', 'd/only (left)': 'x', edited: `base${markOf('1')}`, '.mt-kept/old': markOf('2') });
 makeTree(right, { 'd/same': 'x', edited: 'base' });
 test.after(() => rmSync(dir, { recursive: true }));

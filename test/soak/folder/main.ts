@@ -69,7 +69,8 @@ process.exit(problems.length === 0 ? 0 : 1);
 
 async function soak(): Promise<string[]> {
   const { folders, keeper, gateway } = await setUp();
-  const [owner, everyone] = [folders[0]!, [...folders, keeper]];
+  const owner = folders[0]!;
+  const everyone = [...folders, keeper];
   const initial = marksBelow(owner.path('shared'));
   await converge(everyone, 'the first sync');
   const uploads = await Uploads.open(gateway, owner);

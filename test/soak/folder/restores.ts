@@ -22,7 +22,8 @@ export class Restores {
   /** Takes about this long. A restore loses half of the time from one backup to the next. */
   async run(count: number, durationMs: number): Promise<void> {
     const world = this.#world;
-    const [startMs, spanMs] = [performance.now(), durationMs / count];
+    const startMs = performance.now();
+    const spanMs = durationMs / count;
     const reach = (spans: number) => sleep(Math.max(0, startMs + spans * spanMs - performance.now()));
     for (let index = 0; index < count; index++) {
       const backup = join(world.dir, `backup-${index}`);

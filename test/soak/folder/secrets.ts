@@ -21,7 +21,8 @@ export class Secrets {
 
   /** Writes a secret, unless the daemon is down. @param ending one that the owner has just had the group ignore. */
   async write(ending: string | null): Promise<void> {
-    const [folder, random] = [this.#folder, this.#random];
+    const folder = this.#folder;
+    const random = this.#random;
     if (ending !== null && !this.#endings.has(ending) && (await this.#ignores(ending))) this.#endings.add(ending);
     const id = `${SECRET_PREFIX}${folder.member.name}-${this.written.size}`;
     const byGroup = this.#endings.size > 0 && random.chance(0.6) ? random.pick([...this.#endings]) : '';
@@ -37,7 +38,8 @@ export class Secrets {
 
   /** Takes this member's secrets out of the folder, so that their rules can go. */
   async withdraw(trash: string): Promise<void> {
-    const [{ member }, shared] = [this.#folder, this.#folder.path('shared')];
+    const { member } = this.#folder;
+    const shared = this.#folder.path('shared');
     // A running daemon could rename a directory between the listing and the move.
     await member.program.kill();
     for (const path of readdirSync(shared, { recursive: true, encoding: 'utf8' }))

@@ -111,7 +111,8 @@ export class Worker {
   /** A member who works alone sees no conflict copy, no deleted file return, and no old name return. */
   checkOwnDirectory(): string[] {
     if (!this.#hasOwn) return [];
-    const [found, expected] = [contentOf(this.#own), contentOf(this.#model)];
+    const found = contentOf(this.#own);
+    const expected = contentOf(this.#model);
     return [...new Set([...Object.keys(found), ...Object.keys(expected)])]
       .filter((path) => !isDeepStrictEqual(found[path], expected[path]))
       .map((path) => `${join(this.#own, path)} is ${found[path]}, but was left as ${expected[path]}`);

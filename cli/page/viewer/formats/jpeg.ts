@@ -1,7 +1,13 @@
 // Tells whether a JPEG file is truncated. A browser shows such a file in part, and reports no error. Markers: ITU-T T.81, annex B.
 
-const [START_OF_IMAGE, END_OF_IMAGE, START_OF_SCAN, HUFFMAN_TABLES, RESTART_INTERVAL] = [0xd8, 0xd9, 0xda, 0xc4, 0xdd];
-const [BASELINE, EXTENDED, PROGRESSIVE] = [0xc0, 0xc1, 0xc2];
+const START_OF_IMAGE = 0xd8;
+const END_OF_IMAGE = 0xd9;
+const START_OF_SCAN = 0xda;
+const HUFFMAN_TABLES = 0xc4;
+const RESTART_INTERVAL = 0xdd;
+const BASELINE = 0xc0;
+const EXTENDED = 0xc1;
+const PROGRESSIVE = 0xc2;
 const BETWEEN_SCANS = [HUFFMAN_TABLES, START_OF_SCAN, RESTART_INTERVAL];
 /** An interrupted copy may be filled with zeros, which are valid codes. */
 const FILLER_BYTES_MIN = 1_024;
@@ -15,7 +21,8 @@ export function jpegEndOf(bytes: Uint8Array): JpegEnd {
   /** The last of each kind. */
   const segments = new Map<number, Uint8Array>();
   const tables = new Map<number, Uint8Array>();
-  let [scanAt, coefficientCount] = [0, 0];
+  let scanAt = 0;
+  let coefficientCount = 0;
   for (let at = bytes.indexOf(0xff, 2); at >= 0; at = bytes.indexOf(0xff, at + 1)) {
     const marker = bytes[at + 1] ?? 0;
     if (marker === END_OF_IMAGE) return 'whole';
@@ -60,7 +67,8 @@ interface Headers {
 /** Reads the codes of a sequential scan of all components, and computes no pixel (annex F.2.2). */
 function hasEveryBlock(bits: ScanBits, { frame, scan, tables, interval }: Headers): boolean {
   const components = Array.from({ length: scan[0]! }, (_, at) => {
-    const [sampling, ids] = [scan[0] === 1 ? 0x11 : frame[7 + 3 * at]!, scan[2 + 2 * at]!];
+    const sampling = scan[0] === 1 ? 0x11 : frame[7 + 3 * at]!;
+    const ids = scan[2 + 2 * at]!;
     return {
       across: sampling >> 4 || 1,
       down: sampling & 15 || 1,

@@ -5,10 +5,13 @@ const CELLS_MAX = 4_000_000;
 
 /** For each text, the indexes of the lines that the other one lacks. */
 export function changedLines(a: readonly string[], b: readonly string[]): [Set<number>, Set<number>] {
-  let [start, endA, endB] = [0, a.length, b.length];
+  let start = 0;
+  let endA = a.length;
+  let endB = b.length;
   while (start < endA && start < endB && a[start] === b[start]) start++;
   while (endA > start && endB > start && a[endA - 1] === b[endB - 1]) [endA, endB] = [endA - 1, endB - 1];
-  const [height, width] = [endA - start, endB - start];
+  const height = endA - start;
+  const width = endB - start;
   const indexes = (length: number) => new Set(Array.from({ length }, (_, index) => start + index));
   const changed: [Set<number>, Set<number>] = [indexes(height), indexes(width)];
   if (height * width > CELLS_MAX) {

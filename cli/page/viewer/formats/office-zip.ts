@@ -58,7 +58,8 @@ export async function unpackOffice(file: Uint8Array, kind: OfficeFile['kind']): 
   const signature = file.length < 4 ? SIGNATURES.local : viewOf(file).getUint32(0, true);
   if (signature === COMPOUND_FILE) throw new OfficeRefusal('locked');
   const parts: Parts = new Map();
-  let [totalBytes, xmlBytes] = [0, 0];
+  let totalBytes = 0;
+  let xmlBytes = 0;
   try {
     for (const { name, bytes, isDeflated } of packedPartsOf(file)) {
       const chunks: Uint8Array[] = [];
@@ -133,7 +134,8 @@ async function* inflated(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 /** Without dates and checksums, which docx-preview does not read. */
 export function storedZipOf(parts: Parts): Uint8Array {
   const [locals, centrals]: [Uint8Array[], Uint8Array[]] = [[], []];
-  let [offset, directorySize] = [0, 0];
+  let offset = 0;
+  let directorySize = 0;
   for (const [path, bytes] of parts) {
     const name = new TextEncoder().encode(path);
     const size = bytes.length;

@@ -7,16 +7,30 @@ export interface DecodedText {
 
 /** What the reader can choose from, by the labels of the WHATWG Encoding Standard. */
 export const ENCODINGS: Readonly<Record<string, string>> = {
-  ...{ 'utf-8': 'Unicode (UTF-8)', 'utf-16le': 'Unicode (UTF-16 LE)', 'utf-16be': 'Unicode (UTF-16 BE)' },
-  ...{ 'windows-1256': 'Arabic (Windows-1256)', 'windows-1257': 'Baltic (Windows-1257)' },
-  ...{ 'windows-1250': 'Central European (Windows-1250)', 'iso-8859-2': 'Central European (ISO 8859-2)' },
-  ...{ gb18030: 'Chinese (GBK)', big5: 'Chinese (Big5)' },
-  ...{ 'windows-1251': 'Cyrillic (Windows-1251)', 'koi8-u': 'Cyrillic (KOI8)', ibm866: 'Cyrillic (DOS 866)' },
-  ...{ 'windows-1253': 'Greek (Windows-1253)', 'windows-1255': 'Hebrew (Windows-1255)' },
-  ...{ shift_jis: 'Japanese (Shift JIS)', 'euc-jp': 'Japanese (EUC-JP)', 'iso-2022-jp': 'Japanese (ISO-2022-JP)' },
-  ...{ 'euc-kr': 'Korean (EUC-KR)', 'windows-874': 'Thai (Windows-874)', 'windows-1254': 'Turkish (Windows-1254)' },
-  ...{ 'windows-1258': 'Vietnamese (Windows-1258)', 'windows-1252': 'Western (Windows-1252)' },
-  ...{ 'iso-8859-15': 'Western (ISO 8859-15)', macintosh: 'Western (Mac)' },
+  'utf-8': 'Unicode (UTF-8)',
+  'utf-16le': 'Unicode (UTF-16 LE)',
+  'utf-16be': 'Unicode (UTF-16 BE)',
+  'windows-1256': 'Arabic (Windows-1256)',
+  'windows-1257': 'Baltic (Windows-1257)',
+  'windows-1250': 'Central European (Windows-1250)',
+  'iso-8859-2': 'Central European (ISO 8859-2)',
+  gb18030: 'Chinese (GBK)',
+  big5: 'Chinese (Big5)',
+  'windows-1251': 'Cyrillic (Windows-1251)',
+  'koi8-u': 'Cyrillic (KOI8)',
+  ibm866: 'Cyrillic (DOS 866)',
+  'windows-1253': 'Greek (Windows-1253)',
+  'windows-1255': 'Hebrew (Windows-1255)',
+  shift_jis: 'Japanese (Shift JIS)',
+  'euc-jp': 'Japanese (EUC-JP)',
+  'iso-2022-jp': 'Japanese (ISO-2022-JP)',
+  'euc-kr': 'Korean (EUC-KR)',
+  'windows-874': 'Thai (Windows-874)',
+  'windows-1254': 'Turkish (Windows-1254)',
+  'windows-1258': 'Vietnamese (Windows-1258)',
+  'windows-1252': 'Western (Windows-1252)',
+  'iso-8859-15': 'Western (ISO 8859-15)',
+  macintosh: 'Western (Mac)',
 };
 
 const CYRILLIC_WORD = /[А-яЁёІіЇїЄє][а-яёіїє]{2,}/g;
@@ -75,7 +89,8 @@ export function markedEncodingOf([first, second, third]: Uint8Array): string | n
 
 /** In any script, UTF-16 has spaces, digits or line ends, whose zero bytes are all on one side. */
 function wideEncodingOf(bytes: Uint8Array): string | null {
-  let [even, odd] = [0, 0];
+  let even = 0;
+  let odd = 0;
   for (let at = bytes.indexOf(0); at >= 0; at = bytes.indexOf(0, at + 1)) {
     if (at % 2 === 0) even++;
     else odd++;

@@ -1,9 +1,10 @@
 // Reads the visible cells of an xlsx file as text, and names what else each sheet has (ECMA-376 part 1, §18). It calculates nothing.
+
+import { DAY_MS } from '../../../../codec/time.ts';
 import { builtInCodeOf, type CellFormat, cellFormatOf, DAYS_TO_1904, GENERAL } from './cell-format.ts';
 import { type Attributes, isTrue, OfficePackage, pathOfType } from './office-package.ts';
 import { OfficeRefusal, type Parts } from './office-zip.ts';
 import { Omissions } from './omissions.ts';
-import { DAY_MS } from '../../../../codec/time.ts';
 
 /** Of the rectangles up to each sheet's last value. */
 const CELLS_MAX = 30_000_000;
@@ -13,8 +14,14 @@ const DAYS_TO_1970 = 25_569;
 /** By their elements in a sheet, its drawing or its comments. */
 const OBJECTS = new Map(
   Object.entries({
-    ...{ chart: 'chart', sparkline: 'chart', relIds: 'diagram', pic: 'picture', sp: 'shape' },
-    ...{ comment: 'comment', oleObject: 'embedded object', control: 'form control' },
+    chart: 'chart',
+    sparkline: 'chart',
+    relIds: 'diagram',
+    pic: 'picture',
+    sp: 'shape',
+    comment: 'comment',
+    oleObject: 'embedded object',
+    control: 'form control',
   }),
 );
 /** The reading of Japanese text, which a cell stores behind that text. */
@@ -58,7 +65,9 @@ export function readWorkbook(parts: Parts): Sheet[] {
   const paths = new Map(relations.map(({ id, path }) => [id, path]));
   /** By path, so that no part is read twice. */
   const names = new Map<string, string>();
-  let [is1904, needsRecalculation, hiddenSheetCount] = [false, false, 0];
+  let is1904 = false;
+  let needsRecalculation = false;
+  let hiddenSheetCount = 0;
   file.walk(main, {
     open(name, attributes, parent) {
       if (!parent && name !== 'workbook') throw new OfficeRefusal('misnamed');
@@ -73,7 +82,11 @@ export function readWorkbook(parts: Parts): Sheet[] {
   });
   if (names.size === 0) return [{ name: 'No sheet', rows: [], remarks: ['This workbook has no visible sheet.'] }];
   const book: Book = {
-    ...{ file, is1904, needsRecalculation, hiddenSheetCount, cellsLeft: CELLS_MAX },
+    file,
+    is1904,
+    needsRecalculation,
+    hiddenSheetCount,
+    cellsLeft: CELLS_MAX,
     strings: readStrings(file, pathOfType(relations, 'sharedStrings')),
     formats: readFormats(file, pathOfType(relations, 'styles'), is1904),
   };
@@ -109,12 +122,15 @@ function readFormats(file: OfficePackage, path: string | undefined, is1904: bool
 }
 
 function readSheet(book: Book, path: string): Omit<Sheet, 'name'> {
-  const [omissions, remarks] = [new Omissions(), new Set<string>()];
+  const omissions = new Omissions();
+  const remarks = new Set<string>();
   const rows: (string[] | undefined)[] = [];
   const hiddenRows = new Set<number>();
   const hiddenSpans: [first: number, last: number][] = [];
   const merged: string[] = [];
-  let [row, column, width] = [-1, -1, 0];
+  let row = -1;
+  let column = -1;
+  let width = 0;
   let cell: Cell | null = null;
   const areaOf = (height: number): number => height * Math.max(width, ROW_CELLS_MIN);
   const countObject = (name: string, _: Attributes, parent: string | undefined): void => {

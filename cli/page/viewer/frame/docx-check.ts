@@ -38,7 +38,8 @@ export class TextCheck {
       node.deleteData(0, tag[0].length);
       nodes.set(Number(tag[1]), node);
     }
-    const [margins, hidden] = [new Set<Element>(), new Set<Element | null>()];
+    const margins = new Set<Element>();
+    const hidden = new Set<Element | null>();
     const missing = new Map<Element | null, string>();
     for (const [index, { text, root, paragraph }] of this.#texts.entries()) {
       const node = nodes.get(index);

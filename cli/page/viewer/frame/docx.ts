@@ -20,7 +20,8 @@ const CHANGES =
 
 /** @returns sentences for the reader, and the text that is missing. @throws OfficeRefusal */
 export async function showDocument(parts: Parts): Promise<{ remarks: string[]; missing: readonly string[] }> {
-  const [omissions, check] = [new Omissions(), new TextCheck()];
+  const omissions = new Omissions();
+  const check = new TextCheck();
   const { hasChanges } = normalise(parts, check, omissions);
   const parsed = await parseAsync(storedZipOf(parts), OPTIONS);
   // For a picture that is not in the file, the library would name the address "null".
@@ -53,7 +54,8 @@ function normalise(parts: Parts, check: TextCheck, omissions: Omissions): { hasC
   const main = parse(file, mainPath);
   const body = childAt(main, 'body');
   if (!body) throw new OfficeRefusal('misnamed');
-  const [numbering, styles] = [related('numbering'), byAttribute(all(related('styles'), 'style'), 'styleId')];
+  const numbering = related('numbering');
+  const styles = byAttribute(all(related('styles'), 'style'), 'styleId');
   for (const kind of ['footnote', 'endnote'] as const) appendNotes(body, kind, related(`${kind}s`), omissions);
   omissions.add('comment', all(related('comments'), 'comment').length);
   completeTitlePages(body);

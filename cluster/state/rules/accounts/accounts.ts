@@ -3,7 +3,8 @@
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
-import { countFailure, resetFailures, requireNotThrottled } from '../../access/attempts.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
+import { countFailure, requireNotThrottled, resetFailures } from '../../access/attempts.ts';
 import { isSuspended } from '../../access/operator.ts';
 import { isProtected } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -14,9 +15,8 @@ import { type Daemon, Device, Session, type StoredPassword, User } from '../../m
 import type { State } from '../../model/state.ts';
 import { browsersOf, logInBrowser } from './browser-sessions.ts';
 import { endSession } from './end-session.ts';
-import { addLoginCode } from './login-codes.ts';
 import { requireSecondFactor } from './factor-checks.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
+import { addLoginCode } from './login-codes.ts';
 
 export const accountRules = {
   create_user(tx, { user_id, password }) {

@@ -8,6 +8,7 @@
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireNotThrottled } from '../../access/attempts.ts';
 import {
   isRetiredFrom,
@@ -28,7 +29,6 @@ import type { State } from '../../model/state.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireUnusedKey } from './browser-sessions.ts';
 import { appPasswordNeeded } from './factor-checks.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const invitationRules = {
   invite(tx, payload) {
@@ -52,7 +52,8 @@ export const invitationRules = {
         withCommand('See which you have made: ', 'mt invitations'),
       );
     }
-    if (managed.length > 0 && managed.every((group) => isRetiredFrom(group, daemon))) requireNotRetired(managed[0]!, daemon);
+    if (managed.length > 0 && managed.every((group) => isRetiredFrom(group, daemon)))
+      requireNotRetired(managed[0]!, daemon);
     endInvitation(tx, invitation);
     return {};
   },

@@ -11,8 +11,8 @@ import type { State } from '../../model/state.ts';
 import { badCredentials } from './accounts.ts';
 import { browsersOf } from './browser-sessions.ts';
 import { endSession } from './end-session.ts';
-import { withdrawLoginCodes } from './login-codes.ts';
 import { requireCode } from './factor-checks.ts';
+import { withdrawLoginCodes } from './login-codes.ts';
 
 export const secondFactorRules = {
   /** Computers stay logged in, so that nobody's folder stops. Their user is told which they are. */
@@ -24,7 +24,8 @@ export const secondFactorRules = {
     const replaced = state.factors.authenticatorOf(user);
     if (replaced) requireCode(tx, replaced, code)(own);
     const role = state.operators.roleOf(user);
-    if (role && (own.proof.isByClusterKey || hasOperatorAuthenticator(state, user))) state.operators.setAuthenticatorVersion(role, tx.index);
+    if (role && (own.proof.isByClusterKey || hasOperatorAuthenticator(state, user)))
+      state.operators.setAuthenticatorVersion(role, tx.index);
     const app = new Authenticator(user, toHex(secret), tx.index);
     app.lastStep = replaced?.secret === app.secret ? Math.max(step, replaced.lastStep) : step;
     app.recoveryHashes = recovery_hashes.map(toHex);

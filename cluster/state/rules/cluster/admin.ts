@@ -2,6 +2,7 @@
 // console.ts offers most of them to an operator's session.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { resetUserFailures } from '../../access/attempts.ts';
 import { findSession, manages, notAPerson, requireGroup } from '../../access/guards.ts';
 import { isOver } from '../../access/open-invitations.ts';
@@ -23,7 +24,6 @@ import { addMember } from '../groups/additions.ts';
 import { endMembership, handOver } from '../groups/groups.ts';
 import { closeAccount, isClosing } from '../groups/leaving.ts';
 import { resume, suspend } from './suspensions.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 const BY_CLUSTER_KEY = { session: '', lifeMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;
 

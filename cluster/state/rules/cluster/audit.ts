@@ -3,15 +3,15 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
-import { type AuditRow, type ReportedDownload } from '../../../../codec/tracker/audit-rpc.ts';
+import { DAY_MS, HOUR_MS } from '../../../../codec/time.ts';
+import type { AuditRow, ReportedDownload } from '../../../../codec/tracker/audit-rpc.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { DOWNLOADS_NAMED_PER_DAY_MAX } from '../../base/limits.ts';
 import type { Command, StateEvent } from '../../log/types.ts';
 import { type NewAuditRow, totalTallyOf } from '../../model/audit.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
-import { HOUR_MS, DAY_MS } from '../../../../codec/time.ts';
 
 /** A command that adds rows removes at most this many old ones, and as many more as it has added. */
 const EXPIRED_AT_ONCE = 64;
@@ -139,7 +139,8 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
     const actor = causes.get(event) ?? by;
     // A spool ends with this reason too, but only an account itself can log out.
     if (event.type === 'session_ended' && event.reason === 'logout' && actor !== event.user_id) continue;
-    const isByClusterKey = command.actor.fingerprint === null && command.type !== 'expire' && command.type !== 'upgrade';
+    const isByClusterKey =
+      command.actor.fingerprint === null && command.type !== 'expire' && command.type !== 'upgrade';
     writer.add({
       type: event.type,
       actor,

@@ -1,5 +1,6 @@
 // Commands of the cluster itself: the limits for users, periodic expiry, and the version of these rules.
 
+import { RULES_SINCE, RULES_VERSION } from '../../../../codec/versions.ts';
 import type { Rules } from '../../access/transaction.ts';
 import { UnknownCommandError } from '../../log/commands.ts';
 import { Policy } from '../../model/policy.ts';
@@ -13,7 +14,6 @@ import { protectEverybody } from '../accounts/second-factor.ts';
 import { expireLocks } from '../files/locks.ts';
 import { expireAppPasswords } from '../gateway/app-passwords.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
-import { RULES_SINCE, RULES_VERSION } from '../../../../codec/versions.ts';
 
 export const clusterRules = {
   /** A quota holds for what is made from now on; nothing that exists is taken away. */
@@ -62,9 +62,11 @@ export const clusterRules = {
       tx.state.version = version;
       if (before < 2) beginRules2(tx.state);
       if (before < 3 && version >= 3) beginRules3(tx.state, before);
-      if (before < RULES_SINCE.boundedWork && version >= RULES_SINCE.boundedWork) addDay(tx.state, new Day(tx.index, tx.elapsed));
+      if (before < RULES_SINCE.boundedWork && version >= RULES_SINCE.boundedWork)
+        addDay(tx.state, new Day(tx.index, tx.elapsed));
       if (before < RULES_SINCE.liveLinks && version >= RULES_SINCE.liveLinks) adoptEarlierLosses(tx.state);
-      if (before < RULES_SINCE.closedRegistration && version >= RULES_SINCE.closedRegistration) dateInvitations(tx.state);
+      if (before < RULES_SINCE.closedRegistration && version >= RULES_SINCE.closedRegistration)
+        dateInvitations(tx.state);
       tx.emit({ type: 'upgraded', version });
     }
     return {};

@@ -3,6 +3,7 @@
 
 import { isBelow, isInsideSymlink } from '../../../../codec/group-path.ts';
 import type { DirectoryContents, Refusal } from '../../../../codec/tracker/tree-rpc.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { makerIn } from '../../access/store-rights.ts';
 import { toHex } from '../../base/bytes.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf, PIECE_METADATA_BYTES, REFUSALS_MAX } from '../../base/limits.ts';
@@ -13,7 +14,6 @@ import type { Problem } from '../../tree/move-check.ts';
 import { forbiddenChange, MoveCheck, unmovable } from '../../tree/move-check.ts';
 import type { Node } from '../../tree/overlay.ts';
 import { Overlay, type Slot } from '../../tree/overlay.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 type Step<O extends LoggedStep['op']> = Extract<LoggedStep, { op: O }>;
 
@@ -29,7 +29,6 @@ export interface Author {
   /** The revision up to which a folder had read the feed when it decided its steps. */
   readonly seenRevision?: number | undefined;
 }
-
 
 /** Of a member's quota, what other members' commits may fill in that member's name. */
 const CREDIT_SHARE_MAX = 1 / 2;

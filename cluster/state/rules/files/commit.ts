@@ -3,6 +3,7 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { isProtectedFrom } from '../../access/access.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
 import { makerIn } from '../../access/store-rights.ts';
@@ -40,7 +41,6 @@ import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts'
 import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
 import { isExposed, noteReplaced } from './replacements.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 type Commit = Payloads['commit'];
 
@@ -222,7 +222,8 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
     (hash) => !isReleasing(tx.state, group, daemon, hash) && !hasHoldJob(tx.state, group, hash),
   );
   // Since rules 4 a folder may say that a content is gone after it has given it up for another reason.
-  const lost = tx.state.version < RULES_SINCE.freshProof ? last : settled.flatMap((hash) => unheldWith(tx.state, group, hash));
+  const lost =
+    tx.state.version < RULES_SINCE.freshProof ? last : settled.flatMap((hash) => unheldWith(tx.state, group, hash));
   for (const file of lost)
     if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
   return kept;

@@ -6,6 +6,7 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { pathOfFileName } from '../../../../codec/group-path.ts';
 import { isValidFileName } from '../../../../codec/ids.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { isProtectedFrom } from '../../access/access.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -21,8 +22,31 @@ import { markLost } from '../../tree/lost-contents.ts';
 import { hasMetadataRoom, requireMetadataRoom } from '../../tree/metadata-room.ts';
 import { requireNoFileAbove, requirePlace } from '../../tree/places.ts';
 import { makeFileEntry, pruneParents, touchEntry, vacate } from '../../tree/tree.ts';
-import { addVersion, adoptDisplaced, allWith, attributesOf, endEarlierShares, endLatestEarlierShare, findAnyContent, forgetLost, hasCopies, isRemoved, makeRoom, mayHave, newVersion, ownEarlier, placeOf, requireEditor, requirePublisher, retire, STOP_SHARING, succeed, versionMeant, versionsAt, versionsOf } from '../../tree/versions.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
+import {
+  addVersion,
+  adoptDisplaced,
+  allWith,
+  attributesOf,
+  endEarlierShares,
+  endLatestEarlierShare,
+  findAnyContent,
+  forgetLost,
+  hasCopies,
+  isRemoved,
+  makeRoom,
+  mayHave,
+  newVersion,
+  ownEarlier,
+  placeOf,
+  requireEditor,
+  requirePublisher,
+  retire,
+  STOP_SHARING,
+  succeed,
+  versionMeant,
+  versionsAt,
+  versionsOf,
+} from '../../tree/versions.ts';
 
 /** Of a version that a command without attributes published. */
 const NO_ATTRIBUTES = { mtime: null, executable: false } as const;

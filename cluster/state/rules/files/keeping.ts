@@ -1,6 +1,7 @@
 // The keepers' commands: keeping a group, and evicting a copy. An eviction goes through the log, so that of two keepers
 // that see each other's copy at the same moment, only one may drop its own.
 import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { KEEPERS_PER_MEMBER_MAX } from '../../base/limits.ts';
@@ -12,7 +13,6 @@ import { foldersOf, receives, removeFolder } from '../../tree/folders.ts';
 import { needsCopy } from '../../tree/holding.ts';
 import { allWith } from '../../tree/versions.ts';
 import { dropShares, memberOf } from './files.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const keeperRules = {
   /** Again: nothing changes. */

@@ -12,7 +12,7 @@ import type { File } from '../../model/entry.ts';
 import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { Lock } from '../../model/tree-records.ts';
-import { membersGroup, type GroupParams, type PageParams } from '../../queries/queries.ts';
+import { type GroupParams, membersGroup, type PageParams } from '../../queries/queries.ts';
 import { lockRowOf, removeLock, withFiles } from '../../tree/lock-records.ts';
 import { touchEntry } from '../../tree/tree.ts';
 import { requireEditor } from '../../tree/versions.ts';

@@ -2,6 +2,7 @@
 
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import type { Revert } from '../../../../codec/tracker/rewind-rpc.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex } from '../../base/bytes.ts';
@@ -21,7 +22,6 @@ import { applyStep } from './commit.ts';
 import { refusalsOf } from './commit-plan.ts';
 import { memberOf, tellVersion } from './files.ts';
 import { isExposed, noteEntered, otherDirectoriesAbove } from './replacements.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const revertRules = {
   revert(tx, { group_id, reverts }) {

@@ -48,7 +48,10 @@ export const snapshotRules = {
     if (!hasOldRules(state) && pinnedBytesOf(group) > state.policy.historyPerGroup) {
       throw new MtError(
         'FORBIDDEN',
-        withCause(`The snapshots of ${group.id} take all the room that the trackers have for its history`, 'server_limit'),
+        withCause(
+          `The snapshots of ${group.id} take all the room that the trackers have for its history`,
+          'server_limit',
+        ),
         withCommand(
           `First remove one with: ${remove}. Or ask the people who run the trackers for more: `,
           'mt trackerd limits --history-per-group SIZE',

@@ -3,7 +3,8 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow, join, lastName, parentOf } from '../../../../codec/group-path.ts';
-import { type AppEdit, type Expected } from '../../../../codec/tracker/app-rpc.ts';
+import type { AppEdit, Expected } from '../../../../codec/tracker/app-rpc.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireUnlocked } from '../../access/access.ts';
 import { type Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -20,7 +21,6 @@ import { removalRules } from '../files/remove-directory.ts';
 import { holdRepeated, pathToAdd, requireAddition } from './app-adding.ts';
 import { applyEdit, editRules, exists, moveOnto, requireAllowed } from './edits.ts';
 import { unknownGateway } from './gateway-keys.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const appEditRules = {
   app_upload(tx, { secret_hash, directory, name, expect, ...put }) {

@@ -57,8 +57,19 @@ export const appPasswordRules = {
     if (isWritable && directory?.origin === 0) touchEntry(state, directory, { origin: tx.index });
     const [endsAt, expiresAt] = life_ms === null ? [0, 0] : [tx.elapsed + life_ms, tx.now + life_ms];
     const terms = {
-      ...{ secretHash, user, group, fingerprint, computer: daemon.fingerprint, name, isWritable, isAddOnly },
-      ...{ entry: directory?.id ?? 0, firstPath: path, revision: group.tree?.revision ?? 0, endsAt, expiresAt },
+      secretHash,
+      user,
+      group,
+      fingerprint,
+      computer: daemon.fingerprint,
+      name,
+      isWritable,
+      isAddOnly,
+      entry: directory?.id ?? 0,
+      firstPath: path,
+      revision: group.tree?.revision ?? 0,
+      endsAt,
+      expiresAt,
     };
     state.appPasswords.add(new AppPassword(terms));
     tx.emit({ type: 'app_password_made', group_id, user_id: user.id, fingerprint });

@@ -156,10 +156,16 @@ function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string):
   const { group, path, content, mtime, executable } = file;
   const replaced = tx.state.entries.at(group, to);
   const put: Put = {
-    ...{ op: 'put', path: to, expect: replaced?.pathRevision ?? 0, mtime_ms: mtime ?? file.publishedAt },
-    ...{ executable, size: content.size },
-    ...{ manifest_hash: fromHex(content.manifestHash), sha1: fromHex(content.sha1) },
-    ...{ piece_size: content.pieceSize, piece_count: content.pieceCount },
+    op: 'put',
+    path: to,
+    expect: replaced?.pathRevision ?? 0,
+    mtime_ms: mtime ?? file.publishedAt,
+    executable,
+    size: content.size,
+    manifest_hash: fromHex(content.manifestHash),
+    sha1: fromHex(content.sha1),
+    piece_size: content.pieceSize,
+    piece_count: content.pieceCount,
   };
   const remove = { op: 'remove', path, expect: file.pathRevision } as const;
   requireAllowed(tx, group, [put, remove], path);

@@ -5,6 +5,7 @@
 //   moved                | ends               | follows
 //   deleted or replaced  | ends               | is suspended
 import { parentOf, pathProblem } from '../../../../codec/group-path.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import type { Entry } from '../../model/entry.ts';
 import type { Link } from '../../model/gateway-records.ts';
@@ -14,7 +15,6 @@ import { hasTarget } from '../../queries/link-queries.ts';
 import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
 import { directoryAt } from '../../tree/tree.ts';
 import { endLink, suspendLink } from './links.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 /** After each command. */
 export function followLinkTargets(tx: Transaction): void {

@@ -15,6 +15,7 @@ import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limits.ts';
 import { LINK_ID_LENGTH, type LinkMode, type SuspendedLinks } from '../../../../codec/tracker/link-api.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { countFailure, requireNotThrottled } from '../../access/attempts.ts';
 import { manages, mayLink, requireManager } from '../../access/guards.ts';
 import { isSuspended } from '../../access/operator.ts';
@@ -39,7 +40,6 @@ import { endSession } from '../accounts/end-session.ts';
 import { withdrawLoginCodes } from '../accounts/login-codes.ts';
 import { memberOf } from '../files/files.ts';
 import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 /** The entry ids that a restore skips. Lost commits have used some, and a folder would take a new directory for one of those. */
 const LOST_IDS = 2 ** 24;
@@ -66,10 +66,22 @@ export const linkRules = {
     const id = secretHash.slice(0, LINK_ID_LENGTH);
     if (state.gateway.links.has(id)) throw new MtError('PROTOCOL', 'This link id is in use');
     const terms = {
-      ...{ id, group, maker, secretHash, fingerprint: link.fingerprint, path, isDirectory, mode },
-      ...{ revision: group.tree?.revision ?? 0, endsAt: tx.elapsed + life_ms, expiresAt: tx.now + life_ms },
-      ...{ filesMax: link.files_max, bytesMax: link.bytes_max, password: password && storedPassword(password, 0) },
-      ...{ isLive: live === true, computer: isRecorded ? daemon.fingerprint : '' },
+      id,
+      group,
+      maker,
+      secretHash,
+      fingerprint: link.fingerprint,
+      path,
+      isDirectory,
+      mode,
+      revision: group.tree?.revision ?? 0,
+      endsAt: tx.elapsed + life_ms,
+      expiresAt: tx.now + life_ms,
+      filesMax: link.files_max,
+      bytesMax: link.bytes_max,
+      password: password && storedPassword(password, 0),
+      isLive: live === true,
+      computer: isRecorded ? daemon.fingerprint : '',
     };
     state.gateway.addLink(new Link(terms));
     tx.emit({ type: 'link_made', link_id: id, group_id, user_id: maker.id, file_name: fileNameOfPath(path) });

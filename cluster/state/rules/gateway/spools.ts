@@ -124,7 +124,8 @@ export function handOverSpools(tx: Transaction, group: Group, { from, to }: { fr
     if (session.online && !nextOwner.online) setOnline(tx, nextOwner, address);
     for (const { sharers, kind, count } of tallies) {
       state.countShares(daemon, -count, kind === 'file');
-      if (!state.sharerSets.get(sharers).has(nextOwner.daemon)) state.countShares(nextOwner.daemon, count, kind === 'file');
+      if (!state.sharerSets.get(sharers).has(nextOwner.daemon))
+        state.countShares(nextOwner.daemon, count, kind === 'file');
     }
     for (const id of new Set(tallies.map(({ sharers }) => sharers))) {
       state.sharerSets.replace(state.sharerSets.get(id), daemon, nextOwner.daemon);
@@ -195,7 +196,11 @@ export function requireSpool(state: State, fingerprint: string, { user_id, group
 }
 
 /** The result of `check_spooled`, without the ticket. It names no file but those that the gateway holds. */
-export function checkSpooled(state: State, fingerprint: string, params: SpoolParams & { hashes: readonly Uint8Array[] }) {
+export function checkSpooled(
+  state: State,
+  fingerprint: string,
+  params: SpoolParams & { hashes: readonly Uint8Array[] },
+) {
   const { daemon, group } = requireSpool(state, fingerprint, params);
   const actor = delegateOf(daemon.user, fingerprint);
   const { retired_at, pinned } = checkContents(state, actor, params);

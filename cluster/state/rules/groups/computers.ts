@@ -2,6 +2,7 @@
 // also where the last copy goes. The computer's next login finds another `joined` in the change feed, and declares its copies again.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import {
   noSuchComputer,
   requireComputer,
@@ -25,7 +26,6 @@ import { endAppPasswordsOf } from '../gateway/app-passwords.ts';
 import { forgetGatewayKey } from '../gateway/gateway-keys.ts';
 import { suspendLinksOf } from '../gateway/links.ts';
 import { removeSharers } from './leaving.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const computerRules = {
   name_computer(tx, { name, version = '' }) {

@@ -3,6 +3,7 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type LastCopies, pathChecksum } from '../../../../codec/tracker/last-copies.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import {
   requireGroup,
   requireManaged,
@@ -33,7 +34,6 @@ import { dissolve } from './dissolving.ts';
 import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
 import { chooseAtCreation, removeStoreMember } from './store.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 export const groupRules = {
   create_group(tx, { group_id, team, display_name, store }) {
@@ -138,7 +138,8 @@ export const groupRules = {
     const ended_links = tx.state.version >= RULES_SINCE.operators ? linksOf(tx.state, member.user, [group]).length : 0;
     removeMember(tx, member);
     return {
-      ...(tx.state.version >= RULES_SINCE.closedRegistration && member.user.groups.size === 0 && { was_last_group: true }),
+      ...(tx.state.version >= RULES_SINCE.closedRegistration &&
+        member.user.groups.size === 0 && { was_last_group: true }),
       ...otherManagedGroups(tx.state, { manager: user, user: member.user, group }),
       ...(ended_links > 0 && { ended_links }),
     };

@@ -2,6 +2,7 @@
 // 30 days. The whole log is kept for audits (cluster/store/history.ts).
 
 import type { HistoryType } from '../../../../codec/tracker/file-reads.ts';
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
@@ -10,7 +11,6 @@ import type { File } from '../../model/entry.ts';
 import type { State } from '../../model/state.ts';
 import { limitEvents } from '../../old-rules/count-limits.ts';
 import { findAnyContent } from '../../tree/versions.ts';
-import { RULES_SINCE } from '../../../../codec/versions.ts';
 
 const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
   file_added: 'published',

@@ -109,7 +109,8 @@ export class Committer {
     await space.checkpoint();
     if (batch.steps.length > 0) this.isFeedCurrent = false;
     const report = this.#report();
-    const [hold, release] = [[...new Set([...held, ...put])].map(hashBytesOf), released.map(hashBytesOf)];
+    const hold = [...new Set([...held, ...put])].map(hashBytesOf);
+    const release = released.map(hashBytesOf);
     const { effects: _, ...body } = batch;
     const result = await this.#commit(next, report, {
       ...body,

@@ -89,7 +89,8 @@ export class Preconditions {
   /** Whether the directory has an entry that stands for exactly this path. */
   #isListed(path: string, stat: Stat | null): boolean {
     const { disk } = this.#space;
-    const [parent, name] = [parentOf(path), lastName(path)];
+    const parent = parentOf(path);
+    const name = lastName(path);
     const directory = this.#space.diskPath(parent);
     const isPlain = name.normalize('NFD') === name;
     if (!stat && isPlain) return false;

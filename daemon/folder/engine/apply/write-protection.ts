@@ -202,7 +202,8 @@ export class WriteProtection {
       const stat = disk.stat(diskPath);
       if (stat?.kind !== 'file') return null;
       // On a disk that ignores case, another file may answer to the name.
-      const [directory, name] = [parentOf(diskPath), lastName(diskPath)];
+      const directory = parentOf(diskPath);
+      const name = lastName(diskPath);
       return !needsListing(disk, directory, name) || disk.list(directory).includes(name) ? stat : null;
     } catch (error) {
       if (!isErrno(error)) throw error;

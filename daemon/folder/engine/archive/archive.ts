@@ -69,7 +69,8 @@ export class Archive {
   /** Moves the row's file or bundle into the archive. @param stat of it, taken just now. */
   take(row: Row, stat: Stat | null, fate?: ArchiveFate, name = newName(row.local!)): void {
     const { disk } = this.#space;
-    const [diskPath, archived] = [this.#space.diskPath(row.path), this.diskPathOf({ name })];
+    const diskPath = this.#space.diskPath(row.path);
+    const archived = this.diskPathOf({ name });
     if (hasOtherNames(stat)) {
       disk.copy(diskPath, archived);
       disk.unlink(diskPath);
@@ -99,7 +100,8 @@ export class Archive {
   /** Adds a copy of one file of an archived bundle. @throws NodeJS.ErrnoException */
   extract(bundle: Archived, inner: string, hash: string): void {
     const { disk, stagingDirectory } = this.#space;
-    const [staged, name] = [join(stagingDirectory, '0'), newName({ ...NO_LOCAL, content: hash })];
+    const staged = join(stagingDirectory, '0');
+    const name = newName({ ...NO_LOCAL, content: hash });
     // A partial copy in the archive would pass for an edited file. The next start deletes a staged one.
     disk.removeTree(staged);
     disk.copy(join(this.diskPathOf(bundle), inner), staged);
@@ -240,7 +242,8 @@ export class Archive {
   /** A crash may have left a user's ignored files in an archived bundle. @returns whether all of it has returned to its vacant path. */
   #rescueExtras(name: string, { path, base }: Row): boolean {
     const space = this.#space;
-    const [archived, root] = [this.diskPathOf({ name }), space.diskPath(path)];
+    const archived = this.diskPathOf({ name });
+    const root = space.diskPath(path);
     const members = new Set(membersOf(space, base!.local.content).map(([inner]) => inner));
     const extras: string[] = [];
     const isLeftOut = (diskPath: string): boolean => {

@@ -87,7 +87,8 @@ export class Debounce {
   #restart(known: Pending | undefined, stat: Stat, graceMs: number): Pending {
     const nowMs = this.#clock.monotonicMs();
     const wallMs = this.#clock.wallMs();
-    const [ctimeMs, mtimeMs] = [Number(stat.ctime) / 1e6, Number(stat.mtime) / 1e6];
+    const ctimeMs = Number(stat.ctime) / 1e6;
+    const mtimeMs = Number(stat.mtime) / 1e6;
     // A time in the future says nothing, so such a file is quiet once its stamp has stayed the same.
     const ageMs = Math.max(0, wallMs - Math.max(ctimeMs, mtimeMs > wallMs + DEBOUNCE_MS ? 0 : mtimeMs));
     const dueMs = nowMs + DEBOUNCE_MS - ageMs;

@@ -40,7 +40,8 @@ function digestsOf(
   root: string,
   { onDirectory, isLeftOut }: StampOptions,
 ): [whole: string, withoutInodes: string] {
-  const [whole, withoutInodes] = [createHash('sha256'), createHash('sha256')];
+  const whole = createHash('sha256');
+  const withoutInodes = createHash('sha256');
   const visit = (path: string): void => {
     const stat = disk.stat(path);
     const isDirectory = stat?.kind === 'directory';

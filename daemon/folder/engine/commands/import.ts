@@ -131,7 +131,10 @@ function importedEntry({ manifestHash, tree, inode, sizeBytes, mtimeNs }: Single
 function addArchived(space: Workspace, name: string, single: Single, local: Local): void {
   const isCopy = 'addedAtMs' in single;
   space.archived.put({
-    ...{ name, path: pathOfFileName(single.fileName), local, isVerified: false },
+    name,
+    path: pathOfFileName(single.fileName),
+    local,
+    isVerified: false,
     archivedAtMs: isCopy ? single.addedAtMs : space.clock.wallMs(),
     fate: isCopy && single.isUnanswered ? 'unreceived' : 'retired',
   });
@@ -154,7 +157,9 @@ function addBase(space: Workspace, scanner: Scanner, diskPath: string, imported:
 /** Adds a local entry that no scan has seen. Its ancestors get one too, or the scanner would not notice that they are missing. */
 function place(space: Workspace, diskPath: string, local: Local, marks: Marks): void {
   const { trees } = space;
-  const [path, name, parent] = [diskPath.normalize(), lastName(diskPath), parentOf(diskPath)];
+  const path = diskPath.normalize();
+  const name = lastName(diskPath);
+  const parent = parentOf(diskPath);
   if (parent !== '' && !trees.get(parent.normalize()).local) place(space, parent, NO_LOCAL, {});
   const spelling = name === lastName(path) ? undefined : name;
   trees.update(path, { local, marks: { ...marks, spelling }, problem: null, state: 'dirty' });

@@ -119,7 +119,8 @@ export class Relocation {
 
   /** A two-way folder takes everything along. An entry that has one of its names at the new place becomes a conflict copy. */
   async #moveAll(directory: string): Promise<void> {
-    const [source, target] = [this.#source, this.#target];
+    const source = this.#source;
+    const target = this.#target;
     for (const name of source.list(directory)) {
       const diskPath = join(directory, name);
       const stat = source.stat(diskPath);

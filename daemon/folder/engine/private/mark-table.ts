@@ -69,7 +69,8 @@ export class MarkTable {
   set(path: string, mark: Mark | null, directory: Identity | null): void {
     if (this.#keys?.parent !== parentOf(path) || this.#keys.directory !== directory)
       this.#keys = keysOf(parentOf(path), directory);
-    const [{ parent, own, unknown }, name] = [this.#keys, lastName(path)];
+    const { parent, own, unknown } = this.#keys;
+    const name = lastName(path);
     this.#set(parent, parent, name, mark);
     if (parent !== '') this.#set(own, parent, name, mark);
     if (directory) this.#set(unknown, parent, name, null);
@@ -121,7 +122,8 @@ export class MarkTable {
     const clear = this.#db.sql.prepare('DELETE FROM private_marks WHERE place = ? AND chunk >= ?');
     const insert = this.#db.sql.prepare('INSERT INTO private_marks VALUES (?, ?, ?, ?)');
     for (const [{ key, path, marks }, index] of this.#unflushed) {
-      const [names, first] = [[...marks.keys()], Math.floor(index / CHUNK_MARKS)];
+      const names = [...marks.keys()];
+      const first = Math.floor(index / CHUNK_MARKS);
       clear.run(key, first);
       for (let chunk = first; chunk * CHUNK_MARKS < names.length; chunk++) {
         const some = names.slice(chunk * CHUNK_MARKS, (chunk + 1) * CHUNK_MARKS);

@@ -7,6 +7,7 @@
 
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { ancestorsOf, directoriesAbove } from '../../core/ancestors.ts';
 import { isIdentical, isSame, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
@@ -36,7 +37,6 @@ import {
   UNREAD,
 } from './mark.ts';
 import { type Identity, MarkTable } from './mark-table.ts';
-import { DAY_MS } from '../../../../codec/time.ts';
 
 const ABSENCE_MS_MAX = 30 * DAY_MS;
 
@@ -183,7 +183,8 @@ export class PrivateFiles {
     if (!unread || !this.#space.isActive || this.#space.policy.ignoredBy(directory, true)) return;
     const isRead = this.#forEachEntry(directory, (path, isDirectory) => {
       for (const { pattern = '', ...cover } of unread.covers) {
-        const [origin, isLine] = [originOf(cover, path), cover.source === 'gitignore'];
+        const origin = originOf(cover, path);
+        const isLine = cover.source === 'gitignore';
         if (matches(pattern, origin, isDirectory) && (isLine || this.#rules.matchesAt(origin, isDirectory).length > 0))
           this.add(path, isDirectory, [{ ...cover, isDirectory }]);
         if (isDirectory && (isLine || reachesInto(pattern, origin)))
@@ -290,7 +291,8 @@ export class PrivateFiles {
     db.progress.marksSweptAtMs = nowMs;
     const listings = new Map<string, Set<string> | undefined>();
     this.table.revise((mark, path, directory) => {
-      const [parent, name] = [parentOf(path), lastName(path)];
+      const parent = parentOf(path);
+      const name = lastName(path);
       const names = getOrInsert(listings, parent, () => this.#namesIn(parent));
       if (!names || names.has(name) || name === UNREAD) return mark;
       if (directory && directory.birth !== this.#identityOf(parent)?.birth) return mark;

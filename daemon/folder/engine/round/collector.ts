@@ -28,7 +28,8 @@ export async function collectArchive(parts: Parts): Promise<void> {
   claimRecovered(parts, all);
   // Recovered files share one path, and are no versions of one file.
   const isOptional = (one: Candidate): boolean => one.retiredAtMs !== null && !one.isPinned && !isRecovered(one.file);
-  const [kept, thinned] = [new Set<Candidate>(), new Set<Candidate>()];
+  const kept = new Set<Candidate>();
+  const thinned = new Set<Candidate>();
   for (const versions of Map.groupBy(all.filter(isOptional), ({ file }) => file.path).values()) {
     versions.sort((a, b) => b.untilMs - a.untilMs);
     for (const one of versions.slice(0, quota ? record.keep.versions : 0)) kept.add(one);
@@ -137,7 +138,8 @@ function chooseOverLimit<T extends Candidate>(
   const spareBytes = budget.measure();
   const onDisk = (some: readonly T[]): (T & { of: T })[] =>
     some.map((one) => ({ ...one, sizeBytes: budget.allocated(one.sizeBytes), of: one }));
-  const [currentBytes, stored] = [sum(onDisk(current)), onDisk(earlier)];
+  const currentBytes = sum(onDisk(current));
+  const stored = onDisk(earlier);
   const wantedBytes = budget.wantedBytes(spareBytes + currentBytes + sum(stored));
   // Uploads that use the server's room are no reason to delete a version.
   const lackingBytes = (wantedBytes > 0 ? wantedBytes : -serverBytes) - spareBytes;

@@ -1,10 +1,9 @@
 // The periodic work of a folder: retrying failed steps, the safety scan, and checking and collecting the archive. It runs before and after
 // the engine's rounds.
 
+import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../../codec/time.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Loop } from './loop.ts';
-import { SECOND_MS, MINUTE_MS, HOUR_MS } from '../../../../codec/time.ts';
-
 
 /** Pauses between two attempts, by what failed. With many failed rows a pause grows, so that retrying takes a small share of the time. */
 const RETRY_MS = { disk: 1.5 * SECOND_MS, source: 15 * SECOND_MS, tracker: 5 * SECOND_MS } as const;

@@ -262,7 +262,8 @@ export class Scanner {
     const diskPath = this.#space.diskPath(path);
     this.#space.exclusions.onReading(path);
     for (const [name, spelling] of resolveNames(names)) {
-      const [child, stamp] = [join(path, name), stamps.get(name)];
+      const child = join(path, name);
+      const stamp = stamps.get(name);
       if (isReported) fullScan.report(child);
       if (stamp === undefined || name !== spelling || !this.#visitIfUnchanged(child, join(diskPath, name), stamp)) {
         const row = known.get(name) ?? (stamp === undefined ? trees.absent(child) : trees.get(child));

@@ -172,8 +172,15 @@ export interface Progress {
 }
 
 const FIRST_PROGRESS: Progress = {
-  ...{ generation: 0, epoch: null, revision: 0, settings: null, token: 0, intent: null },
-  ...{ applied: 0, reported: '', firstScan: 'new' },
+  generation: 0,
+  epoch: null,
+  revision: 0,
+  settings: null,
+  token: 0,
+  intent: null,
+  applied: 0,
+  reported: '',
+  firstScan: 'new',
 };
 
 export class FolderDb {

@@ -362,8 +362,10 @@ export class Trees implements TreeView {
 
   /** Changes the source and the target of a move. A moved entry keeps its holders at the trackers, so claimed content needs no new claim. */
   move(from: string, atSource: RowChange, to: string, atTarget: RowChange): void {
-    const [source, target] = [this.get(from), this.get(to)];
-    const [left, arrived] = [this.#change(source, atSource), this.#change(target, atTarget)];
+    const source = this.get(from);
+    const target = this.get(to);
+    const left = this.#change(source, atSource);
+    const arrived = this.#change(target, atTarget);
     const held = heldBy(source);
     if (held !== null && heldBy(arrived) === held && heldBy(target) === null && this.#contents.isClaimed(held)) return;
     this.#claim(target, arrived);
@@ -655,7 +657,8 @@ export class Trees implements TreeView {
   }
 
   #claim(before: Row, row: Row): void {
-    const [held, heldBefore] = [heldBy(row), heldBy(before)];
+    const held = heldBy(row);
+    const heldBefore = heldBy(before);
     // A woken row counts as held without a claim, though its content may have been released while the file was missing.
     const isBack = isSame(row.local, row.base?.local) && !isSame(before.local, row.local);
     // The trackers count copies by version, so a new entry with known content is claimed again.

@@ -10,7 +10,8 @@ const test = suite('cli/desktop/web content');
 
 test('a file that is overwritten while it is served gives none of its new bytes', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'mt-preview-'));
-  const [path, length] = [join(dir, 'f'), 2 ** 20];
+  const path = join(dir, 'f');
+  const length = 2 ** 20;
   writeFileSync(path, 'a'.repeat(length));
   utimesSync(path, 1_000, 1_000);
   let served = '';

@@ -192,7 +192,8 @@ test('a cut or encrypted office file is named as such', async () => {
 });
 
 test('a JPEG is whole only with its own end marker', () => {
-  const [thumbnail, scan] = ['ffe10006ffd8ffd9', 'ffda0003011234ff0056ffd078'];
+  const thumbnail = 'ffe10006ffd8ffd9';
+  const scan = 'ffda0003011234ff0056ffd078';
   const whole = Buffer.from(`ffd8${thumbnail}${scan}ffc40002${scan}ffffd9`, 'hex');
   for (let size = 2; size < whole.length; size++) assert.is.not(jpegEndOf(whole.subarray(0, size)), 'whole', `${size}`);
   for (const other of [whole, Buffer.concat([whole, Buffer.from(scan, 'hex')]), flatPngOf(300, 200)])

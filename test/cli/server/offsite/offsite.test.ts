@@ -19,12 +19,12 @@ import { readEnvFile, readRecoveryFile, recoveryText } from '../../../../cli/ser
 import { isCopyDue } from '../../../../cli/server/offsite-state.ts';
 import { encodeManifest } from '../../../../codec/content/manifest.ts';
 import { isMtError, type MtError } from '../../../../codec/errors.ts';
+import { HOUR_MS } from '../../../../codec/time.ts';
 import { ENCODINGS } from '../../../harness/encodings.ts';
 import { contentOf } from '../../../harness/folders.ts';
 import { whyNo } from '../../../harness/gateway.ts';
 import { writeFiles } from '../../../harness/offsite.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
-import { HOUR_MS } from '../../../../codec/time.ts';
 
 const test = suite('offsite');
 const dir = mkdtempSync(join(tmpdir(), 'mt-offsite-'));

@@ -2,8 +2,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LogClock } from '../../../../cluster/node/membership/log-clock.ts';
 import { MedianClock } from '../../../../cluster/node/membership/median-clock.ts';
-import { World } from '../../state/world.ts';
 import { DAY_MS } from '../../../../codec/time.ts';
+import { World } from '../../state/world.ts';
 
 const test = suite('cluster/log-clock');
 

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aheadOfMedian, MedianClock } from '../../../../cluster/node/membership/median-clock.ts';
-import { HOUR_MS, DAY_MS } from '../../../../codec/time.ts';
+import { DAY_MS, HOUR_MS } from '../../../../codec/time.ts';
 
 const test = suite('median clock');
 
@@ -25,7 +25,9 @@ for (const [aheadMs, note] of [
     const medianClock = new MedianClock(async () => others);
     await medianClock.poll();
     assert.is(medianClock.note, note);
-    const [beforeMs, ownMs, afterMs] = [Date.now(), medianClock.nowMs() + aheadMs, Date.now()];
+    const beforeMs = Date.now();
+    const ownMs = medianClock.nowMs() + aheadMs;
+    const afterMs = Date.now();
     assert.ok(beforeMs <= ownMs && ownMs <= afterMs, `${ownMs - beforeMs} ms off`);
   });
 }

@@ -8,7 +8,9 @@ import type { PeerCall } from '../../../../codec/tracker/reach.ts';
 import { SEEN_IN_TUNNEL } from '../../../../codec/tracker/tunnelled.ts';
 
 const test = suite('calls');
-const [THIS_TRACKER, OTHER_TRACKER, STRANGER] = ['192.0.2.1', '192.0.2.2', '192.0.2.99'];
+const THIS_TRACKER = '192.0.2.1';
+const OTHER_TRACKER = '192.0.2.2';
+const STRANGER = '192.0.2.99';
 
 function passedOn(
   callerHost: string,

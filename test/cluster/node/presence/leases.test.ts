@@ -26,7 +26,8 @@ test('what is left of a share holds until a heartbeat says otherwise, and each c
 });
 
 test('what is published anew is whole at once, here and with the next report elsewhere', () => {
-  const [here, there] = [new Leases(), new Leases()];
+  const here = new Leases();
+  const there = new Leases();
   here.heartbeat('s', 1, { downloads: [], shortfalls: [file('a', 0), file('b', 0)] }, 0);
   for (const report of here.takeReports(100, 6)) there.reported(report.leases, report, 0);
   here.noteWhole('s', 'g', 'a');
@@ -36,7 +37,8 @@ test('what is published anew is whole at once, here and with the next report els
 });
 
 test('the other trackers hear it, in reports that each fit a message', () => {
-  const [here, there] = [new Leases(), new Leases()];
+  const here = new Leases();
+  const there = new Leases();
   for (const session of ['s', 't', 'u']) {
     here.heartbeat(session, 1, { downloads: [file('d', 1)], shortfalls: [file('x', 0), file('y', 2)] }, 0);
   }
@@ -73,7 +75,8 @@ test('the largest report, names as long as they may be, fits a message', () => {
 });
 
 test('in a large cluster a lease is as long as the pace that its daemon was told, on every tracker', () => {
-  const [here, leader] = [new Leases(), new Leases()];
+  const here = new Leases();
+  const leader = new Leases();
   const paceAt = (count: number) => {
     here.count(new Array(count).keys());
     return here.pace;

@@ -11,7 +11,8 @@ const reach = (...hosts: string[]) => ({ addresses: hosts.map((host) => ({ host,
 
 test('a change is told at once, here and to the others; what stays is passed on now and then, and forgotten when nobody speaks of it', () => {
   const changes: string[] = [];
-  const [here, there] = [new Reaches((session) => changes.push(session)), new Reaches()];
+  const here = new Reaches((session) => changes.push(session));
+  const there = new Reaches();
   here.heartbeat('s', reach('10.0.0.1'), 0);
   here.heartbeat('s', reach('10.0.0.1'), 3_000);
   assert.equal(changes, ['s']);

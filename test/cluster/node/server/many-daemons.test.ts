@@ -53,7 +53,8 @@ test("the daemons of a killed leader move, and the log gets only the new leader'
   await crowd.untilAtRest();
   const leader = cluster.tracker(await cluster.leader());
   const moved = crowd.daemons.filter(({ client }) => client.tracker?.number === leader.number);
-  const [before, resets] = [await position(), moved.map(({ counts }) => counts.resets)];
+  const before = await position();
+  const resets = moved.map(({ counts }) => counts.resets);
   await leader.kill();
   await until('they are back', () => moved.every(({ counts }, at) => counts.resets > resets[at]!));
   await crowd.untilAtRest();

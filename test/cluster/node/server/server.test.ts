@@ -90,7 +90,9 @@ test('a file is shared, located with a ticket that the cluster key vouches for, 
 });
 
 test('locate_batch names who has which content, under one ticket for exactly the contents that the caller may have', async () => {
-  const [ann, bob, cy] = [await user(1, 18_001), await user(2, 18_002), await user(3, 18_003)];
+  const ann = await user(1, 18_001);
+  const bob = await user(2, 18_002);
+  const cy = await user(3, 18_003);
   const group_id = await group(ann, bob, cy);
   const files = { one: manifest(10, 1), two: manifest(200_000, 2), large: manifest(2_000_000, 3) };
   const item = (file_name: string, bytes: Uint8Array) => ({
@@ -102,7 +104,8 @@ test('locate_batch names who has which content, under one ticket for exactly the
   }
   await cy.command('share_file', { group_id, file_name: 'two', manifest: files.two });
   await cy.command('begin_download', { group_id, ...item('one', files.one) });
-  const [one, two] = [item('one', files.one), item('two', files.two)];
+  const one = item('one', files.one);
+  const two = item('two', files.two);
   const items = [item('none', files.one), one, item('one', files.two), item('large', files.large), two];
   const found = await bob.read('locate_batch', { group_id, items });
   assert.equal([...found.piece_shifts], [0, 16, 0, 0, 16]);

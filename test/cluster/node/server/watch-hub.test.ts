@@ -66,7 +66,8 @@ test("a command visits each session of its group's members once, and no other", 
     [EVENT_ROWS_MAX, ['many of lab', '1 of lab']],
   ] as const) {
     const { apply, session } = hub();
-    const [ann, eve] = [session('ann'), session('eve')];
+    const ann = session('ann');
+    const eve = session('eve');
     apply(leave(files));
     assert.equal([ann, eve], [told, []]);
   }
@@ -114,7 +115,8 @@ test("many changes of the sources share a notification, which only the group's f
 
 test('a crowd is told over several turns of the event loop', async () => {
   const { apply, session } = hub();
-  let [turn, told] = [0, 0];
+  let turn = 0;
+  let told = 0;
   const turns = new Set<number>();
   const deliver = () => {
     told++;

@@ -27,7 +27,8 @@ test('a hello is answered only while its connection is open', async () => {
     await once(socket, 'connect');
     return socket;
   };
-  const [open, closed] = [await dial(), await dial()];
+  const open = await dial();
+  const closed = await dial();
   open.write(hello);
   await once(open, 'data');
   assert.equal(await closed.end(hello).toArray(), []);

@@ -9,6 +9,7 @@ import {
 } from '../../../../cluster/state/base/limits.ts';
 import { elapsedAfter, isKnownDevice, loginWaitMs } from '../../../../cluster/state/lookups.ts';
 import { listInvitations } from '../../../../cluster/state/queries/queries.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 import {
   fingerprintOf,
   hashHex,
@@ -22,7 +23,6 @@ import {
   tokenOf,
   World,
 } from '../world.ts';
-import { DAY_MS } from '../../../../codec/time.ts';
 
 const test = suite('cluster/state attempts');
 

@@ -10,11 +10,11 @@ import {
 } from '../../../../cluster/state/log/commands.ts';
 import type { Command } from '../../../../cluster/state/log/types.ts';
 import { isMtError } from '../../../../codec/errors.ts';
+import { RULES_VERSION } from '../../../../codec/versions.ts';
 import { encodeCbor } from '../../../../codec/wire/cbor.ts';
 import { fc } from '../../../harness/fast-check.ts';
 import { EXAMPLES } from '../examples.ts';
 import { emptyState, fingerprintOf, START_MS, tokenOf, World } from '../world.ts';
-import { RULES_VERSION } from '../../../../codec/versions.ts';
 
 const test = suite('cluster/state commands');
 

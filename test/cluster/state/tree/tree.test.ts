@@ -47,7 +47,8 @@ test('a commit and the reads work on a state without a server', () => {
   const { reply, index: revision } = world.run('alice', 'commit', payload);
   assert.equal(reply, { ok: true, result: { outcome: 'applied', revision, is_new: true, kept: [] } });
 
-  const [state, actor] = [world.state, world.actor('alice')];
+  const state = world.state;
+  const actor = world.actor('alice');
   const common = { revision, began: revision, target: '' };
   const directory = { version: 0, size: 0, hash: null, mtime_ms: null, executable: false, publisher: '' };
   const file = { version: 1, size: 1001, hash: hashOf('a'), mtime_ms: 5, executable: true, publisher: 'alice' };
@@ -128,7 +129,8 @@ test('the upgrade builds the tree, keeps a file that is also a parent, and chang
 });
 
 test('since rules 4, a file goes below another file only for a member who may remove that one', () => {
-  const [old, today] = [team(3).world, team().world];
+  const old = team(3).world;
+  const today = team().world;
   for (const world of [old, today]) {
     ok(share(world, 'alice', 'a.txt'));
     ok(world.run('alice', 'allow_edits', { ...G, everyone: false }));
@@ -198,7 +200,8 @@ test('the token is checked first, and a refusal leaves it alone', () => {
 test('two files swap names in one commit, and one name takes several versions', () => {
   const { alice } = team();
   alice.commit([alice.put('a'), alice.put('b')]);
-  const [a, b] = [alice.at('a')!, alice.at('b')!];
+  const a = alice.at('a')!;
+  const b = alice.at('b')!;
   const edit = (text: string): CommitStep => ({ ...alice.put('b', text), expect: a.revision });
   alice.commit([
     alice.move('a', 't'),
@@ -212,9 +215,11 @@ test('two files swap names in one commit, and one name takes several versions', 
 });
 
 test('the largest refusal fits a snapshot, and its wording is not in the state hash', () => {
-  const [owner, publisher] = ['o'.repeat(64), 'p'.repeat(64)];
+  const owner = 'o'.repeat(64);
+  const publisher = 'p'.repeat(64);
   const world = World.ofToday().people(owner, publisher, 'bob').group('g', owner, publisher, 'bob');
-  const [theirs, bob] = [new TestFolder(world, publisher), new TestFolder(world, 'bob')];
+  const theirs = new TestFolder(world, publisher);
+  const bob = new TestFolder(world, 'bob');
   theirs.commit(numbered(100).map((path) => theirs.put(path)));
   assert.is(bob.refusals(numbered(100).map((path) => bob.remove(path))).length, REFUSALS_MAX);
   assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));

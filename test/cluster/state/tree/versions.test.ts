@@ -6,9 +6,9 @@ import { listRemoved } from '../../../../cluster/state/queries/trash.ts';
 import { history, listVersions } from '../../../../cluster/state/queries/version-queries.ts';
 import { versionsOf } from '../../../../cluster/state/tree/versions.ts';
 import type { MtError } from '../../../../codec/errors.ts';
+import { RULES_VERSION } from '../../../../codec/versions.ts';
 import { contentsOf, retiredOf } from '../rows.ts';
 import { contentOf, hashHex, ok, refused, restoreFrom, snapshotOf, told, World } from '../world.ts';
-import { RULES_VERSION } from '../../../../codec/versions.ts';
 
 const F = { group_id: 'g', file_name: 'f' };
 const test = suite('cluster/state versions');

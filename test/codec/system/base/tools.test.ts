@@ -11,7 +11,9 @@ import { portableTarget } from '../../../../codec/system/files/symlinks.ts';
 const test = suite('system programs and links');
 
 test('a program in the working directory is never chosen', () => {
-  const [folder, cwd, { PATH }] = [mkdtempSync(join(tmpdir(), 'mt-tools-')), process.cwd(), process.env];
+  const folder = mkdtempSync(join(tmpdir(), 'mt-tools-'));
+  const cwd = process.cwd();
+  const { PATH } = process.env;
   writeFileSync(join(folder, 'sync'), '', { mode: 0o755 });
   process.chdir(folder);
   process.env.PATH = '.::';

@@ -12,7 +12,8 @@ test('each start has a name that nobody could take first, and a key that only it
   const directory = mkdtempSync(join(tmpdir(), 'mt-pipes-'));
   const socket = join(directory, 'run', 'peerd.sock');
   try {
-    const [dead, pipe] = [generatePipe(socket), generatePipe(socket)];
+    const dead = generatePipe(socket);
+    const pipe = generatePipe(socket);
     assert.is.not(dead.name, pipe.name);
     notePipe(socket, dead);
     notePipe(socket, pipe);

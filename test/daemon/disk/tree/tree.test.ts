@@ -143,7 +143,8 @@ test('the content is the document and then every file in its order, wherever it 
   await fc.assert(
     fc.asyncProperty(fc.array(anywhere, { maxLength: 5 }), async (ranges) => {
       const reads = ranges.map(async ([one, other]) => {
-        const [from, to] = [Math.min(one, other), Math.max(one, other)];
+        const from = Math.min(one, other);
+        const to = Math.max(one, other);
         const into = Buffer.alloc(to - from + 3, 0xee);
         await source.read(into, 2, to - from, from);
         assert.ok(into.subarray(2, -1).equals(content.subarray(from, to)));
@@ -337,7 +338,8 @@ testOrSkip(
   mountRefusal(),
   async () => {
     const dir = mkdtempSync(join(tmpdir(), 'mt-tree-'));
-    const [root, disk] = [join(dir, 'tree'), join(dir, 'disk')];
+    const root = join(dir, 'tree');
+    const disk = join(dir, 'disk');
     makeTree(root, PLAN);
     const { content, treeSize } = await contentOf(root);
     await withMount(disk, 'size=2m', async () => {

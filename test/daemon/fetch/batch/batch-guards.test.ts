@@ -80,7 +80,8 @@ async function openLink({ world, alice, cleanups }: Scene, { fileName, hash }: W
 test('a batch is sent only under a ticket for exactly its contents, holder and group', async (scene) => {
   const { world, alice } = scene;
   const content = randomBytes(100);
-  const [granted, secret] = [alice.sync('granted', content), alice.sync('secret', randomBytes(100))];
+  const granted = alice.sync('granted', content);
+  const secret = alice.sync('secret', randomBytes(100));
   const hashes = hashesOf([granted]);
   const ticket = (change: object = {}) => world.batchTicket(hashes, MALLORY, change);
   const body = openBatchTicket(ticket(), [world.clusterKey], Date.now());
@@ -211,7 +212,8 @@ for (const [what, answer] of Object.entries(ANSWERS)) {
 test('a source that stays alive but sends only what nobody asked for is given up, and then skipped', async (scene) => {
   const { world, alice, bob } = scene;
   const carol = await world.daemon('carol');
-  const [stuck, fine] = [carol.sync('stuck', randomBytes(100)), alice.sync('fine', randomBytes(100))];
+  const stuck = carol.sync('stuck', randomBytes(100));
+  const fine = alice.sync('fine', randomBytes(100));
   world.offline(carol);
   scene.cleanups.push(() => world.online(carol));
   const counts = await falseSource(scene, ['stuck'], (socket, number) => {

@@ -17,7 +17,8 @@ import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
 const test = suite<{ world: World; relay: Relay; alice: TestDaemon; bob: TestDaemon }>('batches');
 test.before.each(async (context) => {
   const world = new World();
-  const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
+  const alice = await world.daemon('alice');
+  const bob = await world.daemon('bob');
   const [port] = await freePorts(1);
   const address = { host: '127.0.0.1', port: port! };
   const relay = await Relay.open(address, alice.address);
@@ -77,10 +78,12 @@ test('more batches than a link takes at once wait for their turn', async ({ rela
 });
 
 test('what one source lacks comes from another, and each other item gets its reason', async ({ world, alice, bob }) => {
-  const [carol, dave] = [await world.daemon('carol'), await world.daemon('dave')];
+  const carol = await world.daemon('carol');
+  const dave = await world.daemon('dave');
   const both = syncMany([alice, carol], 4, 100);
   for (const [i, { hash }] of both.entries()) (i % 2 ? alice : carol).folder.contents.delete(hash);
-  const [edited, offline] = [alice.sync('edited', randomBytes(100)), dave.sync('offline', randomBytes(100))];
+  const edited = alice.sync('edited', randomBytes(100));
+  const offline = dave.sync('offline', randomBytes(100));
   appendFileSync(join(alice.folder.root, 'edited'), 'more');
   await dave.stop();
   const { got, errors } = await bob.batch([

@@ -95,15 +95,18 @@ async function contentOf(root: string): Promise<{ bytes: Buffer; tree: Uint8Arra
 /** A new version of the directory, all of which is here or was fetched. */
 async function update(context: Context, edit: (next: string) => void): Promise<Scene> {
   const { dir, disk, pool } = context;
-  const [old, next] = [join(dir, 'copy'), join(dir, 'next')];
+  const old = join(dir, 'copy');
+  const next = join(dir, 'next');
   makeTree(old, PLAN);
   makeTree(next, PLAN);
   utimesSync(join(old, 'b', 'large'), EDITED_AT, EDITED_AT);
   edit(next);
-  const [before, after] = [await contentOf(old), await contentOf(next)];
+  const before = await contentOf(old);
+  const after = await contentOf(next);
   const manifest = { ...manifestOf(after.bytes), treeSize: after.treeSize };
   const encoded = encodeManifest(manifest);
-  const [partPath, mapPath] = [join(dir, 'copy.part'), join(dir, 'map')];
+  const partPath = join(dir, 'copy.part');
+  const mapPath = join(dir, 'map');
   writeFileSync(partPath, '');
   const content = { manifest, manifestHash: manifestHash(encoded) };
   const { file } = await openPartFile(disk, { partPath, mapPath }, content);

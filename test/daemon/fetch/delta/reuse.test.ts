@@ -27,7 +27,8 @@ test('what changed is asked for while the rest is copied', async () => {
   });
   const path = join(dir, 'old');
   makeFile(path, 20 * PIECE, 'reuse');
-  const [before, after] = [readFileSync(path), readFileSync(path)];
+  const before = readFileSync(path);
+  const after = readFileSync(path);
   after.write('changed', 7 * PIECE + 5);
   const { file, old, partPath } = await openUpdate(disk, { dir, path, after, pieceSize: PIECE });
   const gained: number[] = [];
@@ -42,7 +43,13 @@ test('what changed is asked for while the rest is copied', async () => {
   const taken = pool.take(SLOT_SIZE_MAX)!;
   try {
     const reusing = reuseBasis({
-      ...{ old, file, disk, pool, references: null, oldManifest: manifestOf(before, PIECE), verified: [] },
+      old,
+      file,
+      disk,
+      pool,
+      references: null,
+      oldManifest: manifestOf(before, PIECE),
+      verified: [],
       fetch: async () => {
         throw new Error('a whole piece was fetched');
       },

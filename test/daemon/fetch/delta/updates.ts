@@ -24,7 +24,8 @@ export async function openUpdate(
   { dir, path, after, pieceSize }: Update,
 ): Promise<{ file: PieceFile; old: Basis; partPath: string }> {
   const manifest = manifestOf(after, pieceSize);
-  const [partPath, mapPath] = [join(dir, 'part'), join(dir, 'map')];
+  const partPath = join(dir, 'part');
+  const mapPath = join(dir, 'map');
   writeFileSync(partPath, '');
   const content = { manifest, manifestHash: manifestHash(encodeManifest(manifest)) };
   const { file } = await openPartFile(disk, { partPath, mapPath }, content);

@@ -54,7 +54,8 @@ async function syncTree(daemon: TestDaemon, name: string, plan: Parameters<typeo
   const held = await DirectoryHandle.open(path);
   const tree = await scanTree(held, new AbortController().signal);
   const index = readTreeIndex(tree);
-  const [source, content] = [new TreeSource(held, index), Buffer.alloc(index.sizeBytes)];
+  const source = new TreeSource(held, index);
+  const content = Buffer.alloc(index.sizeBytes);
   await source.read(content, 0, content.length, 0);
   await source.close();
   await held.close();
@@ -103,7 +104,8 @@ test('a piece of an earlier run that rotted unnoticed is fetched again', async (
   first.abort();
   await first.code;
   // As bit rot does, the change leaves the file as the resume map describes it.
-  const [part, mapPath] = [`${first.destination}.mt-part`, join(bob.dir, 'staging', mapsOf(bob)[0]!)];
+  const part = `${first.destination}.mt-part`;
+  const mapPath = join(bob.dir, 'staging', mapsOf(bob)[0]!);
   writeFileSync(part, 'rot', { flag: 'r+' });
   const map = readFileSync(mapPath);
   map.writeBigInt64BE(statSync(part, { bigint: true }).mtimeNs, map.length - 8);
@@ -218,7 +220,8 @@ test("it runs beside a person's download of the same file, and beside another st
   const content = randomBytes(SIZE);
   const item = alice.sync('big', content);
   const one = await stageSlowly(alice, bob, item, 'one');
-  const [two, persons] = [stage(bob, item, 'two'), bob.download('big')];
+  const two = stage(bob, item, 'two');
+  const persons = bob.download('big');
   await until('all are listed', () => bob.plane.list().length === 3);
   alice.plane.limits({ up: 0, down: null });
   await Promise.all([one.result, two.result, persons.answer]);

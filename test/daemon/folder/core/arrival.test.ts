@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Arrival, type ProvisioningFacts, decideProvisioning } from '../../../../daemon/folder/core/arrival.ts';
+import { type Arrival, decideProvisioning, type ProvisioningFacts } from '../../../../daemon/folder/core/arrival.ts';
 
 const test = suite('arrival');
 

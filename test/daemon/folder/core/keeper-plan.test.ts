@@ -1,11 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RETIRED_MS } from '../../../../codec/limits.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 import { type Content, type KeepOptions, planKeep } from '../../../../daemon/folder/core/keeper-plan.ts';
 import { costOf, peakOf } from '../../../../daemon/folder/core/room.ts';
 import type { Neighbours } from '../../../../daemon/folder/core/shared-disk.ts';
 import { budget } from '../../../harness/budget.ts';
-import { DAY_MS } from '../../../../codec/time.ts';
 
 const MB = 1024 * 1024;
 const NOW_MS = 1_700_000_000_000;

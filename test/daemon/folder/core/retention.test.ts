@@ -1,13 +1,13 @@
 // The reasons for which an archived file may be deleted, one case a line.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { DAY_MS } from '../../../../codec/time.ts';
 import {
   type ArchivedFacts,
   chooseThinned,
   destroyReason,
   reserveOf,
 } from '../../../../daemon/folder/core/retention.ts';
-import { DAY_MS } from '../../../../codec/time.ts';
 
 const test = suite('retention');
 const NOW_MS = 100 * DAY_MS;

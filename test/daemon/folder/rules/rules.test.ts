@@ -108,14 +108,17 @@ test(".gitignore files apply as in git, below the group's rules, and include not
     return rules.ignoredBy(path, false, (directory) => files.get(directory));
   };
   const paths = ['a/b/x.log', 'a/keep.log', 'build/x', 'a/build/x', 'a/key', 'key', '.env', 'x.tmp'];
-  const [log, build, key] = ['*.log (.gitignore)', '/build/ (.gitignore)', '/key (a/.gitignore)'];
+  const log = '*.log (.gitignore)';
+  const build = '/build/ (.gitignore)';
+  const key = '/key (a/.gitignore)';
   assert.equal(paths.map(under([GITIGNORE_DIRECTIVE])), [log, null, build, null, key, null, '.*', '*.tmp']);
   assert.equal(paths.map(under([])), [null, null, null, null, null, null, '.*', '*.tmp']);
   assert.equal(['build/x', 'build/x.log'].map(under([GITIGNORE_DIRECTIVE, '!build/'])), [null, log]);
 });
 
 test('a .gitignore is decoded like other typed text, or has a flaw', () => {
-  const [utf8, utf16] = [Buffer.from('*.log\n'), Buffer.from('.env\r\n', 'utf16le')];
+  const utf8 = Buffer.from('*.log\n');
+  const utf16 = Buffer.from('.env\r\n', 'utf16le');
   const marked = Buffer.from('\ufeff.env\r\n', 'utf16le');
   assert.equal(parseGitignore(utf16), ['.env']);
   assert.equal(parseGitignore(Buffer.concat([marked, marked])), ['.env', '.env']);

@@ -12,7 +12,9 @@ const test = suite('daemon/gateway passwords');
 test.after.each(() => mock.reset());
 
 test('a verdict is remembered for its address: a right one while others guess, a wrong one for a minute', async () => {
-  let [nowMs, askedCount, isThrottled] = [1, 0, false];
+  let nowMs = 1;
+  let askedCount = 0;
+  let isThrottled = false;
   mock.method(performance, 'now', () => nowMs);
   const passwords = new CheckedPasswords<object>();
   const send = (password: string, visitor = 'home') =>

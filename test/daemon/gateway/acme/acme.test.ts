@@ -17,7 +17,8 @@ import { allowedFrom, limitsAt } from '../../../../daemon/gateway/acme/schedule.
 import { parseArguments } from '../../../../daemon/gateway/process/arguments.ts';
 
 const test = suite('daemon/gateway acme');
-const [DOMAIN, HOUR_MS] = ['files.example.org', 3_600_000];
+const DOMAIN = 'files.example.org';
+const HOUR_MS = 3_600_000;
 const root = mkdtempSync(join(tmpdir(), 'mt-acme-'));
 const pem = await makeServerCertificate('127.0.0.1', Date.now());
 let answer: (response: ServerResponse, path: string) => unknown;
@@ -40,7 +41,8 @@ const newDataDir = () => mkdtempSync(join(root, 'data-'));
 /** One start of a gateway, until it waits. */
 async function startOnce(dataDir = newDataDir()) {
   const args = { domain: DOMAIN, directory: `${origin}/dir`, email: null, hasAgreed: true };
-  const [renewer, stop] = [new Renewer(args, dataDir, pino({ enabled: false })), new AbortController()];
+  const renewer = new Renewer(args, dataDir, pino({ enabled: false }));
+  const stop = new AbortController();
   paths = [];
   const running = renewer.run({ port: 443, setCertificate: () => {}, setChallenge: () => {} }, stop.signal);
   await renewer.tried;
@@ -133,7 +135,8 @@ test('an order counts before it is made, and is not made if it cannot be counted
 });
 
 test('times from a clock that was far ahead delay an attempt by at most their limit', () => {
-  const [nowMs, aheadMs] = [1e12, 2e12];
+  const nowMs = 1e12;
+  const aheadMs = 2e12;
   assert.is(
     allowedFrom(limitsAt({ failed_orders: Array(4).fill(aheadMs), paused_until: null }, nowMs)),
     nowMs + HOUR_MS,

@@ -20,25 +20,26 @@ import { Renewer } from '../../../../daemon/gateway/acme/renewer.ts';
 import { until } from '../../../harness/until.ts';
 
 const test = suite('daemon/gateway early renewal');
-const [DOMAIN, DAY_MS] = ['files.example.test', 86_400_000];
+const DOMAIN = 'files.example.test';
+const DAY_MS = 86_400_000;
 /** The key identifier of the example in RFC 9773 §4.1. */
 const KEY_ID = { hex: '69885b6b87464041e1b37b847ba0ae2cde01c8d4', text: 'aYhba4dGQEHhs3uEe6CuLN4ByNQ' };
-const [FIRST, SECOND] = [`${KEY_ID.text}.AQ`, `${KEY_ID.text}.Ag`];
+const FIRST = `${KEY_ID.text}.AQ`;
+const SECOND = `${KEY_ID.text}.Ag`;
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const keys = await crypto.subtle.generateKey(ALGORITHM, false, ['sign', 'verify']);
 const inDays = (count: number): Date => new Date(Date.now() + count * DAY_MS);
 
 async function sign(serialNumber: string, publicKey: x509.PublicKeyType = keys.publicKey): Promise<string> {
   const certificate = await x509.X509CertificateGenerator.create({
-    ...{
-      serialNumber,
-      publicKey,
-      subject: `CN=${DOMAIN}`,
-      issuer: 'CN=CA',
-      notBefore: inDays(0),
-      notAfter: inDays(90),
-    },
-    ...{ signingKey: keys.privateKey, signingAlgorithm: ALGORITHM },
+    serialNumber,
+    publicKey,
+    subject: `CN=${DOMAIN}`,
+    issuer: 'CN=CA',
+    notBefore: inDays(0),
+    notAfter: inDays(90),
+    signingKey: keys.privateKey,
+    signingAlgorithm: ALGORITHM,
     extensions: [
       new x509.AuthorityKeyIdentifierExtension(KEY_ID.hex),
       new x509.SubjectAlternativeNameExtension([{ type: 'dns', value: DOMAIN }]),
@@ -108,7 +109,8 @@ const status = () => readCertificateStatus(dataDir)!;
 /** One run of a gateway. @returns the serial numbers that it has begun to serve. */
 async function running(body: () => Promise<unknown>): Promise<number[]> {
   const args = { domain: DOMAIN, directory: `${origin}/dir`, email: null, hasAgreed: true };
-  const [served, stop] = [[] as number[], new AbortController()];
+  const served = [] as number[];
+  const stop = new AbortController();
   const run = new Renewer(args, dataDir, pino({}, { write: (line) => logged.push(line) })).run(
     { port: 443, setCertificate: ({ parsed }) => served.push(Number(parsed.serialNumber)), setChallenge: () => {} },
     stop.signal,

@@ -19,7 +19,8 @@ async function post(texts: readonly string[], { chunkSize, filesMax }: { chunkSi
       yield Buffer.from(body.slice(readBytes, readBytes + chunkSize));
   }
   const request = Object.assign(Readable.from(chunks(), { highWaterMark: 1 }), {
-    ...{ complete: true, headers: { ...headers, 'content-length': body.length } },
+    complete: true,
+    headers: { ...headers, 'content-length': body.length },
   });
   const open = async () => ({
     link_id: 'l',

@@ -38,7 +38,8 @@ test('a client that takes no bytes is cut off after the send timeout, and one th
     return await arrival.promise;
   };
   try {
-    const [stalled, waiting] = [await request(), await request()];
+    const stalled = await request();
+    const waiting = await request();
     const cut = () => [stalled, waiting].map(({ request }) => request.socket.destroyed);
     // More than the kernel buffers.
     stalled.response.write(Buffer.alloc(64 << 20));

@@ -73,7 +73,8 @@ class Upload {
 }
 
 test('the bytes of an earlier request are read before the last one, and only once', async () => {
-  const [upload, reads] = [new Upload(), mock.method(handles, 'read').mock];
+  const upload = new Upload();
+  const reads = mock.method(handles, 'read').mock;
   await upload.sendUpTo(3 * MIB + 5);
   await until('three chunks are read', () => reads.callCount() === 3);
   await upload.finishAndCheck();
@@ -96,7 +97,8 @@ test('bytes whose flush has failed are not hashed', async () => {
 });
 
 test('after a failed read, the file is hashed from its start', async () => {
-  const [upload, reads] = [new Upload(), mock.method(handles, 'read').mock];
+  const upload = new Upload();
+  const reads = mock.method(handles, 'read').mock;
   await upload.sendUpTo(MIB);
   await until('one chunk is read', () => reads.callCount() === 1);
   reads.mockImplementationOnce(failure, 2);
@@ -111,7 +113,8 @@ test('a file that ends at another size gets the piece size for that', async () =
 });
 
 test('only the 32 latest uploads keep their hashes', async () => {
-  const [upload, reads] = [new Upload(), mock.method(handles, 'read').mock];
+  const upload = new Upload();
+  const reads = mock.method(handles, 'read').mock;
   await upload.sendUpTo(MIB);
   await until('one chunk is read', () => reads.callCount() === 1);
   for (let count = 0; count < 32; count++) {

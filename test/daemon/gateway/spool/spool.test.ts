@@ -31,7 +31,8 @@ interface Fixture {
 function withSpool(body: (fixture: Fixture) => Promise<void>) {
   return async () => {
     const root = mkdtempSync(join(tmpdir(), 'mt-spool-'));
-    const [dataDir, directory] = [openDataDir(root), gatewayFiles(root).spool];
+    const dataDir = openDataDir(root);
+    const directory = gatewayFiles(root).spool;
     const spool = new Spool({ db: dataDir.db, directory, sizeBytesMax: 2 ** 24, log });
     const stored = () =>
       readdirSync(directory, { recursive: true, withFileTypes: true })
@@ -71,7 +72,10 @@ async function drainOnce(spool: Spool, confirms: () => Promise<boolean>, release
     ticket: new Uint8Array(),
   });
   const drain = new Drain({
-    ...{ spool, log, presence: { nextAnswer }, onStranded: () => {} },
+    spool,
+    log,
+    presence: { nextAnswer },
+    onStranded: () => {},
     client: { read, command: release, clock: { surelyMs: Date.now } },
     peers: { fetcherFor: () => ({ close: () => {} }) },
     askForProof: async (_fetching, _group, _holder, copies) => {
@@ -90,7 +94,8 @@ test(
     const handles = Object.getPrototypeOf(probe);
     await probe.close();
     const { sync } = handles;
-    let [events, failing] = [[] as string[], ''];
+    let events = [] as string[];
+    let failing = '';
     mock.method(handles, 'sync', async function (this: typeof probe) {
       const stats = await this.stat();
       const what = stats.isFile() ? `${stats.size} bytes` : 'directory';
@@ -204,7 +209,8 @@ test(
     mock.method(Object.getPrototypeOf(probe), 'datasync', () =>
       Promise.reject(Object.assign(new Error(), { code: 'EIO' })),
     );
-    const [client, publish] = [{ registerClient: async () => 'c' }, mock.fn(async () => {})];
+    const client = { registerClient: async () => 'c' };
+    const publish = mock.fn(async () => {});
     const code = await spool.publishStaged(id, { client, publish, signal }).catch((error) => error.code);
     assert.equal([code, publish.mock.callCount(), stored()], ['EIO', 0, ['plan']]);
   }),

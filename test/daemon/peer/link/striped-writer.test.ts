@@ -34,10 +34,12 @@ test('in turn while nothing has arrived; the rest of a block follows its beginni
 
 test('the faster a connection, the more it is given: all end at the same time', () => {
   const { stripedWriter, given, send } = scene();
-  const [FAST, SLOW] = [4, 1]; // blocks that arrive in a step
+  const FAST = 4;
+  const SLOW = 1; // blocks that arrive in a step
   const speeds = [SLOW, FAST, FAST];
   const arrived = [0, 0, 0];
-  let [piece, nowMs] = [0, 0];
+  let piece = 0;
+  let nowMs = 0;
   const step = () => {
     nowMs += 100;
     speeds.forEach((speed, at) => {
@@ -58,7 +60,8 @@ test('the faster a connection, the more it is given: all end at the same time', 
 });
 
 test('with other receivers only the first is used, unless several are in use', () => {
-  const [early, late] = [scene(), scene()];
+  const early = scene();
+  const late = scene();
   early.stripedWriter.narrow();
   for (const { stripedWriter, send } of [early, late]) {
     for (const piece of [1, 2, 3]) send(piece);

@@ -57,7 +57,9 @@ test('another port outside is what peers are told', async () => {
 
 test('answers that do not fit are passed over', async () => {
   const noisy = (question: Buffer, right: Buffer) => {
-    const [version, operation, port] = [Buffer.from(right), Buffer.from(right), Buffer.from(right)];
+    const version = Buffer.from(right);
+    const operation = Buffer.from(right);
+    const port = Buffer.from(right);
     version[0] = 2;
     operation[1] = 131;
     if (question[1] === 2) port.writeUInt16BE(22, 8);

@@ -10,7 +10,8 @@ test('a sharer that nobody can dial is called, and serves on what it dials, what
   const world = new World();
   world.aheadMs = 3_600_000;
   try {
-    const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
+    const alice = await world.daemon('alice');
+    const bob = await world.daemon('bob');
     const content = randomBytes(3_000_000);
     world.closed.add('alice');
     alice.share('file', content);
@@ -25,7 +26,8 @@ test('a sharer that nobody can dial is called, and serves on what it dials, what
 test('of many small files each is called for once', async () => {
   const world = new World();
   try {
-    const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
+    const alice = await world.daemon('alice');
+    const bob = await world.daemon('bob');
     world.closed.add('alice');
     const names = Array.from({ length: 80 }, (_, at) => `file-${at}`);
     for (const name of names) alice.share(name, randomBytes(1_000));

@@ -85,10 +85,8 @@ test('a corrupt piece in a run bans its sender, and the other pieces count', asy
 });
 
 test("an unfinished piece frame cannot corrupt another source's blocks", async ({ world, bob, cleanups }) => {
-  const [alice, mallory] = [
-    await scriptedSeeder(world, 'alice', cleanups),
-    await scriptedSeeder(world, 'mallory', cleanups),
-  ];
+  const alice = await scriptedSeeder(world, 'alice', cleanups);
+  const mallory = await scriptedSeeder(world, 'mallory', cleanups);
   const download = bob.download('file');
   const [honest, hostile] = await Promise.all([alice.link, mallory.link]);
   const arrived = (bytes: number) => until(`${bytes} bytes came`, () => bob.plane.rates().bytesDownloaded === bytes);

@@ -32,26 +32,40 @@ async function open() {
   const frames: [piece: number, offset: number, size: number][] = [];
   const [unsent, events]: [(() => void)[], string[]] = [[], []];
   const link = {
-    ...{ userId: 'bob', isOpen: true, takesWholeRanges: false },
+    userId: 'bob',
+    isOpen: true,
+    takesWholeRanges: false,
     get unsentBlocks() {
       return unsent.length;
     },
     sendContent(bytes: Buffer, done: () => void) {
-      const [piece, offset] = [bytes.readUInt32BE(13), bytes.readUInt32BE(17)];
+      const piece = bytes.readUInt32BE(13);
+      const offset = bytes.readUInt32BE(17);
       const content = bytes.subarray(BLOCK_FRAME_HEADER_SIZE);
       assert.ok(content.equals(CONTENT.subarray(piece * PIECE + offset).subarray(0, content.length)));
       frames.push([piece, offset, content.length]);
       unsent.push(done);
     },
   };
-  const [limiter, pieceBuffers] = [new Limiter(), new BufferPool(PIECE_BUFFERS)];
+  const limiter = new Limiter();
+  const pieceBuffers = new BufferPool(PIECE_BUFFERS);
   const runner = new UploadRunner({
-    ...{ file, limiter, pieceBuffers, buffers: new BufferPool(), onContent: () => {} },
+    file,
+    limiter,
+    pieceBuffers,
+    buffers: new BufferPool(),
+    onContent: () => {},
     report: (event) => 'piece' in event && events.push(`${event.type} ${event.piece}`),
   });
   runner.linkUp(1, link as unknown as PeerLink);
   return {
-    ...{ path, link, runner, limiter, pieceBuffers, frames, events },
+    path,
+    link,
+    runner,
+    limiter,
+    pieceBuffers,
+    frames,
+    events,
     takeOne: () => unsent.shift()!(),
     untilFull: () => until('the socket is full', () => unsent.length === 2),
     drainUntil: (event: string) =>

@@ -12,7 +12,10 @@ const share = (name: string, scrubbedAtMs: number, scrubNext = 0) => ({ name, sc
 const nobody = () => false;
 
 test('next is what was asked for, then what was begun, then what is longest unread; and only what is due', () => {
-  const [a, b, c, d] = [share('a', 100), share('b', 50), share('c', 400, 3), share('d', 900)];
+  const a = share('a', 100);
+  const b = share('b', 50);
+  const c = share('c', 400, 3);
+  const d = share('d', 900);
   const next = (nowMs: number, isAsked: (s: typeof a) => boolean = nobody, of = [a, b, c, d]) =>
     nextToScrub(of, isAsked, settings, { nowMs, countMax: 1 })[0]?.name;
   assert.is(next(1_000), undefined, 'nothing is due');

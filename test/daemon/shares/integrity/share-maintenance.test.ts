@@ -169,7 +169,9 @@ test('many shares are chosen, looked at and noted together, not each by itself',
   const count = 60;
   for (let i = 0; i < count; i++) shareFile(shares, path(i), String(i), Buffer.of(i));
   const counts = { lists: 0, looks: 0, writes: 0 };
-  const [records, checkFile, pragma] = [shares.records.bind(shares), shares.checkFile.bind(shares), db.pragma.bind(db)];
+  const records = shares.records.bind(shares);
+  const checkFile = shares.checkFile.bind(shares);
+  const pragma = db.pragma.bind(db);
   shares.records = () => {
     counts.lists++;
     return records();

@@ -4,10 +4,10 @@ import * as assert from 'uvu/assert';
 import { DOWNLOADS_NAMED_PER_DAY_MAX } from '../../../../../cluster/state/base/limits.ts';
 import { listAudit } from '../../../../../cluster/state/queries/audit-queries.ts';
 import { scrubAll } from '../../../../../cluster/state/scrub.ts';
+import { DAY_MS } from '../../../../../codec/time.ts';
 import type { AuditRow, ReportedDownload } from '../../../../../codec/tracker/audit-rpc.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, REMOTE, refused, secretHashOf, World } from '../../world.ts';
-import { DAY_MS } from '../../../../../codec/time.ts';
 
 const test = suite('cluster/state audit');
 const LINK = { kind: 'link', link_id: 'abcdef012345' } as const;

@@ -4,11 +4,11 @@ import * as assert from 'uvu/assert';
 import { toHex } from '../../../../../cluster/state/base/bytes.ts';
 import { requireLink } from '../../../../../cluster/state/queries/link-queries.ts';
 import { orNull } from '../../../../../codec/or-null.ts';
+import { HOUR_MS } from '../../../../../codec/time.ts';
 import type { LinkMode } from '../../../../../codec/tracker/link-api.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { TestFolder } from '../../folder.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, World } from '../../world.ts';
-import { HOUR_MS } from '../../../../../codec/time.ts';
 
 const test = suite('cluster/state password resets');
 const MODES: readonly LinkMode[] = ['fixed', 'newest', 'upload'];

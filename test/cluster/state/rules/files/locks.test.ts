@@ -5,11 +5,11 @@ import * as assert from 'uvu/assert';
 import type { Applied } from '../../../../../cluster/state/log/types.ts';
 import { listLocks } from '../../../../../cluster/state/rules/files/locks.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';
+import { HOUR_MS } from '../../../../../codec/time.ts';
 import { EXAMPLES } from '../../examples.ts';
 import { hashOf, realContentOf, TestFolder } from '../../folder.ts';
 import { checkTree } from '../../tree-invariants.ts';
 import { ALL, hashHex, ok, refused, restoreFrom, secretHashOf, snapshotOf, World } from '../../world.ts';
-import { HOUR_MS } from '../../../../../codec/time.ts';
 
 const USERS = ['ann', 'bob', 'cat'];
 const G = { group_id: 'g' };

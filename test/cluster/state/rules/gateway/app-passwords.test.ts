@@ -37,8 +37,14 @@ function team(more: Partial<Payloads['create_app_password']> = {}) {
 
 function make(world: World, secret: string, more: Partial<Payloads['create_app_password']> = {}) {
   return world.run('bob', 'create_app_password', {
-    ...{ ...G, path: 'top/pub', write: true, name: 'phone', life_ms: null },
-    ...{ secret_hash: secretHashOf(secret), fingerprint: fingerprintOf(secret), ...more },
+    ...G,
+    path: 'top/pub',
+    write: true,
+    name: 'phone',
+    life_ms: null,
+    secret_hash: secretHashOf(secret),
+    fingerprint: fingerprintOf(secret),
+    ...more,
   });
 }
 
@@ -70,7 +76,8 @@ function reportReplaced(world: World, folder: TestFolder, path: string): void {
 
 /** Deletes a file, lets `meanwhile` happen, and restores the file from the Trash at `to`. */
 function restoreAt(world: World, ann: TestFolder, path: string, to: string, meanwhile = () => {}): void {
-  const [entry, revision] = [ann.at(path)!.id, world.index];
+  const entry = ann.at(path)!.id;
+  const revision = world.index;
   ann.commit([ann.remove(path)]);
   meanwhile();
   const { reply } = ok(
@@ -82,7 +89,8 @@ function restoreAt(world: World, ann: TestFolder, path: string, to: string, mean
 const retire = (world: World, by: string, name: string) =>
   ok(
     world.run(by, 'retire_computer', {
-      ...{ group_id: by === 'ann' ? 'g' : null, user_id: 'bob' },
+      group_id: by === 'ann' ? 'g' : null,
+      user_id: 'bob',
       fingerprint: fingerprintOf(name),
     }),
   );

@@ -35,8 +35,16 @@ function team(world = World.ofToday()) {
 
 function makeLink(world: World, daemon: string, secret: string, more: Partial<Payloads['create_link']> = {}) {
   return world.run(daemon, 'create_link', {
-    ...{ ...G, path: 'top/pub', mode: 'newest', life_ms: 3_600_000, files_max: 3, bytes_max: 1e6, password: null },
-    ...{ secret_hash: secretHashOf(secret), fingerprint: fingerprintOf(secret), ...more },
+    ...G,
+    path: 'top/pub',
+    mode: 'newest',
+    life_ms: 3_600_000,
+    files_max: 3,
+    bytes_max: 1e6,
+    password: null,
+    secret_hash: secretHashOf(secret),
+    fingerprint: fingerprintOf(secret),
+    ...more,
   });
 }
 

@@ -25,7 +25,8 @@ function team(rules?: number) {
     .group('h', 'cat', 'bob');
   ok(world.run('ann', 'allow_edits', { ...G, everyone: true }));
   ok(world.login('bob', 'laptop'));
-  const [ann, laptop] = [new TestFolder(world, 'ann'), new TestFolder(world, 'laptop')];
+  const ann = new TestFolder(world, 'ann');
+  const laptop = new TestFolder(world, 'laptop');
   ann.commit([ann.put('plan', 'first'), ann.put('both')]);
   laptop.commit([laptop.put('plan', 'second'), laptop.put('own')], { hold: ['both'] });
   ok(world.share('laptop', 'h', 'single'));
@@ -47,7 +48,8 @@ const WAYS = {
 for (const [name, retire] of Object.entries(WAYS)) {
   test(`retired by ${name}: no file changes, its copies no longer count, and a new login is told so`, () => {
     const { world, ann } = team();
-    const [joined, picture] = [joinedOf(world, 'laptop'), ann.picture()];
+    const joined = joinedOf(world, 'laptop');
+    const picture = ann.picture();
     ok(retire(world));
     world.finishJobs();
     world.restart();

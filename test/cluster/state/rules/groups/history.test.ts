@@ -25,7 +25,8 @@ const test = suite('cluster/state history');
 function setUp(limits = {}) {
   const world = World.ofToday().people('alice').group('g', 'alice').group('other', 'alice');
   ok(world.runCluster('set_limits', { groups_per_user: 10, files_per_user: 100_000, ...limits }));
-  const [alice, other] = [new TestFolder(world, 'alice'), new TestFolder(world, 'alice', 'other')];
+  const alice = new TestFolder(world, 'alice');
+  const other = new TestFolder(world, 'alice', 'other');
   const events = (after: string | null, group_id = 'g') =>
     history(world.state, world.actor('alice'), { group_id, file_name: null, after, limit: 1 });
   /** As `mt history`, `mt sync` and `mt rewind` are told. */
@@ -151,7 +152,8 @@ test('whatever the quota drops is older than all that it keeps, and than the rep
     const quota = 1 << 16;
     const { world, alice, since } = setUp({ history_per_group: quota });
     const group = world.state.groups.get('g')!;
-    let [hasSnapshot, droppedCount] = [false, 0];
+    let hasSnapshot = false;
+    let droppedCount = 0;
     for (let step = 0; step < 100; step++) {
       world.at += 1_000;
       alice.pull();

@@ -53,7 +53,8 @@ test('no way leads back to a purged version, and the history keeps its name', ()
   assert.equal(resultOf(purge('a/keys')), { files: 1, versions: 2, next: null });
   checkTree(world.state);
   assert.ok(world.state.groups.get('g')!.epoch > epoch, 'its tickets end');
-  const [state, bob] = [world.state, world.actor('bob')];
+  const state = world.state;
+  const bob = world.actor('bob');
   assert.throws(() => ann.copies('a/keys'), isUnknown);
   assert.throws(() => locateFile(state, bob, { ...file, manifest_hash: hashOf('one') }), isUnknown);
   assert.is(findEntry(state, bob, { ...G, path: 'a/keys', revision }).entry, null);
@@ -186,7 +187,7 @@ test('a content that is published at its path again is no longer purged', () => 
 test('a large directory is removed and purged in bounded steps', () => {
   const { world, ann, purge } = team();
   const paths = Array.from({ length: JOB_ROWS_PER_COMMAND }, (_, index) => `big/${index % 7}/.${index}`);
-  const [step] = [ann.put('x')];
+  const step = ann.put('x');
   for (const half of [paths.slice(0, 250), paths.slice(250)]) ann.commit(half.map((path) => ({ ...step!, path })));
   ann.commit([ann.link('big/link', '0'), ann.mkdir('big/empty'), ann.put('big2', 'other')]);
   const removed = [];

@@ -28,7 +28,9 @@ function randomBase(prng: Prng): Base {
 }
 
 function change(prng: Prng, db: FolderDb, trees: Trees): void {
-  const [path, base, state] = [prng.pick(PATHS), randomBase(prng), prng.pick(STATES)];
+  const path = prng.pick(PATHS);
+  const base = randomBase(prng);
+  const state = prng.pick(STATES);
   prng.pick<() => unknown>([
     () => trees.update(path, { base, ...base, state: 'synced' }),
     () => trees.update(path, { base, ...base, state: 'synced' }),
@@ -53,7 +55,8 @@ function change(prng: Prng, db: FolderDb, trees: Trees): void {
 
 function afterRandomChanges(check: (trees: Trees, db: FolderDb, message: string) => void): void {
   for (let seed = SEED; seed < SEED + 25; seed++) {
-    const [prng, db] = [new Prng(seed), new FolderDb(new Database(':memory:'))];
+    const prng = new Prng(seed);
+    const db = new FolderDb(new Database(':memory:'));
     const trees = new Trees(db, new Contents(db));
     for (let step = 0; step < 30; step++) {
       for (let left = prng.int(1, 2); left > 0; left--) change(prng, db, trees);
@@ -209,7 +212,8 @@ test('a content that is surely absent has no row', () => {
 
 test('an archived content is not absent', () => {
   const db = new FolderDb(new Database(':memory:'));
-  const [contents, local] = [new Contents(db), { ...NO_LOCAL, content: HASHES[0]! }];
+  const contents = new Contents(db);
+  const local = { ...NO_LOCAL, content: HASHES[0]! };
   new ArchiveStore(db, contents).put({
     name: 'a',
     path: 'a',
