@@ -8,11 +8,11 @@ import { MtError } from '../codec/errors.ts';
 import { currentMembers } from './node/replication/roster.ts';
 import { beyondRepair, type StateLoss } from './node/standby.ts';
 import { type LogLoss, Tracker, type TrackerConfig } from './node/tracker.ts';
+import { ApplyError, applyErrorOf } from './persistence/apply-entry.ts';
+import { salvage, setStateAside } from './persistence/damaged-files.ts';
+import { isDamage } from './persistence/database.ts';
+import { NoStateError } from './persistence/load-state.ts';
 import { StateDamageError } from './state/storage/database.ts';
-import { ApplyError, applyErrorOf } from './store/apply-entry.ts';
-import { salvage, setStateAside } from './store/damaged-files.ts';
-import { isDamage } from './store/database.ts';
-import { NoStateError } from './store/load-state.ts';
 
 /** In one run: a rebuild from the log, then a copy from another tracker. A disk that damages that one too needs a person. */
 const STATE_REPAIRS_MAX = 2;

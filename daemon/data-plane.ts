@@ -10,28 +10,7 @@ import { MtError, notLoggedIn } from '../codec/errors.ts';
 import type { Address, FileRef } from '../codec/ids.ts';
 import type { AdmissionLimits } from '../codec/service/admission.ts';
 import type { PeerCall } from '../codec/tracker/reach.ts';
-import type { Claim } from './copies/holder.ts';
-import type { PieceFile } from './disk/piece-file.ts';
-import type { DownloadContext } from './download/context.ts';
-import { removeKeeperLeftovers } from './download/keeper-leftovers.ts';
-import { DownloadManager } from './download/manager.ts';
-import { withFolders } from './download/with-folders.ts';
-import { BatchFetcher } from './fetch/batch/fetcher.ts';
-import type { FetchContext } from './fetch/context.ts';
-import { fetchPieces } from './fetch/piece-fetch.ts';
-import type { StagedDownload } from './fetch/staged/staged-download.ts';
-import { StagedDownloads } from './fetch/staged/staged-downloads.ts';
-import { peerTlsOptions } from './peer/auth/tls.ts';
-import { type KeptPort, ListenPort } from './peer/listen-port.ts';
-import { PeerListener } from './peer/listener.ts';
-import { ReversalRequester } from './peer/nat/reversal-requester.ts';
-import { ReversalResponder } from './peer/nat/reversal-responder.ts';
-import { Serving } from './peer/serve/serving.ts';
-import { closeResources, makeResources } from './peer/swarm/resources.ts';
-import { askForProof } from './proof/asker.ts';
-import { DownloadStore } from './store/download-store.ts';
-import type { Sqlite } from './store/store.ts';
-import type { BatchRequest, RemoteHolder, StagedContent, StagingRequest } from './transfer/folder-ports.ts';
+import type { BatchRequest, RemoteHolder, StagedContent, StagingRequest } from './network/flow/folder-ports.ts';
 import type {
   DataPlane,
   DataPlanePorts,
@@ -40,7 +19,28 @@ import type {
   DownloadRequest,
   FetchRequest,
   TransferLimits,
-} from './transfer/ports.ts';
+} from './network/flow/ports.ts';
+import { peerTlsOptions } from './network/peer/auth/tls.ts';
+import { type KeptPort, ListenPort } from './network/peer/listen-port.ts';
+import { PeerListener } from './network/peer/listener.ts';
+import { ReversalRequester } from './network/peer/nat/reversal-requester.ts';
+import { ReversalResponder } from './network/peer/nat/reversal-responder.ts';
+import { Serving } from './network/peer/serve/serving.ts';
+import { closeResources, makeResources } from './network/peer/swarm/resources.ts';
+import { DownloadStore } from './storage/database/download-store.ts';
+import type { Sqlite } from './storage/database/store.ts';
+import type { PieceFile } from './storage/disk/piece-file.ts';
+import type { Claim } from './storage/local-content/holder.ts';
+import type { DownloadContext } from './transfers/download/context.ts';
+import { removeKeeperLeftovers } from './transfers/download/keeper-leftovers.ts';
+import { DownloadManager } from './transfers/download/manager.ts';
+import { withFolders } from './transfers/download/with-folders.ts';
+import { BatchFetcher } from './transfers/fetch/batch/fetcher.ts';
+import type { FetchContext } from './transfers/fetch/context.ts';
+import { fetchPieces } from './transfers/fetch/piece-fetch.ts';
+import type { StagedDownload } from './transfers/fetch/staged/staged-download.ts';
+import { StagedDownloads } from './transfers/fetch/staged/staged-downloads.ts';
+import { askForProof } from './transfers/proof/asker.ts';
 
 export interface DataPlaneOptions {
   readonly ports: DataPlanePorts;

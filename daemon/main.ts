@@ -9,15 +9,15 @@ import { tellSupervisor } from '../codec/service/supervised.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
 import { enterDirectory } from '../codec/system/process/working-directory.ts';
-import { monitorDaemon } from './control/metrics.ts';
-import { limitsAtStart } from './control/transfers.ts';
+import { type DaemonArguments, parseArguments, USAGE } from './base/process/arguments.ts';
+import { detach } from './base/process/detach.ts';
+import { noteStart } from './base/process/last-start.ts';
+import { optimiseLater } from './base/system/compiler.ts';
+import { keepHeapSmall } from './base/system/garbage.ts';
+import { limitsAtStart } from './control/files/transfers.ts';
+import { monitorDaemon } from './control/status/metrics.ts';
 import { type RunningDaemon, startDaemon, VERSION } from './daemon.ts';
-import { type DaemonArguments, parseArguments, USAGE } from './process/arguments.ts';
-import { detach } from './process/detach.ts';
-import { noteStart } from './process/last-start.ts';
 import { serveAsStore } from './supervised-store.ts';
-import { optimiseLater } from './system/compiler.ts';
-import { keepHeapSmall } from './system/garbage.ts';
 
 async function main(): Promise<void> {
   const args = parseArguments(process.argv.slice(2), process.env);

@@ -4,9 +4,9 @@ import type { Logger } from 'pino';
 import { backoffMs } from '../codec/backoff.ts';
 import { toMtError } from '../codec/errors.ts';
 import { askOwnSupervisor, tellSupervisor } from '../codec/service/supervised.ts';
-import type { ControlContext } from './control/context.ts';
-import { joinAsStore } from './control/invitations.ts';
-import { nextTick } from './system/ticks.ts';
+import { nextTick } from './base/system/ticks.ts';
+import { joinAsStore } from './control/accounts/invitations.ts';
+import type { ControlContext } from './control/base/context.ts';
 
 const RETRY = { minMs: 1_000, maxMs: 30_000 };
 const CHECK_MS = 2_000;

@@ -15,18 +15,22 @@ const ROOT = join(import.meta.dirname, '..');
 const LAYERS: Record<string, string> = {
   codec: '. causes text wire content auth tracker peer cluster control http bin system service',
   'codec/system': 'base files process network desktop packages',
-  cluster: 'raft state store node relay process admin . bin',
+  cluster: 'raft state persistence node relay process admin . bin',
   'cluster/state': 'base log storage model access tree queries rules .',
   'cluster/state/rules': 'accounts files gateway groups cluster',
   'cluster/node': 'base transport replication maintenance membership presence server .',
-  daemon:
-    'pieces system store process disk copies transfer trackers peer fetch proof download reader shares session folder subtree rewind browse space top control gateway . bin',
-  'daemon/disk': 'tree .',
-  'daemon/peer': 'link auth nat swarm . serve',
-  'daemon/fetch': '. delta swarm staged batch',
-  'daemon/shares': '. integrity',
-  'daemon/folder': 'core ports rules disk engine locks service scrub',
-  'daemon/folder/engine': 'store base private workspace bundles scan archive apply round commands keeper .',
+  daemon: 'pieces base storage network transfers session folder control gateway . bin',
+  'daemon/base': 'system process',
+  'daemon/storage': 'database disk local-content',
+  'daemon/network': 'flow trackers peer',
+  'daemon/transfers': 'fetch proof download reader shares',
+  'daemon/control': 'base socket status links accounts files folders .',
+  'daemon/storage/disk': 'tree .',
+  'daemon/network/peer': 'connection auth nat swarm . serve',
+  'daemon/transfers/fetch': '. delta swarm staged batch',
+  'daemon/transfers/shares': '. integrity',
+  'daemon/folder': 'core ports rules disk engine locks service scrub subtree rewind browse selective-sync top-folder',
+  'daemon/folder/engine': 'database base private workspace bundles scan archive apply round commands keeper .',
   'daemon/gateway': 'peers process acme access spool http dav .',
   cli: 'bin render client server input common read doctor help . shell desktop page commands man packaging',
   'cli/commands': '. daemon desktop offsite operator second_factor server',
@@ -140,7 +144,7 @@ test('no files import values from each other in a cycle', () => {
 
 test("nothing outside a folder's engine imports its internals, and the engine imports none of its callers", () => {
   const engine = 'daemon/folder/engine/';
-  const callers = /^daemon\/(folder\/(service|locks|scrub)|control|browse)\//;
+  const callers = /^daemon\/(folder\/(service|locks|scrub|browse)|control)\//;
   const isWrong = (file: string, target: string): boolean =>
     file.startsWith(engine) ? callers.test(target) : target.startsWith(engine) && target !== `${engine}engine.ts`;
   assert.equal(wrongImports(isWrong), []);
@@ -181,12 +185,12 @@ const READS_OTHERS: Readonly<Record<string, string>> = {
   'cli/server/offsite/restic-errors.ts': "restic's errors",
   'cli/server/offsite/restic-messages.ts': "restic's errors",
   'cli/server/offsite/restic.ts': "restic's errors",
-  'cluster/store/database.ts': "SQLite's errors",
+  'cluster/persistence/database.ts': "SQLite's errors",
   'codec/service/config-file.ts': "the TOML parser's errors",
   'daemon/folder/core/entries.ts': 'whether a stored note is JSON',
   'daemon/gateway/acme/advice.ts': "the certificate authority's errors",
   'daemon/gateway/acme/transport.ts': "the certificate authority's errors",
-  'daemon/trackers/suggestions.ts': 'whether an older tracker has used a quote',
+  'daemon/network/trackers/suggestions.ts': 'whether an older tracker has used a quote',
 };
 
 test('no program reads our own sentences: it looks at their causes (codec/causes)', () => {

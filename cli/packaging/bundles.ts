@@ -11,14 +11,14 @@ const DAEMONS = {
   peerd: 'daemon/main.ts',
   gateway: 'daemon/gateway/main.ts',
   trackerd: 'cluster/main.ts',
-  'identity-worker': 'daemon/process/identity-worker.ts',
-  'thumbnail-worker': 'daemon/reader/thumbnail-worker.ts',
-  'confine-worker': 'daemon/reader/confine-worker.ts',
+  'identity-worker': 'daemon/base/process/identity-worker.ts',
+  'thumbnail-worker': 'daemon/transfers/reader/thumbnail-worker.ts',
+  'confine-worker': 'daemon/transfers/reader/confine-worker.ts',
 };
 const ICONS = ['linux-icon', 'windows-icon-worker'];
 const FILES = {
-  'daemon/schema.sql': 'daemon/store/schema.sql',
-  'cluster/schema.sql': 'cluster/store/schema.sql',
+  'daemon/schema.sql': 'daemon/storage/database/schema.sql',
+  'cluster/schema.sql': 'cluster/persistence/schema.sql',
   'vips/vips-node.js': 'node_modules/wasm-vips/lib/vips-node.js',
   'vips/vips.wasm': 'node_modules/wasm-vips/lib/vips.wasm',
 };

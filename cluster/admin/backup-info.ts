@@ -6,7 +6,7 @@ import { closing } from '../../codec/closing.ts';
 import { serverBackupSchema } from '../../codec/control/server-backup.ts';
 import { addressSchema, fingerprintSchema } from '../../codec/ids.ts';
 import { KEY_BACKUP_ID } from '../../codec/system/files/key-backups.ts';
-import { DamageError, openReadOnly } from '../store/database.ts';
+import { DamageError, openReadOnly } from '../persistence/database.ts';
 
 const infoSchema = v.object({
   /** Of the cluster key. Empty if they were unknown. */

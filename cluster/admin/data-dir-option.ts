@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/base/places.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
+import { DATABASE_FILE } from '../persistence/store.ts';
 import { parseNumber } from '../process/arguments.ts';
 import { defaultDataDir } from '../process/paths.ts';
-import { DATABASE_FILE } from '../store/store.ts';
 
 /** Default directories are looked for under these numbers. */
 const NUMBERS_TRIED = 16;

@@ -3,12 +3,12 @@
 import { MtError } from '../../codec/errors.ts';
 import { maskBidi } from '../../codec/text/bidi.ts';
 import { sha256 } from '../node/base/digest.ts';
+import type { Archive } from '../persistence/archive.ts';
+import { replay } from '../persistence/replay.ts';
 import { parseIndex, parseOptions, usage } from '../process/arguments.ts';
 import type { Group } from '../state/model/records.ts';
 import { type State, stateHash } from '../state/model/state.ts';
 import { filesOf } from '../state/queries/queries.ts';
-import type { Archive } from '../store/archive.ts';
-import { replay } from '../store/replay.ts';
 import { chooseDataDir } from './data-dir-option.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';

@@ -10,6 +10,8 @@ import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { syncDirectorySync, syncFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { currentMembers, rosterOf } from '../node/replication/roster.ts';
+import { foundNewCluster, type NewCluster } from '../persistence/recover.ts';
+import { DATABASE_FILE } from '../persistence/store.ts';
 import { parseOptions, parseTrackerArguments, type TrackerArguments, usage } from '../process/arguments.ts';
 import {
   fingerprintsOfPem,
@@ -22,8 +24,6 @@ import { lockDataDir } from '../process/data-dir.ts';
 import { hasData, recordStart } from '../process/last-start.ts';
 import { writeOwnInfo } from '../process/own-cluster.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
-import { foundNewCluster, type NewCluster } from '../store/recover.ts';
-import { DATABASE_FILE } from '../store/store.ts';
 import { type BackupInfo, readBackupInfo, writeBackupInfo } from './backup-info.ts';
 import { type Found, inspect, plan, suspensionLines } from './recover.ts';
 import type { Subcommand } from './subcommand.ts';

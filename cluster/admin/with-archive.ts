@@ -2,8 +2,8 @@
 
 import { closing } from '../../codec/closing.ts';
 import { MtError } from '../../codec/errors.ts';
-import { type Archive, openArchive } from '../store/archive.ts';
-import { isDamage } from '../store/database.ts';
+import { type Archive, openArchive } from '../persistence/archive.ts';
+import { isDamage } from '../persistence/database.ts';
 
 /** @param dataDir or a backup's file. @returns what `read` returns. @throws MtError PATH_NOT_FOUND; INTEGRITY when the data is damaged. */
 export async function withArchive<T>(dataDir: string, read: (archive: Archive) => T | Promise<T>): Promise<T> {

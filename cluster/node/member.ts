@@ -10,14 +10,14 @@ import {
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
 import { RULES_SINCE } from '../../codec/versions.ts';
+import type { StateFile } from '../persistence/state-file.ts';
+import type { Store } from '../persistence/store.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
 import type { Payloads } from '../state/log/payloads.ts';
 import type { StateEvent } from '../state/log/types.ts';
 import { onlineSessions } from '../state/lookups.ts';
 import { isWorkDue } from '../state/rules/cluster/job-runner.ts';
-import type { StateFile } from '../store/state-file.ts';
-import type { Store } from '../store/store.ts';
 import { COMMAND_MS_DEFAULT, type RaftSnapshotSettings } from './base/settings.ts';
 import { Checkpointer } from './maintenance/checkpointer.ts';
 import { HistoryKeeper } from './maintenance/history-keeper.ts';

@@ -1,5 +1,5 @@
 // A group as a read-only tree of files and directories: what `mt cat`, the WebDAV server and previews read. The daemon implements it
-// (daemon/reader/group-tree.ts), and `mt` reaches that over the control socket (cli/read/remote-tree.ts).
+// (daemon/transfers/reader/group-tree.ts), and `mt` reaches that over the control socket (cli/read/remote-tree.ts).
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { MtError } from '../errors.ts';

@@ -2,7 +2,7 @@
 //
 //   - the tracker's method, with a request id so that a retry is applied once (tracker-rpc.ts, cluster/node/server/commands.ts);
 //   - the payload of the log entry (cluster/state/log/payloads.ts);
-//   - for what people say with `mt`: the daemon's method, and its way through the daemon (control-api.ts, daemon/control/commands.ts).
+//   - for what people say with `mt`: the daemon's method, and its way through the daemon (control-api.ts, daemon/control/base/commands.ts).
 //
 // What a command does to the state is a function of the same name in cluster/state/. CONTRIBUTING.md, "Add a command", has the steps.
 

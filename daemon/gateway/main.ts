@@ -9,7 +9,7 @@ import { PackageDirectory, requireIntact } from '../../codec/system/packages/pac
 import { returnMemoryWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../../codec/system/process/signals.ts';
 import packageJson from '../../package.json' with { type: 'json' };
-import { keepHeapSmall } from '../system/garbage.ts';
+import { keepHeapSmall } from '../base/system/garbage.ts';
 import { type RunningGateway, startGateway } from './gateway.ts';
 import { monitorGateway } from './metrics.ts';
 import { type GatewayArguments, parseArguments } from './process/arguments.ts';

@@ -4,8 +4,8 @@ import { hostname } from 'node:os';
 import { isMtError, nullOn } from '../../codec/errors.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import packageJson from '../../package.json' with { type: 'json' };
-import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
-import type { TrackerClient } from '../trackers/client.ts';
+import type { TrackerClient } from '../network/trackers/client.ts';
+import type { SettingsStore, StoredSession } from '../storage/database/settings-store.ts';
 
 export function computerName(): string {
   return hostname().slice(0, 64);

@@ -7,10 +7,10 @@ import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.t
 import { hasOwnTracker } from '../../codec/system/network/own-server.ts';
 import { boundedPace } from '../../codec/tracker/pace.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
-import type { Shares } from '../shares/registry.ts';
-import { nextTick } from '../system/ticks.ts';
-import type { TrackerClient } from '../trackers/client.ts';
-import type { Downloads } from '../transfer/ports.ts';
+import { nextTick } from '../base/system/ticks.ts';
+import type { Downloads } from '../network/flow/ports.ts';
+import type { TrackerClient } from '../network/trackers/client.ts';
+import type { Shares } from '../transfers/shares/registry.ts';
 
 const BEAT_SOON_MS = 300;
 

@@ -4,12 +4,12 @@ import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import { defaultGateway } from '../../codec/system/network/gateway.ts';
-import type { ListenPort } from '../peer/listen-port.ts';
-import { LocalAddresses } from '../peer/nat/local-addresses.ts';
-import { PortMapping } from '../peer/nat/port-mapping.ts';
-import { ownHosts } from '../system/network.ts';
-import type { TrackerClient } from '../trackers/client.ts';
-import { PortCheck } from '../trackers/port-check.ts';
+import { ownHosts } from '../base/system/network.ts';
+import type { ListenPort } from '../network/peer/listen-port.ts';
+import { LocalAddresses } from '../network/peer/nat/local-addresses.ts';
+import { PortMapping } from '../network/peer/nat/port-mapping.ts';
+import type { TrackerClient } from '../network/trackers/client.ts';
+import { PortCheck } from '../network/trackers/port-check.ts';
 
 interface ReachabilityParts {
   readonly args: { readonly listen: Address | null; readonly announce: Address | null; readonly mapPort: boolean };

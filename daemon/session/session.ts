@@ -14,15 +14,15 @@ import { isMtError, MtError, notLoggedIn, toMtError, withCommand } from '../../c
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import type { EventOf } from '../../codec/wire/rpc.ts';
-import type { OwnReads } from '../reader/own-reads.ts';
-import { type AnnouncerParts, announceShares, forgetRemoved } from '../shares/announcer.ts';
-import type { Shares } from '../shares/registry.ts';
-import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
-import type { Sqlite } from '../store/store.ts';
-import { isDiskFull } from '../system/disk-error.ts';
-import type { TrackerClient } from '../trackers/client.ts';
-import type { Outbox } from '../trackers/outbox.ts';
-import type { DataPlaneEvents, Downloads } from '../transfer/ports.ts';
+import { isDiskFull } from '../base/system/disk-error.ts';
+import type { DataPlaneEvents, Downloads } from '../network/flow/ports.ts';
+import type { TrackerClient } from '../network/trackers/client.ts';
+import type { Outbox } from '../network/trackers/outbox.ts';
+import type { SettingsStore, StoredSession } from '../storage/database/settings-store.ts';
+import type { Sqlite } from '../storage/database/store.ts';
+import type { OwnReads } from '../transfers/reader/own-reads.ts';
+import { type AnnouncerParts, announceShares, forgetRemoved } from '../transfers/shares/announcer.ts';
+import type { Shares } from '../transfers/shares/registry.ts';
 import { announceName } from './computer-name.ts';
 import { type HeartbeatParts, Heartbeats } from './heartbeats.ts';
 

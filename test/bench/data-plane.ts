@@ -19,12 +19,12 @@ import { makeClusterKeyPem, makeDaemonIdentity } from '../../codec/auth/identity
 import { signTicket } from '../../codec/auth/ticket.ts';
 import { decodeManifest, encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
 import type { Address } from '../../codec/ids.ts';
-import { Copies } from '../../daemon/copies/copies.ts';
 import { startDataPlane } from '../../daemon/data-plane.ts';
+import type { DataPlanePorts } from '../../daemon/network/flow/ports.ts';
 import { pieceSizeFor } from '../../daemon/pieces/geometry.ts';
-import { shareHolder } from '../../daemon/shares/holder.ts';
-import type { ServableShare } from '../../daemon/store/share-store.ts';
-import type { DataPlanePorts } from '../../daemon/transfer/ports.ts';
+import type { ServableShare } from '../../daemon/storage/database/share-store.ts';
+import { Copies } from '../../daemon/storage/local-content/copies.ts';
+import { shareHolder } from '../../daemon/transfers/shares/holder.ts';
 
 const MiB = 1024 * 1024;
 const FILE = { groupId: 'bench', fileName: 'file' };
@@ -96,7 +96,7 @@ async function bundleItself(): Promise<string> {
     absWorkingDir: root,
     entryPoints: [
       { in: 'test/bench/data-plane.ts', out: 'data-plane' },
-      { in: 'daemon/disk/piece-worker.ts', out: 'piece-worker' },
+      { in: 'daemon/storage/disk/piece-worker.ts', out: 'piece-worker' },
     ],
     outdir,
     bundle: true,

@@ -9,7 +9,7 @@ import { browse } from '../../cluster/state/queries/browse-queries.ts';
 import { activityPageSchema, recentSchema } from '../../codec/tracker/activity-rpc.ts';
 import { browseReads } from '../../codec/tracker/browse-rpc.ts';
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
-import { searchGroups } from '../../daemon/browse/search.ts';
+import { searchGroups } from '../../daemon/folder/browse/search.ts';
 import { TestFolder } from '../cluster/state/folder.ts';
 import { ok, World } from '../cluster/state/world.ts';
 

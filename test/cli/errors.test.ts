@@ -13,7 +13,7 @@ import { LIKELY_WORDS } from '../../cli/help/likely-words.ts';
 import { withCause } from '../../codec/causes/causes.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { ownServerDir } from '../../codec/system/base/places.ts';
-import { noteStart } from '../../daemon/process/last-start.ts';
+import { noteStart } from '../../daemon/base/process/last-start.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 import { ControlServer, hangs, refuses } from './control-server.ts';

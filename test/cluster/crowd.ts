@@ -17,10 +17,10 @@ import {
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX, type CommitStep } from '../../codec/tracker/tree-rpc.ts';
 import { RULES_VERSION } from '../../codec/versions.ts';
+import { TrackerClient } from '../../daemon/network/trackers/client.ts';
+import { ClusterTrust } from '../../daemon/network/trackers/trust.ts';
 import { Heartbeats } from '../../daemon/session/heartbeats.ts';
-import type { SettingsStore } from '../../daemon/store/settings-store.ts';
-import { TrackerClient } from '../../daemon/trackers/client.ts';
-import { ClusterTrust } from '../../daemon/trackers/trust.ts';
+import type { SettingsStore } from '../../daemon/storage/database/settings-store.ts';
 import { type TestCluster, until } from './harness.ts';
 
 const HOST = '127.0.0.1';

@@ -8,8 +8,8 @@ import { sha256 } from '../../cluster/node/base/digest.ts';
 import type { RaftSnapshotSettings } from '../../cluster/node/base/settings.ts';
 import { Tracker, type TrackerConfig } from '../../cluster/node/tracker.ts';
 import { clusterKeyOf } from '../../cluster/node/transport/tls.ts';
-import { openArchive } from '../../cluster/store/archive.ts';
-import { replayLatest } from '../../cluster/store/replay.ts';
+import { openArchive } from '../../cluster/persistence/archive.ts';
+import { replayLatest } from '../../cluster/persistence/replay.ts';
 import {
   makeClusterKeyPem,
   makeDaemonIdentity,

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { STATE_FILE } from '../../cluster/store/state-file.ts';
-import { DATABASE_FILE } from '../../cluster/store/store.ts';
+import { STATE_FILE } from '../../cluster/persistence/state-file.ts';
+import { DATABASE_FILE } from '../../cluster/persistence/store.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { run, type TestClient, TestCluster, type TestTracker, until } from './harness.ts';
 

@@ -12,10 +12,7 @@ import { MtError } from '../../codec/errors.ts';
 import type { Address, FileRef } from '../../codec/ids.ts';
 import { contentsDigest } from '../../codec/tracker/batch.ts';
 import type { PeerInfo } from '../../codec/tracker/reach.ts';
-import { Copies } from '../../daemon/copies/copies.ts';
-import { Bitfield } from '../../daemon/pieces/bitfield.ts';
-import { shareHolder } from '../../daemon/shares/holder.ts';
-import { sameBytes } from '../../daemon/system/same-bytes.ts';
+import { sameBytes } from '../../daemon/base/system/same-bytes.ts';
 import type {
   DataPlanePorts,
   LocatedBatch,
@@ -23,7 +20,10 @@ import type {
   SharePort,
   TrackerPort,
   WatchFileEvent,
-} from '../../daemon/transfer/ports.ts';
+} from '../../daemon/network/flow/ports.ts';
+import { Bitfield } from '../../daemon/pieces/bitfield.ts';
+import { Copies } from '../../daemon/storage/local-content/copies.ts';
+import { shareHolder } from '../../daemon/transfers/shares/holder.ts';
 import { type DaemonOptions, TestDaemon } from './test-daemon.ts';
 
 export type { TestDaemon };

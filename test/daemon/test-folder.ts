@@ -3,8 +3,8 @@
 import { lstatSync, mkdirSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
-import type { ContentKey, Holder, LocalCopy } from '../../daemon/copies/holder.ts';
-import { type FileIdentity, identityOf } from '../../daemon/system/file-identity.ts';
+import { type FileIdentity, identityOf } from '../../daemon/base/system/file-identity.ts';
+import type { ContentKey, Holder, LocalCopy } from '../../daemon/storage/local-content/holder.ts';
 
 export class TestFolder implements Holder {
   readonly root: string;

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import pino from 'pino';
 import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
-import { Shares } from '../../daemon/shares/registry.ts';
-import { type ServableShare, type ShareRecord, ShareStore } from '../../daemon/store/share-store.ts';
-import { openStore, type Sqlite } from '../../daemon/store/store.ts';
-import { identityOf } from '../../daemon/system/file-identity.ts';
+import { identityOf } from '../../daemon/base/system/file-identity.ts';
+import { type ServableShare, type ShareRecord, ShareStore } from '../../daemon/storage/database/share-store.ts';
+import { openStore, type Sqlite } from '../../daemon/storage/database/store.ts';
+import { Shares } from '../../daemon/transfers/shares/registry.ts';
 import { manifestOf } from '../harness/files.ts';
 
 export const GROUP = 'lab';

@@ -14,13 +14,13 @@ import { THUMBNAIL_SOURCE_BYTES_MAX } from '../../codec/http/pictures.ts';
 import * as codec from '../../codec/limits.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
+import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/base/system/listen-defaults.ts';
 import { ARCHIVE_SHARE_DEFAULT } from '../../daemon/folder/core/retention.ts';
 import { DEBOUNCE_MS, LONE_MS } from '../../daemon/folder/engine/base/debounce.ts';
 import { FOLDERS_MAX } from '../../daemon/folder/service/modes.ts';
 import * as gateway from '../../daemon/gateway/http/limits.ts';
 import { FILE_SIZE_MAX } from '../../daemon/pieces/geometry.ts';
-import * as thumbnail from '../../daemon/reader/thumbnail-limits.ts';
-import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/system/listen-defaults.ts';
+import * as thumbnail from '../../daemon/transfers/reader/thumbnail-limits.ts';
 
 type Row = readonly [what: string, limit: string, note: string];
 

@@ -12,7 +12,7 @@ import {
 } from '../../codec/peer/peer-messages.ts';
 import { encodeCbor } from '../../codec/wire/cbor.ts';
 import { encodeFrame } from '../../codec/wire/frames.ts';
-import { FrameReader } from '../../daemon/peer/link/frame-reader.ts';
+import { FrameReader } from '../../daemon/network/peer/connection/frame-reader.ts';
 import type { Random } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';
 

@@ -16,7 +16,7 @@ import { daemonHelloSchema, trackerApi, trackerHelloSchema } from '../../codec/t
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import { encodeFrame, FrameParser } from '../../codec/wire/frames.ts';
 import { type Api, type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
-import { readMap } from '../../daemon/disk/resume.ts';
+import { readMap } from '../../daemon/storage/disk/resume.ts';
 import { PEER_TARGETS } from './peer-targets.ts';
 import { type Random, sample } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';

@@ -1,6 +1,7 @@
 // What one tracker reads from another, from its administrator and from its own log and snapshots.
 
 import { createHash, randomBytes } from 'node:crypto';
+import { packManifests, unpackManifests } from '../../cluster/persistence/manifest-pack.ts';
 import { decodeMembership, encodeMembership } from '../../cluster/raft/membership.ts';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand, UnknownCommandError } from '../../cluster/state/log/commands.ts';
@@ -8,7 +9,6 @@ import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
 import { noManifests } from '../../cluster/state/model/manifests.ts';
 import { SnapshotImport } from '../../cluster/state/old-rules/snapshot-import.ts';
 import { StateDamageError } from '../../cluster/state/storage/database.ts';
-import { packManifests, unpackManifests } from '../../cluster/store/manifest-pack.ts';
 import { decodeRaftMessage, encodeRaftMessage, type RaftMessageWire } from '../../codec/cluster/raft-messages.ts';
 import {
   decodeOutcomes,

@@ -7,6 +7,9 @@ import { viewInstead } from './address.ts';
 import { isDrawing, type LoadedPicture, loadPicture } from './picture.ts';
 import { Caption, notLoaded, Sentence, useLoaded, type ViewedFile } from './source.tsx';
 
+/** PhotoSwipe omits any element whose name is set to false, but its types list only some of the names. */
+const WITHOUT_PRELOADER: object = { preloader: false };
+
 /** The longer side of a drawing at its largest zoom. */
 const DRAWING_PIXELS = 2_048;
 
@@ -135,7 +138,7 @@ class Slides {
       counter: false,
       arrowPrev: false,
       arrowNext: false,
-      preloader: false,
+      ...WITHOUT_PRELOADER,
       pinchToClose: false,
       closeOnVerticalDrag: false,
       clickToCloseNonZoomable: false,

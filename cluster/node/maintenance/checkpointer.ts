@@ -2,11 +2,11 @@
 // Under rules 1 to 3 the log is not cut: a tracker of an earlier release can only take entries, or the Raft snapshot that is stored already.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { IMAGE_CHUNK_BYTES, ImageWriter, markerAt } from '../../persistence/raft-snapshot-forms.ts';
+import { holdsState, type RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
+import type { Image } from '../../persistence/state-file.ts';
+import type { Store } from '../../persistence/store.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
-import { IMAGE_CHUNK_BYTES, ImageWriter, markerAt } from '../../store/raft-snapshot-forms.ts';
-import { holdsState, type RaftSnapshot } from '../../store/raft-snapshot-table.ts';
-import type { Image } from '../../store/state-file.ts';
-import type { Store } from '../../store/store.ts';
 import { type RaftSnapshotSettings, SNAPSHOT_CHUNK_PAUSE_MS } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
 

@@ -4,9 +4,9 @@
 import type { Logger } from 'pino';
 import { ATTACHMENTS_PER_CALL_MAX } from '../../../codec/cluster/tracker-channel.ts';
 import { toMtError } from '../../../codec/errors.ts';
-import type { Gap, Unattached } from '../../store/history.ts';
-import { isImage } from '../../store/raft-snapshot-forms.ts';
-import type { Store } from '../../store/store.ts';
+import type { Gap, Unattached } from '../../persistence/history.ts';
+import { isImage } from '../../persistence/raft-snapshot-forms.ts';
+import type { Store } from '../../persistence/store.ts';
 import type { ChannelConnection } from '../transport/channel.ts';
 import type { Channels } from '../transport/channels.ts';
 

@@ -1,9 +1,9 @@
 // Reads the state file as it was at one index, for another tracker. Meanwhile every save goes to the WAL, which therefore needs a bound.
 import type { CheckpointHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { IMAGE_CHUNK_BYTES } from '../../persistence/raft-snapshot-forms.ts';
+import type { Image } from '../../persistence/state-file.ts';
 import type { SnapshotMeta } from '../../raft/types.ts';
-import { IMAGE_CHUNK_BYTES } from '../../store/raft-snapshot-forms.ts';
-import type { Image } from '../../store/state-file.ts';
 import { FROZEN_WAL_BYTES_MIN, FROZEN_WAL_PER_STATE_BYTE } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
 

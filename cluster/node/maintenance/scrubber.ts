@@ -1,7 +1,7 @@
 // Runs the state's scrub in the background: after every start, and then once a day.
 import type { Logger } from 'pino';
+import type { StateFile } from '../../persistence/state-file.ts';
 import { Scrub } from '../../state/scrub.ts';
-import type { StateFile } from '../../store/state-file.ts';
 import type { Driver } from '../replication/driver.ts';
 
 /** About 4 ms in every 100, or 5,000 rows a second: 12 minutes for a million files. */

@@ -1,9 +1,9 @@
 // Lends this tracker's state file to another one that has lost its own (standby.ts). It happens outside Raft, so a follower can lend too.
 import type { CheckpointHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
+import { IMAGE_CHUNK_BYTES } from '../../persistence/raft-snapshot-forms.ts';
+import type { Image } from '../../persistence/state-file.ts';
 import type { NodeId } from '../../raft/types.ts';
-import { IMAGE_CHUNK_BYTES } from '../../store/raft-snapshot-forms.ts';
-import type { Image } from '../../store/state-file.ts';
 import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
 import { headerOf, type Images } from './images.ts';
 

@@ -4,6 +4,12 @@
 
 import assert from 'node:assert';
 import { join } from 'node:path';
+import { applyEntry } from '../../persistence/apply-entry.ts';
+import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
+import { applyRows } from '../../persistence/replay.ts';
+import type { Image } from '../../persistence/state-file.ts';
+import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from '../../persistence/state-file.ts';
+import type { Store } from '../../persistence/store.ts';
 import { createRaft } from '../../raft/core.ts';
 import { decodeMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -23,12 +29,6 @@ import { advance } from '../../state/apply.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
 import type { Applied } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
-import { applyEntry } from '../../store/apply-entry.ts';
-import type { RaftSnapshot } from '../../store/raft-snapshot-table.ts';
-import { applyRows } from '../../store/replay.ts';
-import type { Image } from '../../store/state-file.ts';
-import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from '../../store/state-file.ts';
-import type { Store } from '../../store/store.ts';
 import { APPLY_BYTES_MAX, APPLY_MS_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from '../base/settings.ts';
 
 /** After a save that found the disk full. Each try may cost a replay. */

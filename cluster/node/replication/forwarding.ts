@@ -1,8 +1,8 @@
 // Sends commands from a follower to the leader: the follower packs them into frames, and the leader reads and checks them.
 import { hash } from 'node:crypto';
 import type { ForwardedProposal } from '../../../codec/cluster/tracker-channel.ts';
+import { attach } from '../../persistence/attachments.ts';
 import { checkForLog } from '../../state/log/gate.ts';
-import { attach } from '../../store/attachments.ts';
 import { FORWARD_BYTES_MAX } from '../base/settings.ts';
 import type { Outgoing } from './pending-commands.ts';
 

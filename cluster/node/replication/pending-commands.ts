@@ -5,10 +5,10 @@
 import { withCause } from '../../../codec/causes/causes.ts';
 import type { Outcome } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError, noQuorum } from '../../../codec/errors.ts';
+import { type Attachment, attach, attachmentOf } from '../../persistence/attachments.ts';
 import type { Ref, RefusalReason } from '../../raft/types.ts';
 import { needsNewerTrackers } from '../../state/access/guards.ts';
 import type { Reply, ResultOf } from '../../state/log/types.ts';
-import { type Attachment, attach, attachmentOf } from '../../store/attachments.ts';
 import { COMMAND_MS_DEFAULT, PENDING_COMMANDS_MAX } from '../base/settings.ts';
 import type { AcceptedChannel } from '../transport/channels.ts';
 

@@ -12,6 +12,8 @@ import {
   PROPOSE_FRAME,
   PROPOSED_FRAME,
 } from '../../../codec/cluster/tracker-channel.ts';
+import type { StateFile } from '../../persistence/state-file.ts';
+import type { Store } from '../../persistence/store.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type {
   Input,
@@ -29,8 +31,6 @@ import { stampCommand } from '../../state/log/commands.ts';
 import { encodeForLog } from '../../state/log/gate.ts';
 import type { Applied, Command, Reply } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
-import type { StateFile } from '../../store/state-file.ts';
-import type { Store } from '../../store/store.ts';
 import { RAFT_SETTINGS, SWEEP_TICKS, TICK_MS } from '../base/settings.ts';
 import type { AcceptedChannel, Channels } from '../transport/channels.ts';
 import { Changes, type TransferOutcome } from './changes.ts';

@@ -4,9 +4,9 @@
 // Entries travel as plain rows, because generic CBOR would cost more than the consensus.
 import { hash } from 'node:crypto';
 import type { RaftMessageWire, WireEntry } from '../../../codec/cluster/raft-messages.ts';
+import { attach } from '../../persistence/attachments.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type { Entry, NodeId } from '../../raft/types.ts';
-import { attach } from '../../store/attachments.ts';
 
 type Sent = Exclude<Message, InstallSnapshot>;
 

@@ -1,4 +1,4 @@
-// Refusals whose suggestion names a file. A tracker quotes it for a POSIX shell, and the daemon for its own (daemon/trackers/suggestions.ts).
+// Refusals whose suggestion names a file. A tracker quotes it for a POSIX shell, and the daemon for its own (daemon/network/trackers/suggestions.ts).
 import type { FileCommand } from '../../../codec/causes/cause.ts';
 import { suggestionOf } from '../../../codec/causes/causes.ts';
 import { type ErrorCode, MtError, type Reason } from '../../../codec/errors.ts';

@@ -215,7 +215,7 @@ export const payloads = {
   create_app_password: since(5, v.strictObject(createAppPasswordEntries)),
   app_edit: since(5, v.strictObject({ secret_hash: sha256Schema, edit: appEditSchema })),
   app_upload: since(5, v.strictObject({ secret_hash: sha256Schema, ...appUploadEntries, ...contentFields })),
-  /** A recovery puts it into the new cluster's log (cluster/store/recover.ts). */
+  /** A recovery puts it into the new cluster's log (cluster/persistence/recover.ts). */
   suspend_links: since(5, v.strictObject({})),
   /** Likewise, for the daemon and the gateway of a server that was replaced. */
   retire_key: since(5, v.strictObject({ fingerprint: fingerprintSchema })),

@@ -1,4 +1,4 @@
-// File names that this system reserves. File systems reject further ones, which are tested (daemon/fetch/swarm/names.ts).
+// File names that this system reserves. File systems reject further ones, which are tested (daemon/transfers/fetch/swarm/names.ts).
 // These must not even be tested: `COM1` opens a device, and `a:b` an alternate data stream of the file `a`.
 import { SYSTEM } from '../base/kind.ts';
 

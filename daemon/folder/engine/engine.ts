@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Hold, Waiting } from '../../../codec/control/folder-api.ts';
 import { MtError } from '../../../codec/errors.ts';
-import type { Claim } from '../../copies/holder.ts';
+import type { Claim } from '../../storage/local-content/holder.ts';
 import { isOsMetadata, isSame, type Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
@@ -21,6 +21,7 @@ import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
 import { letLeave, markCorrupt, share } from './commands/marks.ts';
 import { MoveRunner } from './commands/relocate-runner.ts';
+import type { Progress } from './database/folder-db.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { inherit } from './private/inherit.ts';
 import { Loop } from './round/loop.ts';
@@ -31,15 +32,14 @@ import { buildParts } from './round/parts.ts';
 import { TaskQueue } from './round/task-queue.ts';
 import type { FolderStatus } from './status.ts';
 import { statusOf } from './status.ts';
-import type { Progress } from './store/folder-db.ts';
 import { FolderView } from './view.ts';
 import type { EnginePorts } from './workspace/engine-ports.ts';
 import { stopSharing } from './workspace/stop-sharing.ts';
 import { Workspace } from './workspace/workspace.ts';
 
+export { checkDatabase, type OfficeDocument, type ScrubCursor } from './database/folder-db.ts';
 export { createDatabase } from './private/inherit.ts';
 export { type FolderStatus, rowOf } from './status.ts';
-export { checkDatabase, type OfficeDocument, type ScrubCursor } from './store/folder-db.ts';
 export { type FolderView, readRows } from './view.ts';
 export type { EnginePorts, MovePorts } from './workspace/engine-ports.ts';
 

@@ -5,7 +5,7 @@ import { MtError } from '../../../codec/errors.ts';
 import type { Row } from '../core/entries.ts';
 import type { RowState } from '../core/states.ts';
 import { PENDING } from '../core/states.ts';
-import { decodeRow, keyOf, READ_COLUMNS, type Stored } from './store/row-codec.ts';
+import { decodeRow, keyOf, READ_COLUMNS, type Stored } from './database/row-codec.ts';
 import type { Workspace } from './workspace/workspace.ts';
 
 /** Rows that are read between two turns of the event loop. */

@@ -8,7 +8,7 @@ import { lastName } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import { LOCK_HOURS_DEFAULT } from '../../../codec/tracker/lock-api.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 import { mtimeMsOf } from '../core/entries.ts';
 import { isLockFile, isLockOf } from '../core/office-names.ts';
 import type { Engine, OfficeDocument } from '../engine/engine.ts';

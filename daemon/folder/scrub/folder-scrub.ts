@@ -7,8 +7,8 @@ import type { Logger } from 'pino';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { Pace, PieceChecker } from '../../shares/integrity/check-pieces.ts';
-import { isDue, type ScrubSettings } from '../../shares/integrity/scrub-plan.ts';
+import type { Pace, PieceChecker } from '../../transfers/shares/integrity/check-pieces.ts';
+import { isDue, type ScrubSettings } from '../../transfers/shares/integrity/scrub-plan.ts';
 import {
   CURSOR_MS,
   type Damage,
@@ -17,7 +17,7 @@ import {
   type ScrubCall,
   type ScrubSource,
   type ScrubStatus,
-} from '../../shares/integrity/scrubber.ts';
+} from '../../transfers/shares/integrity/scrubber.ts';
 import { isIntact, isSame, type Row } from '../core/entries.ts';
 import type { ScrubCursor } from '../engine/engine.ts';
 import { explainFailure } from '../rules/failures.ts';

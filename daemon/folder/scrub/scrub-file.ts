@@ -1,8 +1,8 @@
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { PieceFile } from '../../disk/piece-file.ts';
-import { type PieceChecker, sourceOf } from '../../shares/integrity/check-pieces.ts';
-import type { Scrubbed, ScrubCall } from '../../shares/integrity/scrubber.ts';
+import { PieceFile } from '../../storage/disk/piece-file.ts';
+import { type PieceChecker, sourceOf } from '../../transfers/shares/integrity/check-pieces.ts';
+import type { Scrubbed, ScrubCall } from '../../transfers/shares/integrity/scrubber.ts';
 import type { Row } from '../core/entries.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { type FolderFile, versionOf, withManifest } from '../service/files.ts';

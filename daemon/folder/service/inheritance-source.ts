@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
-import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { type InheritanceSource, keepFormerRules } from '../rules/inheritance.ts';
 import type { Folder } from './folder.ts';
 

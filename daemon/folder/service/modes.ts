@@ -10,8 +10,8 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { hasTopMarker } from '../../../codec/system/files/top-folder.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import type { DirectoryIdentity } from '../../system/directory-handle.ts';
-import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
+import type { DirectoryIdentity } from '../../base/system/directory-handle.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import type { KeepOptions } from '../core/keeper-plan.ts';
 import type { Mode } from '../core/steps.ts';
 import {

@@ -3,10 +3,10 @@
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { Claim, ContentKey, Holder, LocalCopy, Purpose } from '../../copies/holder.ts';
-import type { ServableShare } from '../../store/share-store.ts';
-import { hexOf } from '../../system/hex.ts';
-import type { NamedFolderFiles } from '../../transfer/folder-ports.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { NamedFolderFiles } from '../../network/flow/folder-ports.ts';
+import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { Claim, ContentKey, Holder, LocalCopy, Purpose } from '../../storage/local-content/holder.ts';
 import { diskPathWithin } from '../disk/root.ts';
 import { type FolderFiles, identityIn, versionOf, withManifest } from './files.ts';
 import type { Folder } from './folder.ts';

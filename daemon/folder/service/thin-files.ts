@@ -1,7 +1,7 @@
 // Counts the files of a group that have too few copies, for the metrics. The group is listed only on a scrape.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TrackerClient } from '../../trackers/client.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 import { PAUSE_MS_PER_VERSION } from '../ports/trackers.ts';
 import { listVersions } from './version-listing.ts';
 

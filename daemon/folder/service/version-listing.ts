@@ -3,9 +3,9 @@
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
-import { hexOf } from '../../system/hex.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
-import { rowsIn } from '../../trackers/listing.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { rowsIn } from '../../network/trackers/listing.ts';
 import type { Listed } from '../ports/trackers.ts';
 
 /** For 100,000 files from a busy tracker. */

@@ -3,11 +3,11 @@ import type { Logger } from 'pino';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { HEARTBEAT_MS } from '../../../codec/limits.ts';
-import { makePathPort } from '../../reader/path-port.ts';
-import type { ReadAccess } from '../../reader/ports.ts';
-import { every, type Ticker } from '../../system/ticks.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
-import { makeTrackerPort } from '../../trackers/tracker-port.ts';
+import { every, type Ticker } from '../../base/system/ticks.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { makeTrackerPort } from '../../network/trackers/tracker-port.ts';
+import { makePathPort } from '../../transfers/reader/path-port.ts';
+import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import type { Fetcher, PeerPort } from '../peers/peer-port.ts';
 
 export class Browser {

@@ -10,7 +10,7 @@ import { decodeInvitation, refuseServerCode } from '../../../codec/auth/invitati
 import { keyFromSeed } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError, notLoggedIn } from '../../../codec/errors.ts';
 import { idSchema, passwordSchema, requireId } from '../../../codec/ids.ts';
-import { TrackerClient, type TrackerClientOptions } from '../../trackers/client.ts';
+import { TrackerClient, type TrackerClientOptions } from '../../network/trackers/client.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import { Browser } from './browser.ts';
 import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';

@@ -7,7 +7,7 @@ import { GATEWAY_PORT_DEFAULT } from '../../../codec/control/gateway-options.ts'
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
-import { ownHosts } from '../../system/network.ts';
+import { ownHosts } from '../../base/system/network.ts';
 import type { GatewayArguments } from '../process/arguments.ts';
 
 /** Docker's and Podman's. */

@@ -2,7 +2,7 @@
 // another file there. An alias counts only while the numbered file has that content. If one is lost, the client sends the file once more.
 import type { TreeNode } from '../../../codec/content/file-tree.ts';
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
-import type { Sqlite } from '../../store/store.ts';
+import type { Sqlite } from '../../storage/database/store.ts';
 
 /** Of all passwords. The oldest go first, which also clears those of ended passwords. */
 const ALIASES_MAX = 100_000;

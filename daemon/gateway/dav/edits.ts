@@ -3,7 +3,7 @@ import { manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { Expected } from '../../../codec/tracker/app-rpc.ts';
-import { hexOf } from '../../system/hex.ts';
+import { hexOf } from '../../base/system/hex.ts';
 import { bodyOf, contentLengthOf, parseMtime, requireWholeBody } from '../http/exchange.ts';
 import { differsInCase } from '../http/member-uploads.ts';
 import { requireParent } from './app.ts';

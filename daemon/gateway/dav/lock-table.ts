@@ -1,7 +1,7 @@
 // The tokens of WebDAV locks, which outlive a restart. A file's lock is the group's, and the trackers decide when it ends: a token counts
 // only while the very lock that it was given for is in force. So `mt unlock` ends it too. A staged name has no lock but its token.
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
-import type { Sqlite } from '../../store/store.ts';
+import type { Sqlite } from '../../storage/database/store.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 
 /** The columns are described in process/data-dir.ts. */

@@ -12,7 +12,7 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { isBelow, join, lastName, parentOf } from '../../../codec/group-path.ts';
 import { write } from '../../../codec/http/send-file.ts';
 import { type Expected, onlyAdds } from '../../../codec/tracker/app-rpc.ts';
-import { hexOf } from '../../system/hex.ts';
+import { hexOf } from '../../base/system/hex.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 import { requireParent } from './app.ts';
 import { clear, isStaged, makeDirectory, requireUsableName, store } from './edits.ts';

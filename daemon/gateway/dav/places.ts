@@ -1,7 +1,7 @@
 // What an app password finds at a path: the group's entry, its own numbered file, or what it has staged.
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { AppStat } from '../../../codec/tracker/app-rpc.ts';
-import { hexOf } from '../../system/hex.ts';
+import { hexOf } from '../../base/system/hex.ts';
 import type { Staged } from '../spool/staging.ts';
 import type { App } from './app.ts';
 import type { Below, StagedFiles } from './staged-files.ts';

@@ -7,7 +7,7 @@ import { unmetCondition } from '../../../codec/http/send-file.ts';
 import { pathOfUrl } from '../../../codec/http/webdav.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import type { Expected } from '../../../codec/tracker/app-rpc.ts';
-import { hexOf } from '../../system/hex.ts';
+import { hexOf } from '../../base/system/hex.ts';
 import type { Exchange } from '../http/exchange.ts';
 import type { App } from './app.ts';
 import { holds, type IfList, mentions, parseIf } from './if-header.ts';

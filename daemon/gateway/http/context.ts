@@ -1,7 +1,7 @@
 // What the routes work with.
 import type { Logger } from 'pino';
 import type { PackageDirectory } from '../../../codec/system/packages/package-directory.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Browsers } from '../access/browsers.ts';
 import type { Links } from '../access/links.ts';
 import type { PeerPort } from '../peers/peer-port.ts';

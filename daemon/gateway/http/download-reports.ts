@@ -5,8 +5,8 @@ import * as v from 'valibot';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { groupPathSchema } from '../../../codec/group-path.ts';
 import { REPORTED_COUNT_MAX, REPORTED_DOWNLOADS_MAX, type ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
-import { every, type Ticker } from '../../system/ticks.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
+import { every, type Ticker } from '../../base/system/ticks.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 
 const REPORT_MS = 2_000;
 const CALL_MS_MAX = 10_000;

@@ -7,9 +7,9 @@ import { cutConnection, type Servable, sendFile, servableOf } from '../../../cod
 import { type Archive, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
-import type { Bundles } from '../../reader/bundles.ts';
-import { GroupTree, type GroupTreeOptions } from '../../reader/group-tree.ts';
-import type { Reader } from '../../reader/reader.ts';
+import type { Bundles } from '../../transfers/reader/bundles.ts';
+import { GroupTree, type GroupTreeOptions } from '../../transfers/reader/group-tree.ts';
+import type { Reader } from '../../transfers/reader/reader.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Spool } from '../spool/spool.ts';
 import { requireAsAsked } from './archives.ts';

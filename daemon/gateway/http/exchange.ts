@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
 import { countSchema } from '../../../codec/ids.ts';
-import { isRetryable } from '../../trackers/errors.ts';
+import { isRetryable } from '../../network/trackers/errors.ts';
 import { PublicError } from './errors.ts';
 import { BODY_BYTES_MAX, TIMES } from './limits.ts';
 

@@ -4,10 +4,10 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { pathProblem } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
-import { callOptions } from '../../control/context.ts';
-import { listingOf, resolveRemovals } from '../../control/ignore.ts';
-import { purgeHandlers } from '../../control/purge.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
+import { callOptions } from '../../control/base/context.ts';
+import { purgeHandlers } from '../../control/files/purge.ts';
+import { listingOf, resolveRemovals } from '../../control/folders/ignore.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 import { explainOldTrackers } from './errors.ts';
 import { ignoreRulesOf, readSettings } from './member-api.ts';
 

@@ -4,7 +4,7 @@ import { contentGone, type TreeNode } from '../../../codec/content/file-tree.ts'
 import { isMtError } from '../../../codec/errors.ts';
 import { versionUrlOf, versionWordOf } from '../../../codec/http/version-address.ts';
 import { type Archive, zipOf } from '../../../codec/http/zip.ts';
-import type { ReadAccess } from '../../reader/ports.ts';
+import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import { versionReplaced } from './archives.ts';
 import type { RouteContext } from './context.ts';
 import type { Downloads, TreeChoice } from './downloads.ts';

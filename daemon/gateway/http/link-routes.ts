@@ -3,7 +3,7 @@ import { parseLinkSecret } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
-import { hexOf } from '../../system/hex.ts';
+import { hexOf } from '../../base/system/hex.ts';
 import { IncompleteArchive } from './archives.ts';
 import type { RouteContext } from './context.ts';
 import { askForPassword, forVisitor, logFailure, PublicError, refuse, sentenceOf, statusOf } from './errors.ts';

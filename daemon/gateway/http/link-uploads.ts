@@ -10,7 +10,7 @@ import { decodeName } from '../../../codec/http/webdav.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
-import { hexOf } from '../../system/hex.ts';
+import { hexOf } from '../../base/system/hex.ts';
 import type { Sender } from '../spool/staging.ts';
 import type { RouteContext } from './context.ts';
 import { PublicError } from './errors.ts';

@@ -12,7 +12,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import { zipOf } from '../../../codec/http/zip.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
-import { ownCluster } from '../../control/invitations.ts';
+import { ownCluster } from '../../control/accounts/invitations.ts';
 import type { Browser } from '../access/browser.ts';
 import { accountHandlers } from './account-api.ts';
 import { IncompleteArchive, restUrlOf } from './archives.ts';

@@ -11,7 +11,7 @@ import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { describeFlaw, flawOf, GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../../folder/rules/gitignore.ts';
-import type { CallSettings } from '../../trackers/client.ts';
+import type { CallSettings } from '../../network/trackers/client.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Sender, Staged } from '../spool/staging.ts';
 import type { RouteContext } from './context.ts';

@@ -4,8 +4,8 @@ import * as v from 'valibot';
 import type { Purged } from '../../../codec/control/purge-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
-import { ofPath } from '../../../codec/tracker/lock-api.ts';
-import { purgePath } from '../../control/purge.ts';
+import { pathFields } from '../../../codec/tracker/lock-api.ts';
+import { purgePath } from '../../control/files/purge.ts';
 import type { Browser } from '../access/browser.ts';
 import { PASSWORD_WAIT } from '../access/passwords.ts';
 import type { RouteContext } from './context.ts';
@@ -13,7 +13,7 @@ import { explainOldTrackers } from './errors.ts';
 import { type Exchange, readJson } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 
-const purgeSchema = v.strictObject({ ...ofPath, password: passwordSchema });
+const purgeSchema = v.strictObject({ ...pathFields, password: passwordSchema });
 
 export class PurgeRoute {
   readonly #context: RouteContext;

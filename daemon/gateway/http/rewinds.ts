@@ -1,7 +1,7 @@
 // A member's rewind. Its plan is held in memory, so the gateway limits the size of a plan, and how many there are at once.
 import type { Rewound } from '../../../codec/control/rewind-api.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { type RewindRequest, type RewindTrackers, rewind } from '../../rewind/rewind.ts';
+import { type RewindRequest, type RewindTrackers, rewind } from '../../folder/rewind/rewind.ts';
 import { AT_ONCE, Slots } from './limits.ts';
 
 /** About 10 MB. */

@@ -2,10 +2,10 @@
 // hash of a whole piece. Whatever does not arrive here is left to the reader, which tries again and explains a failure.
 import type { FileNode } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { BatchLinks } from '../../fetch/batch/batch-links.ts';
-import { Round } from '../../fetch/batch/round.ts';
-import type { ReadAccess } from '../../reader/ports.ts';
-import type { Reader } from '../../reader/reader.ts';
+import { BatchLinks } from '../../transfers/fetch/batch/batch-links.ts';
+import { Round } from '../../transfers/fetch/batch/round.ts';
+import type { ReadAccess } from '../../transfers/reader/ports.ts';
+import type { Reader } from '../../transfers/reader/reader.ts';
 import { TIMES } from './limits.ts';
 
 type Fetched = Map<FileNode, Uint8Array>;

@@ -5,7 +5,7 @@ import { readApi, type ThumbnailAnswer } from '../../../codec/control/read-api.t
 import { PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
 import { THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import { sendBody } from '../../../codec/http/send-file.ts';
-import { type Thumbnails, thumbnailAnswerOf } from '../../reader/thumbnails.ts';
+import { type Thumbnails, thumbnailAnswerOf } from '../../transfers/reader/thumbnails.ts';
 import type { Browser } from '../access/browser.ts';
 import { type Audited, type Downloader, type Downloads, memberOf, type TreeChoice } from './downloads.ts';
 import { type Exchange, readJson } from './exchange.ts';

@@ -6,7 +6,7 @@ import type { WebSocketServer } from 'ws';
 import { isMtError } from '../../../codec/errors.ts';
 import { TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import { connectToTunnel } from '../../../codec/service/tunnel-socket.ts';
-import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../system/websocket-stream.ts';
+import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
 import { ADDRESSES_MAX, Slots, TIMES } from './limits.ts';
 
 /** A daemon has one for the tracker, and one for each relayed transfer. `each` is for one address. */

@@ -5,7 +5,7 @@ import { MtError, toMtError } from '../../../codec/errors.ts';
 import { HEARTBEAT_MS } from '../../../codec/limits.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { PeerPort } from './peer-port.ts';
 import type { TrackerList } from './tracker-list.ts';
 

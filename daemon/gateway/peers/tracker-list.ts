@@ -1,8 +1,8 @@
 // The gateway's list of trackers. A daemon takes its list only from a cluster that knows its session. A gateway has none, and cannot tell a
 // recovered cluster from a second one that was founded by mistake. So a cluster with another id adds its addresses, and removes none.
 import { formatAddress } from '../../../codec/ids.ts';
-import type { Setting, SettingsStore } from '../../store/settings-store.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import type { Setting, SettingsStore } from '../../storage/database/settings-store.ts';
 
 /** The trackers of a few clusters. */
 const EARLIER_MAX = 16;

@@ -13,8 +13,8 @@ import { loadSettings } from '../../../codec/service/settings.ts';
 import { IS_SUPERVISED } from '../../../codec/service/supervised.ts';
 import { knownTrackers, stateDir } from '../../../codec/system/base/places.ts';
 import { joinUnits, parseCacheSize, parseRoom } from '../../../codec/text/typed-size.ts';
-import { readLastStart } from '../../process/last-start.ts';
-import { CACHE_BYTES_DEFAULT } from '../../reader/slice-cache.ts';
+import { readLastStart } from '../../base/process/last-start.ts';
+import { CACHE_BYTES_DEFAULT } from '../../transfers/reader/slice-cache.ts';
 import { type AcmeArguments, acmeArgumentsOf } from './acme-arguments.ts';
 import { type Network, parseProxies } from './proxies.ts';
 

@@ -5,8 +5,8 @@ import { CERTIFICATE_FILES } from '../../../codec/control/acme.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { holdPrivateDir } from '../../../codec/service/private-dir.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
-import { openDurably, type Sqlite } from '../../store/store.ts';
-import { stateError } from '../../system/disk-error.ts';
+import { stateError } from '../../base/system/disk-error.ts';
+import { openDurably, type Sqlite } from '../../storage/database/store.ts';
 
 const VERSION_1 = `
 CREATE TABLE settings (

@@ -2,7 +2,7 @@
 // which never change. A file whose state is missing here, as after a restart, is hashed from its start.
 import { open } from 'node:fs/promises';
 import type { Manifest } from '../../../codec/content/manifest.ts';
-import type { FileHasher, HashRequest, PartialHash } from '../../disk/hash.ts';
+import type { FileHasher, HashRequest, PartialHash } from '../../storage/disk/hash.ts';
 
 /** Each keeps the rows of its manifest in memory. The one that has been idle longest is evicted. */
 const FILES_MAX = 32;

@@ -5,8 +5,8 @@ import { formatAddress } from '../../../codec/ids.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import type { SpoolClaim } from '../../../codec/tracker/gateway-rpc.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
-import { hexOf } from '../../system/hex.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Spool } from './spool.ts';
 
 /** The trackers' answers once a spool was retired, or its user has left the group. */

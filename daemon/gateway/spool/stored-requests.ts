@@ -1,8 +1,8 @@
 // Request ids that outlive the process, so that a staged file is published once however often its sender asks. The trackers keep a reply
 // until a later request of the same client acknowledges it. So a client with a request whose outcome is unknown is not used again.
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
-import { RequestIds } from '../../trackers/request-ids.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { RequestIds } from '../../network/trackers/request-ids.ts';
 
 export interface TakenRequest {
   readonly request: RequestId;

@@ -4,8 +4,8 @@ import type { Logger } from 'pino';
 import { isMtError } from '../../../codec/errors.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
-import { nextTick } from '../../system/ticks.ts';
-import type { TrackerClient } from '../../trackers/client.ts';
+import { nextTick } from '../../base/system/ticks.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Spool } from './spool.ts';
 
 const SWEEP_MS = 3_000;

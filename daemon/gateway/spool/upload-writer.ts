@@ -1,6 +1,6 @@
 // Writes a request's body to a file of the spool. It flushes in the background, so that the network and the disk work at the same time.
 import type { FileHandle } from 'node:fs/promises';
-import type { PieceIo } from '../../disk/piece-io.ts';
+import type { PieceIo } from '../../storage/disk/piece-io.ts';
 
 /** A flush begins after this many new bytes, once the previous flush has ended. So a crash loses at most twice as many. */
 export const FLUSH_BYTES = 16 * 1024 * 1024;

@@ -6,7 +6,7 @@ import type { PortCheck } from '../../../cli/doctor/checks.ts';
 import { howToReach } from '../../../cli/doctor/gateway.ts';
 import { checkTransfers } from '../../../cli/doctor/transfers.ts';
 import { unreached } from '../../../codec/causes/unreached.ts';
-import { NoSeeders } from '../../../daemon/fetch/reasons.ts';
+import { NoSeeders } from '../../../daemon/transfers/fetch/reasons.ts';
 import { folderRow } from '../folder-row.ts';
 
 const test = suite('doctor: transfers');

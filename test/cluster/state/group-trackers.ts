@@ -4,8 +4,8 @@ import { listDeleted } from '../../../cluster/state/queries/trash.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Revert } from '../../../codec/tracker/rewind-rpc.ts';
-import type { RestoreTrackers } from '../../../daemon/rewind/restore.ts';
-import { type RewindRequest, type RewindTrackers, rewind } from '../../../daemon/rewind/rewind.ts';
+import type { RestoreTrackers } from '../../../daemon/folder/rewind/restore.ts';
+import { type RewindRequest, type RewindTrackers, rewind } from '../../../daemon/folder/rewind/rewind.ts';
 import { ok, type World } from './world.ts';
 
 export function trackersOf(world: World, daemon: string, group_id = 'g'): RewindTrackers & RestoreTrackers {

@@ -7,8 +7,8 @@ import { listLastCopies } from '../../../cluster/state/queries/computer-queries.
 import { history } from '../../../cluster/state/queries/version-queries.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { lastCopiesCondition } from '../../../codec/tracker/last-copies.ts';
-import { endMembership } from '../../../daemon/control/leaving.ts';
-import { addCopies } from '../../../daemon/control/only-copies.ts';
+import { endMembership } from '../../../daemon/control/accounts/leaving.ts';
+import { addCopies } from '../../../daemon/control/base/only-copies.ts';
 import { TestFolder } from './folder.ts';
 import { fingerprintOf, ok, refused, World } from './world.ts';
 

@@ -1,8 +1,8 @@
 // Restoring and rewinding by entry id: what comes back, and where, after directories were renamed.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { groupDeletions, restoreRow } from '../../../daemon/browse/trash.ts';
-import { listDeleted, restoreDirectory } from '../../../daemon/rewind/restore.ts';
+import { groupDeletions, restoreRow } from '../../../daemon/folder/browse/trash.ts';
+import { listDeleted, restoreDirectory } from '../../../daemon/folder/rewind/restore.ts';
 import { hashOf, TestFolder } from './folder.ts';
 import { rewindIn, trackersOf } from './group-trackers.ts';
 import { checkTree } from './tree-invariants.ts';

@@ -2,11 +2,11 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { isDamage } from '../../../cluster/persistence/database.ts';
 import { UnknownCommandError } from '../../../cluster/state/log/commands.ts';
 import { StoredReply } from '../../../cluster/state/model/caller-records.ts';
 import type { State } from '../../../cluster/state/model/state.ts';
 import { Scrub, scrubAll } from '../../../cluster/state/scrub.ts';
-import { isDamage } from '../../../cluster/store/database.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
 import { SEED } from '../../harness/seed.ts';
 import { Prng } from '../../sim/cluster/prng.ts';

@@ -3,13 +3,13 @@
 import { createHash } from 'node:crypto';
 import Database from 'better-sqlite3';
 import * as assert from 'uvu/assert';
+import { databaseOf } from '../../../cluster/persistence/state-file.ts';
 import { apply } from '../../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand } from '../../../cluster/state/log/commands.ts';
 import type { Actor, Applied, Command, CommandType, Payloads, StateEvent } from '../../../cluster/state/log/types.ts';
 import { type State, stateHash } from '../../../cluster/state/model/state.ts';
 import { createState, loadState } from '../../../cluster/state/open.ts';
 import { listFiles, type MissingPiecesOf, type PageParams } from '../../../cluster/state/queries/queries.ts';
-import { databaseOf } from '../../../cluster/store/state-file.ts';
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';
 import { toRows } from '../../../codec/wire/columns.ts';

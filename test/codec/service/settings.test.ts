@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { parseTrackerArguments } from '../../../cluster/process/arguments.ts';
 import { type ErrorCode, isMtError } from '../../../codec/errors.ts';
 import { loadSettings, printConfig } from '../../../codec/service/settings.ts';
-import { parseArguments } from '../../../daemon/process/arguments.ts';
+import { parseArguments } from '../../../daemon/base/process/arguments.ts';
 
 const TABLE = { dir: { kind: 'path' }, rate: { kind: 'text', env: 'OLD_RATE' }, eager: { kind: 'switch' } } as const;
 const test = suite('settings');

@@ -25,8 +25,8 @@ import { controlApi, controlHelloSchema } from '../../../codec/control/control-a
 import { MtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { RpcConnection } from '../../../codec/wire/rpc.ts';
+import { parseArguments } from '../../../daemon/base/process/arguments.ts';
 import { type RunningDaemon, startDaemon } from '../../../daemon/daemon.ts';
-import { parseArguments } from '../../../daemon/process/arguments.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { freePorts } from '../../harness/free-ports.ts';
 import { until } from '../../harness/until.ts';

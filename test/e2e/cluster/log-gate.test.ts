@@ -1,9 +1,9 @@
 // No request ends a cluster: real trackers refuse it before the log, or apply it.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { openArchive } from '../../../cluster/persistence/archive.ts';
+import { KIND_NAME } from '../../../cluster/persistence/checksum.ts';
 import { checkForLog } from '../../../cluster/state/log/gate.ts';
-import { openArchive } from '../../../cluster/store/archive.ts';
-import { KIND_NAME } from '../../../cluster/store/checksum.ts';
 import { manifestHash } from '../../../codec/content/manifest.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { trackerApi } from '../../../codec/tracker/tracker-rpc.ts';

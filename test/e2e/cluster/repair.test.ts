@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { STATE_FILE } from '../../../cluster/store/state-file.ts';
-import { DATABASE_FILE, MARK_FILE } from '../../../cluster/store/store.ts';
+import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
+import { DATABASE_FILE, MARK_FILE } from '../../../cluster/persistence/store.ts';
 import { codeOf, run, type TestClient, type TestCluster, type TestTracker } from '../../cluster/harness.ts';
 import {
   again,

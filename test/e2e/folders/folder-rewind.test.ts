@@ -5,7 +5,7 @@ import { chmodSync, mkdirSync, readdirSync, readlinkSync, statSync, symlinkSync,
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
-import { hashBytes } from '../../../daemon/disk/hash-bytes.ts';
+import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
 import { ARCHIVE, contentOf, expectEverywhere, Folder, runSideBySide, settle } from '../../harness/folders.ts';
 import { safety } from '../../harness/safety.ts';
 import { until } from '../../harness/until.ts';

@@ -1,4 +1,4 @@
-// `mt cat` with real programs. test/daemon/reader/ has the reader's own cases.
+// `mt cat` with real programs. test/daemon/transfers/reader/ has the reader's own cases.
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MAP_HEADER_SIZE } from '../../../daemon/disk/resume.ts';
+import { MAP_HEADER_SIZE } from '../../../daemon/storage/disk/resume.ts';
 import { budget } from '../../harness/budget.ts';
 import { sha1Of } from '../../harness/files.ts';
 import { inLab } from '../../harness/lab.ts';

@@ -8,7 +8,7 @@ const COPIED = [
   'codec',
   'cluster/raft',
   'cluster/state',
-  'cluster/store',
+  'cluster/persistence',
   'test/harness/mutants.ts',
   'test/sim/cluster',
   'test/cluster/state',

@@ -2,7 +2,7 @@
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { encodeTree } from '../../../codec/content/tree.ts';
 import type { Change } from '../../../codec/tracker/tree-rpc.ts';
-import { encodeTreeIndex } from '../../../daemon/disk/tree/tree-index.ts';
+import { encodeTreeIndex } from '../../../daemon/storage/disk/tree/tree-index.ts';
 import type { FileSystem } from './file-system.ts';
 import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';

@@ -1,12 +1,12 @@
 // One member's computer: a file system, a database that survives crashes, and the real engine in a process that may die at any step.
 import Database from 'better-sqlite3';
+import { originalOf } from '../../../daemon/base/system/conflict-name.ts';
 import { SharedDisk } from '../../../daemon/folder/core/shared-disk.ts';
+import { FolderDb } from '../../../daemon/folder/engine/database/folder-db.ts';
 import { Engine } from '../../../daemon/folder/engine/engine.ts';
-import { FolderDb } from '../../../daemon/folder/engine/store/folder-db.ts';
 import type { Clock } from '../../../daemon/folder/ports/clock.ts';
 import type { FolderTrackers } from '../../../daemon/folder/ports/trackers.ts';
 import { DEFAULT_SETTINGS, type FolderRecord } from '../../../daemon/folder/rules/settings.ts';
-import { originalOf } from '../../../daemon/system/conflict-name.ts';
 import { tokenOf } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
 import { FileSystem, type Node } from './file-system.ts';

@@ -2,11 +2,11 @@
 // trackers have applied is undone by no daemon. Each exception ends the claim for single texts, and later deletions bind again.
 import type { LoggedStep } from '../../../cluster/state/log/commit-payload.ts';
 import type { Change } from '../../../codec/tracker/tree-rpc.ts';
+import { originalOf } from '../../../daemon/base/system/conflict-name.ts';
 import { isIntact, isLostCopy } from '../../../daemon/folder/core/entries.ts';
 import { isSelected } from '../../../daemon/folder/core/selection.ts';
 import { hasStamp } from '../../../daemon/folder/ports/disk.ts';
 import { markerPath } from '../../../daemon/folder/rules/ignore.ts';
-import { originalOf } from '../../../daemon/system/conflict-name.ts';
 import { bundleOf, filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';

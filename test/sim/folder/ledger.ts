@@ -4,8 +4,8 @@
 import { hasCause } from '../../../codec/causes/causes.ts';
 import type { Reason } from '../../../codec/errors.ts';
 import { RETIRED_MS } from '../../../codec/limits.ts';
-import type { Claim } from '../../../daemon/copies/holder.ts';
-import { hashBytes } from '../../../daemon/disk/hash-bytes.ts';
+import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
+import type { Claim } from '../../../daemon/storage/local-content/holder.ts';
 import { bundleOf } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';

@@ -256,7 +256,7 @@ export function huntMutants(only: string, mustPin: boolean): Promise<boolean> {
       'codec',
       'cluster/raft',
       'cluster/state',
-      'cluster/store',
+      'cluster/persistence',
       'daemon',
       'test/sim/folder',
       'test/harness',

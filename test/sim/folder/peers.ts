@@ -1,8 +1,8 @@
 // The data plane between the simulated computers.
 import { MtError } from '../../../codec/errors.ts';
-import { hashBytes } from '../../../daemon/disk/hash-bytes.ts';
-import { NoSeeders } from '../../../daemon/fetch/reasons.ts';
 import type { EnginePorts } from '../../../daemon/folder/engine/workspace/engine-ports.ts';
+import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
+import { NoSeeders } from '../../../daemon/transfers/fetch/reasons.ts';
 import { unpack } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Sim } from './sim.ts';

@@ -3,7 +3,7 @@ import { listDifferences, resolveMoment } from '../../../cluster/state/queries/t
 import { checkContents } from '../../../cluster/state/queries/tree-queries.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { Change } from '../../../codec/tracker/tree-rpc.ts';
-import { type RewindTrackers, rewind } from '../../../daemon/rewind/rewind.ts';
+import { type RewindTrackers, rewind } from '../../../daemon/folder/rewind/rewind.ts';
 import { ok } from '../../cluster/state/world.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';

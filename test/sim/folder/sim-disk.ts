@@ -1,8 +1,6 @@
 // The engine's `Disk` on the simulated file system. The process may die before any call that changes something.
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { decodeTree } from '../../../codec/content/tree.ts';
-import { hashBytes } from '../../../daemon/disk/hash-bytes.ts';
-import { readTreeIndex } from '../../../daemon/disk/tree/tree-index.ts';
 import {
   type Attributes,
   type Disk,
@@ -10,6 +8,8 @@ import {
   RootChanged,
   type Stat,
 } from '../../../daemon/folder/ports/disk.ts';
+import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
+import { readTreeIndex } from '../../../daemon/storage/disk/tree/tree-index.ts';
 import { sha256 } from '../../cluster/state/world.ts';
 import { errno, type FileSystem, type Node } from './file-system.ts';
 

@@ -3,8 +3,8 @@ import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../codec/errors.ts';
+import { Freeing } from '../../../daemon/folder/selective-sync/free.ts';
 import { waitForFolders } from '../../../daemon/folder/service/wait.ts';
-import { Freeing } from '../../../daemon/space/free.ts';
 import { Desk, scripted } from './script.ts';
 
 const test = suite('wait');

@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
+import { RowWriter } from '../../../daemon/folder/engine/database/row-writer.ts';
+import { END_DEFERRED_MOVE } from '../../../daemon/folder/engine/database/schema.ts';
 import type { Engine } from '../../../daemon/folder/engine/engine.ts';
-import { RowWriter } from '../../../daemon/folder/engine/store/row-writer.ts';
-import { END_DEFERRED_MOVE } from '../../../daemon/folder/engine/store/schema.ts';
 import { syncFile } from '../../../daemon/folder/locks/sync-file.ts';
 import { Prng } from '../cluster/prng.ts';
 import { type Script, scripted } from './script.ts';

@@ -7,6 +7,7 @@
  * router with a queue they wait for the content in it.
  */
 import { BLOCK_SIZE } from '../../../codec/limits.ts';
+import { RateMeter } from '../../../daemon/network/flow/rate-meter.ts';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
 import { blockCount, blockLength, type Geometry, type PieceIndex } from '../../../daemon/pieces/geometry.ts';
 import type { PieceMessage } from '../../../daemon/pieces/messages.ts';
@@ -17,7 +18,6 @@ import type {
   TransferPolicy,
   UploadJob,
 } from '../../../daemon/pieces/types.ts';
-import { RateMeter } from '../../../daemon/transfer/rate-meter.ts';
 import type { Clock } from './clock.ts';
 import { fillSocket, openSocket, PACKET_SIZE, SOCKET_SIZE, type Socket } from './sim-socket.ts';
 

@@ -3,10 +3,10 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
-import { sumRow } from '../../../cluster/store/checksum.ts';
-import { contentOf, type EntryRow } from '../../../cluster/store/event-log.ts';
-import { RecordTable } from '../../../cluster/store/record-table.ts';
-import { DATABASE_FILE, MARK_FILE } from '../../../cluster/store/store.ts';
+import { sumRow } from '../../../cluster/persistence/checksum.ts';
+import { contentOf, type EntryRow } from '../../../cluster/persistence/event-log.ts';
+import { RecordTable } from '../../../cluster/persistence/record-table.ts';
+import { DATABASE_FILE, MARK_FILE } from '../../../cluster/persistence/store.ts';
 
 /** The tracker must not run. @throws when the command that made the group is not in the log, or a snapshot holds it already. */
 export function forget(dataDir: string, groupId: string): void {

@@ -1,5 +1,5 @@
 // A group's history as members see it: who published, replaced, fetched and removed what, and who joined and left. expiry.ts ends it after
-// 30 days. The whole log is kept for audits (cluster/store/history.ts).
+// 30 days. The whole log is kept for audits (cluster/persistence/history.ts).
 
 import type { HistoryType } from '../../../../codec/tracker/file-reads.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';

@@ -7,7 +7,7 @@ import type { Change, DirectoryMove } from '../../../../codec/tracker/tree-rpc.t
 import { hasContent, type TreeView } from '../../core/entries.ts';
 import { followed } from '../../core/followed-selection.ts';
 import { anchorPathsOf, type OwnSelection, withFreedFile, withoutDeleted } from '../../core/selection.ts';
-import { isStored } from '../store/row-codec.ts';
+import { isStored } from '../database/row-codec.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** Call it before the remote tree changes. Anchors that are set already stay. */

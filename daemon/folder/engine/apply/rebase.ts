@@ -3,7 +3,7 @@ import type { DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
 import { entryMarks, isIdentical, isSame, isSameFile, type Marks, type Row } from '../../core/entries.ts';
 import { hasLeftGroup } from '../../core/moves.ts';
 import { isSelected, isSelectedWhole } from '../../core/selection.ts';
-import type { Trees } from '../store/trees.ts';
+import type { Trees } from '../database/trees.ts';
 import { markAsFormer, markIfLeaving } from '../workspace/former-directories.ts';
 import { setRemote } from '../workspace/remote-tree.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';

@@ -1,12 +1,12 @@
 // Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded durably before its write
 // bits are cleared, and forgotten only after they are back, so a crash leaves no file read-only.
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
-import { isErrno } from '../../../system/disk-error.ts';
+import { isErrno } from '../../../base/system/disk-error.ts';
 import { isIdentical, NO_BIRTH } from '../../core/entries.ts';
 import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import type { ProtectedFile } from '../database/folder-db.ts';
 import { needsListing } from '../scan/names.ts';
-import type { ProtectedFile } from '../store/folder-db.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 const WRITE_BITS = 0o222;

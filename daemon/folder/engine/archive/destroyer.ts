@@ -1,9 +1,9 @@
 // The only code that deletes a file from the archive, and so the only place where the daemon destroys a folder's bytes. It adds what the
 // disk shows at this moment to the caller's facts, and deletes only if core/retention.ts then names a reason.
-import { isErrno } from '../../../system/disk-error.ts';
+import { isErrno } from '../../../base/system/disk-error.ts';
 import type { DestroyReason, Standing } from '../../core/retention.ts';
 import { destroyReason } from '../../core/retention.ts';
-import type { Archived } from '../store/archive-store.ts';
+import type { Archived } from '../database/archive-store.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Archive } from './archive.ts';
 

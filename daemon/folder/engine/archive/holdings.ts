@@ -1,7 +1,7 @@
 // Finds a content by its hash among a folder's files and in its archive.
 
 import { join } from '../../../../codec/group-path.ts';
-import type { Claim } from '../../../copies/holder.ts';
+import type { Claim } from '../../../storage/local-content/holder.ts';
 import { heldBy, isOfferedChange } from '../../core/copies.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIntact, isSame, type Local } from '../../core/entries.ts';

@@ -3,8 +3,8 @@ import type { Policy } from '../../core/steps.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Disk } from '../../ports/disk.ts';
 import type { FolderRecord } from '../../rules/settings.ts';
-import type { FolderDb } from '../store/folder-db.ts';
-import type { Trees } from '../store/trees.ts';
+import type { FolderDb } from '../database/folder-db.ts';
+import type { Trees } from '../database/trees.ts';
 
 export interface FolderContext {
   readonly userId: string;

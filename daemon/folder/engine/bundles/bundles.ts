@@ -3,11 +3,11 @@
 
 import { join, parentOf } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { hashBytes, hashedFrom } from '../../../disk/hash-bytes.ts';
-import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
+import { hashBytes, hashedFrom } from '../../../storage/disk/hash-bytes.ts';
+import { SYSTEM_FILES } from '../../../storage/disk/tree/system-files.ts';
 import type { Base, Local, Row } from '../../core/entries.ts';
 import { assumedRemote, BUNDLED, IMPORTED, isSame, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
-import type { Member } from '../store/contents.ts';
+import type { Member } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { extrasIn, extrasTest, membersOf } from './contents.ts';
 import { BundleCopies } from './copies.ts';

@@ -2,10 +2,10 @@
 // change of it.
 import { decodeTree } from '../../../../codec/content/tree.ts';
 import { isBelow, join, lastName } from '../../../../codec/group-path.ts';
-import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
+import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import type { Local, Row } from '../../core/entries.ts';
 import { isJunkName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
-import type { Member } from '../store/contents.ts';
+import type { Member } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { bundleStamp, type StampOptions } from './stamp.ts';
 

@@ -4,9 +4,9 @@
 import { decodeTree, encodeTree, type TreeEntry } from '../../../../codec/content/tree.ts';
 import { isBelow, join } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
-import { type Hashed, hashedFrom } from '../../../disk/hash-bytes.ts';
-import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
-import { encodeTreeIndex, readTreeIndex } from '../../../disk/tree/tree-index.ts';
+import { type Hashed, hashedFrom } from '../../../storage/disk/hash-bytes.ts';
+import { SYSTEM_FILES } from '../../../storage/disk/tree/system-files.ts';
+import { encodeTreeIndex, readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import type { Local, Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';

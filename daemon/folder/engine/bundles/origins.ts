@@ -2,7 +2,7 @@
 // bundle that was edited here: they would stay in the archive, or be published one by one.
 
 import { pathProblem } from '../../../../codec/group-path.ts';
-import { originalOf } from '../../../system/conflict-name.ts';
+import { originalOf } from '../../../base/system/conflict-name.ts';
 import type { Row } from '../../core/entries.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace/workspace.ts';

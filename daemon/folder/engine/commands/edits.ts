@@ -9,16 +9,16 @@ import { MtError } from '../../../../codec/errors.ts';
 import { isBelow, join, lastName, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { originalOf } from '../../../system/conflict-name.ts';
-import { fileError, isErrno } from '../../../system/disk-error.ts';
+import { originalOf } from '../../../base/system/conflict-name.ts';
+import { fileError, isErrno } from '../../../base/system/disk-error.ts';
 import { hasContent, isOsMetadata, isSame, type Row } from '../../core/entries.ts';
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { DEBOUNCE_MS } from '../base/debounce.ts';
+import type { ArchiveFate } from '../database/archive-store.ts';
 import type { Parts } from '../round/parts.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import { deleteOsMetadata } from '../scan/os-metadata.ts';
-import type { ArchiveFate } from '../store/archive-store.ts';
 
 /** How long a change waits for the round that publishes it. Its outcome does not depend on that. */
 const ROUND_MS_MAX = 1_000;

@@ -5,10 +5,10 @@
 // the same shares are imported again. The trackers hear nothing: the same daemon still holds the same content.
 
 import { lastName, parentOf, pathOfFileName } from '../../../../codec/group-path.ts';
-import type { Shares } from '../../../shares/registry.ts';
-import type { EarlierCopy } from '../../../store/earlier-store.ts';
-import type { ShareRecord } from '../../../store/share-store.ts';
-import { hexOf } from '../../../system/hex.ts';
+import { hexOf } from '../../../base/system/hex.ts';
+import type { EarlierCopy } from '../../../storage/database/earlier-store.ts';
+import type { ShareRecord } from '../../../storage/database/share-store.ts';
+import type { Shares } from '../../../transfers/shares/registry.ts';
 import { assumedRemote, IMPORTED, isSame, type Local, type Marks, NO_LOCAL, stopStamp } from '../../core/entries.ts';
 import { diskPathWithin } from '../../disk/root.ts';
 import { RootChanged } from '../../ports/disk.ts';

@@ -9,7 +9,7 @@ import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { join, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { shellWord } from '../../../../codec/system/base/shell-word.ts';
-import { conflictName } from '../../../system/conflict-name.ts';
+import { conflictName } from '../../../base/system/conflict-name.ts';
 import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from '../../core/entries.ts';
 import { Mover } from '../../disk/mover.ts';
 import type { RealDisk } from '../../disk/real-disk.ts';

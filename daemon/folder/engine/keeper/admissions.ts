@@ -2,7 +2,7 @@
 
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import type { Quota } from '../../rules/policy.ts';
-import type { Trees } from '../store/trees.ts';
+import type { Trees } from '../database/trees.ts';
 import { isOutdated } from './inventory.ts';
 
 export interface Eviction {

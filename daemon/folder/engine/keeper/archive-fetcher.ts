@@ -3,8 +3,8 @@
 import { MtError, toMtError } from '../../../../codec/errors.ts';
 import { join } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { hashBytes } from '../../../disk/hash-bytes.ts';
-import type { FetchedContent, StagedContent, WantedContent } from '../../../transfer/folder-ports.ts';
+import type { FetchedContent, StagedContent, WantedContent } from '../../../network/flow/folder-ports.ts';
+import { hashBytes } from '../../../storage/disk/hash-bytes.ts';
 import { NO_LOCAL } from '../../core/entries.ts';
 import { fileEntry } from '../../ports/disk.ts';
 import { explainFailure } from '../../rules/failures.ts';

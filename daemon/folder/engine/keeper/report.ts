@@ -4,8 +4,8 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import type { Reason } from '../../../../codec/errors.ts';
 import type { Row } from '../../core/entries.ts';
 import type { Loss } from '../apply/lost-versions.ts';
+import { isBehind } from '../database/row-codec.ts';
 import type { Parts } from '../round/parts.ts';
-import { isBehind } from '../store/row-codec.ts';
 import { isBlocked } from './inventory.ts';
 import { usageOf } from './usage.ts';
 

@@ -4,7 +4,7 @@
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, type Marks, type Row, type Unapplied, withheldStamp } from '../../core/entries.ts';
 import type { FolderContext } from '../base/folder-context.ts';
-import { PathRecords } from '../store/path-records.ts';
+import { PathRecords } from '../database/path-records.ts';
 
 interface Departure {
   readonly path: string;

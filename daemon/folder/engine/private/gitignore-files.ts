@@ -2,7 +2,7 @@
 // file is quiet, since an editor may empty it first; after any other change until a scan has found what they covered.
 
 import { isBelow, join, parentOf } from '../../../../codec/group-path.ts';
-import { isErrno, isUnknownError } from '../../../system/disk-error.ts';
+import { isErrno, isUnknownError } from '../../../base/system/disk-error.ts';
 import { directoriesAbove } from '../../core/ancestors.ts';
 import { isSame, NO_LOCAL } from '../../core/entries.ts';
 import { errnoOf, hasStamp, type Stat } from '../../ports/disk.ts';
@@ -16,7 +16,7 @@ import {
 } from '../../rules/gitignore.ts';
 import { Debounce } from '../base/debounce.ts';
 import type { FolderContext } from '../base/folder-context.ts';
-import { PathRecords } from '../store/path-records.ts';
+import { PathRecords } from '../database/path-records.ts';
 
 interface GitignoreFile {
   /** null: it is gone. */

@@ -4,8 +4,8 @@
 import { join } from '../../../../codec/group-path.ts';
 import type { Local } from '../../core/entries.ts';
 import { INHERITED_MARK } from '../../rules/inheritance.ts';
-import type { FolderDb } from '../store/folder-db.ts';
-import { PathRecords } from '../store/path-records.ts';
+import type { FolderDb } from '../database/folder-db.ts';
+import { PathRecords } from '../database/path-records.ts';
 import { coversOfLines } from './look-back.ts';
 import { type Cover, coverAt, type Mark, merged, transferred, UNREAD } from './mark.ts';
 import type { Identity, MarkTable } from './mark-table.ts';

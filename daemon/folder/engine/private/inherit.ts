@@ -2,8 +2,8 @@
 
 import type { Inheritance } from '../../rules/inheritance.ts';
 import { mergeKeptRules } from '../../rules/kept-rules.ts';
-import { FolderDb } from '../store/folder-db.ts';
-import { PathRecords } from '../store/path-records.ts';
+import { FolderDb } from '../database/folder-db.ts';
+import { PathRecords } from '../database/path-records.ts';
 
 /** Makes the database of a folder that has not started yet. */
 export function createDatabase(path: string, inheritance: Inheritance): void {

@@ -8,7 +8,7 @@ import { describeLine, type GitignoreLookup, listGitignore } from '../../rules/g
 import type { IgnoreRules } from '../../rules/ignore.ts';
 import { isPathRule, matches } from '../../rules/path-rules.ts';
 import type { FolderContext } from '../base/folder-context.ts';
-import { PathRecords } from '../store/path-records.ts';
+import { PathRecords } from '../database/path-records.ts';
 import type { GitignoreFiles } from './gitignore-files.ts';
 import { type Cover, coverAt, coversFor, coversInside, transferred, UNREAD } from './mark.ts';
 import type { MarkTable } from './mark-table.ts';

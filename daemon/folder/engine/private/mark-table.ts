@@ -4,7 +4,7 @@
 import { isBelow, join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { NO_BIRTH } from '../../core/entries.ts';
-import type { FolderDb } from '../store/folder-db.ts';
+import type { FolderDb } from '../database/folder-db.ts';
 import { isSameMark, type Mark, merged } from './mark.ts';
 
 const CHUNK_MARKS = 500;

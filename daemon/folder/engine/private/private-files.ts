@@ -8,7 +8,7 @@
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { DAY_MS } from '../../../../codec/time.ts';
-import { isErrno } from '../../../system/disk-error.ts';
+import { isErrno } from '../../../base/system/disk-error.ts';
 import { ancestorsOf, directoriesAbove } from '../../core/ancestors.ts';
 import { isIdentical, isSame, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
@@ -17,7 +17,7 @@ import { fixedRuleOf, type IgnoreRules } from '../../rules/ignore.ts';
 import { firstOfLevels } from '../../rules/matcher.ts';
 import { directoryNamesIn, matches, reachesInto } from '../../rules/path-rules.ts';
 import type { FolderContext } from '../base/folder-context.ts';
-import { PathRecords } from '../store/path-records.ts';
+import { PathRecords } from '../database/path-records.ts';
 import type { GitignoreFiles } from './gitignore-files.ts';
 import { importMarks } from './imported-marks.ts';
 import { LookBack } from './look-back.ts';

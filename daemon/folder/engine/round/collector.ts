@@ -9,7 +9,7 @@ import { hashBytesOf } from '../../ports/trackers.ts';
 import { isRecovered } from '../archive/archive.ts';
 import { dropEndedLinkCopies } from '../archive/link-copies.ts';
 import { inPinnedBundles } from '../bundles/origins.ts';
-import type { Archived } from '../store/archive-store.ts';
+import type { Archived } from '../database/archive-store.ts';
 import type { Parts } from './parts.ts';
 
 interface Candidate extends Lifetime, Standing {

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
-import { hexOf } from '../../../system/hex.ts';
+import { hexOf } from '../../../base/system/hex.ts';
 import { hasContent, isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Mode } from '../../core/steps.ts';

@@ -25,9 +25,9 @@ import type { Step } from '../../core/steps.ts';
 import { adoptMove } from '../apply/rebase.ts';
 import { abandonUnpacking, destroyedIn } from '../apply/unpacking.ts';
 import { membersOf } from '../bundles/contents.ts';
+import { RecentAdditions } from '../database/recent-additions.ts';
+import { RecentChanges } from '../database/recent-changes.ts';
 import { Strays } from '../scan/strays.ts';
-import { RecentAdditions } from '../store/recent-additions.ts';
-import { RecentChanges } from '../store/recent-changes.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export class Guard {

@@ -2,7 +2,7 @@
 // and its absence would then be published as the user's deletion.
 
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
-import { isErrno } from '../../../system/disk-error.ts';
+import { isErrno } from '../../../base/system/disk-error.ts';
 import { isSame } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

@@ -1,7 +1,7 @@
 // Marks the local entries that the group may have lost, so that nothing replaces them before the trackers have been asked.
 
 import type { Change } from '../../../../codec/tracker/tree-rpc.ts';
-import { hexOf } from '../../../system/hex.ts';
+import { hexOf } from '../../../base/system/hex.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { hasContent, isSame, type Marks, type Row } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';

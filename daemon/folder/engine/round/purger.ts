@@ -3,12 +3,12 @@
 import { join, pathProblem } from '../../../../codec/group-path.ts';
 import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
-import { isErrno } from '../../../system/disk-error.ts';
+import { isErrno } from '../../../base/system/disk-error.ts';
 import { isPurged } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { inPurgedBundles } from '../bundles/origins.ts';
-import type { Archived } from '../store/archive-store.ts';
-import type { Member } from '../store/contents.ts';
+import type { Archived } from '../database/archive-store.ts';
+import type { Member } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Parts } from './parts.ts';
 

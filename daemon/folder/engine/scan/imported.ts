@@ -1,7 +1,7 @@
 // Entries that import.ts took over from single shares. Those recorded no ctime, so the first scan compares inode, size and mtime, once.
 import { decodeTree } from '../../../../codec/content/tree.ts';
-import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
-import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
+import { SYSTEM_FILES } from '../../../storage/disk/tree/system-files.ts';
+import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import { IMPORTED, type Local } from '../../core/entries.ts';
 import { fileEntry, type Stat } from '../../ports/disk.ts';
 import { extrasTest } from '../bundles/contents.ts';

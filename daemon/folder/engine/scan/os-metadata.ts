@@ -1,7 +1,7 @@
 // Deletes what file managers have left in a directory that is being removed, such as `.DS_Store`. It describes only that directory.
 
 import { lastName } from '../../../../codec/group-path.ts';
-import { isErrno } from '../../../system/disk-error.ts';
+import { isErrno } from '../../../base/system/disk-error.ts';
 import { isOsMetadata } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

@@ -1,7 +1,7 @@
 // Recognises a renamed directory by its inode, before the scanner reads it.
 
 import { isBelow } from '../../../../codec/group-path.ts';
-import { isErrno } from '../../../system/disk-error.ts';
+import { isErrno } from '../../../base/system/disk-error.ts';
 import { isSameFile, type Local, type Row } from '../../core/entries.ts';
 import { isSelectedWhole } from '../../core/selection.ts';
 import type { Workspace } from '../workspace/workspace.ts';

@@ -3,7 +3,7 @@
 
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
-import { originalOf } from '../../../system/conflict-name.ts';
+import { originalOf } from '../../../base/system/conflict-name.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import {
   entryMarks,
@@ -26,7 +26,7 @@ import { GITIGNORE } from '../../rules/gitignore.ts';
 import { resolveNames } from '../../rules/spellings.ts';
 import { Debounce } from '../base/debounce.ts';
 import type { Bundles } from '../bundles/bundles.ts';
-import { hasStoredStamp } from '../store/row-codec.ts';
+import { hasStoredStamp } from '../database/row-codec.ts';
 import { keepMarkIfIgnored, markOfMoved, passMarkDown } from '../workspace/former-directories.ts';
 import { renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';

@@ -2,12 +2,12 @@
 
 import type { Logger } from 'pino';
 import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
-import type { ProofPorts } from '../../../proof/gather.ts';
-import type { Shares } from '../../../shares/registry.ts';
-import type { Sqlite } from '../../../store/store.ts';
-import type { FileAttributes } from '../../../system/attributes.ts';
-import type { DirectoryIdentity } from '../../../system/directory-handle.ts';
-import type { FolderTransfers } from '../../../transfer/folder-ports.ts';
+import type { FileAttributes } from '../../../base/system/attributes.ts';
+import type { DirectoryIdentity } from '../../../base/system/directory-handle.ts';
+import type { FolderTransfers } from '../../../network/flow/folder-ports.ts';
+import type { Sqlite } from '../../../storage/database/store.ts';
+import type { ProofPorts } from '../../../transfers/proof/gather.ts';
+import type { Shares } from '../../../transfers/shares/registry.ts';
 import type { SharedDisk } from '../../core/shared-disk.ts';
 import type { RealDisk } from '../../disk/real-disk.ts';
 import type { Clock } from '../../ports/clock.ts';

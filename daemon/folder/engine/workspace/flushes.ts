@@ -3,7 +3,7 @@
 import { parentOf } from '../../../../codec/group-path.ts';
 import type { Local, Row } from '../../core/entries.ts';
 import type { FolderContext } from '../base/folder-context.ts';
-import { isPlain } from '../store/split-moves.ts';
+import { isPlain } from '../database/split-moves.ts';
 
 type Written = Pick<Local, 'inode' | 'size' | 'mtime'>;
 

@@ -5,7 +5,7 @@
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, isSameFile, type Local, type Marks, type Row } from '../../core/entries.ts';
 import type { PublishStep } from '../../core/steps.ts';
-import type { Trees } from '../store/trees.ts';
+import type { Trees } from '../database/trees.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Whether the disk still has a directory that the group has replaced by another one. */

@@ -1,5 +1,5 @@
 // Which archived files may be purged and are not deleted yet. The database only says whether there are any, so after a restart it is all.
-import type { FolderDb } from '../store/folder-db.ts';
+import type { FolderDb } from '../database/folder-db.ts';
 
 export class PurgeBacklog {
   /** The paths of purged files that could not be deleted, by their names in the archive. */

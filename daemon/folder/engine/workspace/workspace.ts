@@ -2,8 +2,8 @@
 
 import type { MtError } from '../../../../codec/errors.ts';
 import { isAscii, join, lastName, parentOf } from '../../../../codec/group-path.ts';
-import type { ConflictAuthor } from '../../../system/conflict-name.ts';
-import { localDate } from '../../../system/local-date.ts';
+import type { ConflictAuthor } from '../../../base/system/conflict-name.ts';
+import { localDate } from '../../../base/system/local-date.ts';
 import type { Policy } from '../../core/steps.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { type Disk, RootChanged } from '../../ports/disk.ts';
@@ -12,12 +12,12 @@ import { PRIVATE_DIRECTORY, type Rules } from '../../rules/ignore.ts';
 import type { Quota } from '../../rules/policy.ts';
 import { rulesOf } from '../../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
+import { ArchiveStore } from '../database/archive-store.ts';
+import { Contents } from '../database/contents.ts';
+import { FolderDb } from '../database/folder-db.ts';
+import { Trees } from '../database/trees.ts';
 import { Confirmations } from '../private/confirmations.ts';
 import { Exclusions } from '../private/exclusions.ts';
-import { ArchiveStore } from '../store/archive-store.ts';
-import { Contents } from '../store/contents.ts';
-import { FolderDb } from '../store/folder-db.ts';
-import { Trees } from '../store/trees.ts';
 import type { EnginePorts } from './engine-ports.ts';
 import { Flushes } from './flushes.ts';
 import { FullScan } from './full-scan.ts';

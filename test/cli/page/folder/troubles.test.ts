@@ -5,7 +5,6 @@ import { troublesOf } from '../../../../cli/page/folder/troubles.ts';
 import { because, troubleOf, withCause } from '../../../../codec/causes/causes.ts';
 import { unreached } from '../../../../codec/causes/unreached.ts';
 import { MtError, noQuorum, type Reason } from '../../../../codec/errors.ts';
-import { NoSeeders } from '../../../../daemon/fetch/reasons.ts';
 import {
   explainFailure,
   FolderCloned,
@@ -13,6 +12,7 @@ import {
   GroupReplaced,
 } from '../../../../daemon/folder/rules/failures.ts';
 import type { FolderRecord } from '../../../../daemon/folder/rules/settings.ts';
+import { NoSeeders } from '../../../../daemon/transfers/fetch/reasons.ts';
 
 const test = suite('troubles on the page');
 const JARGON = /tracker|daemon|peer|director(y|ies)|\bmt |mount| --/i;

@@ -3,7 +3,7 @@ import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync, wri
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { STATE_FILE } from '../../../../cluster/store/state-file.ts';
+import { STATE_FILE } from '../../../../cluster/persistence/state-file.ts';
 import { safety } from '../../../harness/safety.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { killedAt, tamper, whyNoTampering } from '../../../harness/syscalls.ts';

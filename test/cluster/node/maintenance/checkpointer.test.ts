@@ -11,8 +11,8 @@ import { SNAPSHOTS_DEFAULT } from '../../../../cluster/node/base/settings.ts';
 import { Checkpointer } from '../../../../cluster/node/maintenance/checkpointer.ts';
 import { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
 import { Channels } from '../../../../cluster/node/transport/channels.ts';
-import { openState } from '../../../../cluster/store/load-state.ts';
-import { Store } from '../../../../cluster/store/store.ts';
+import { openState } from '../../../../cluster/persistence/load-state.ts';
+import { Store } from '../../../../cluster/persistence/store.ts';
 
 const OWN = '1'.repeat(32);
 const NOBODY = { fingerprint: null, session: null };

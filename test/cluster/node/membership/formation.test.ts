@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openArchive } from '../../../../cluster/store/archive.ts';
+import { openArchive } from '../../../../cluster/persistence/archive.ts';
 import { safety } from '../../../harness/safety.ts';
 import { codeOf, TestCluster, until } from '../../harness.ts';
 

@@ -10,9 +10,9 @@ import * as assert from 'uvu/assert';
 import { sha256 } from '../../../../cluster/node/base/digest.ts';
 import { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
 import { Channels } from '../../../../cluster/node/transport/channels.ts';
+import { openState } from '../../../../cluster/persistence/load-state.ts';
+import { Store } from '../../../../cluster/persistence/store.ts';
 import type { Message } from '../../../../cluster/raft/messages.ts';
-import { openState } from '../../../../cluster/store/load-state.ts';
-import { Store } from '../../../../cluster/store/store.ts';
 import { until } from '../../../harness/until.ts';
 
 const [OWN, HEIR, THIRD] = ['1', '2', '3'].map((digit) => digit.repeat(32)) as [string, string, string];

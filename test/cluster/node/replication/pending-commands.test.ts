@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Outgoing, PendingCommands } from '../../../../cluster/node/replication/pending-commands.ts';
 import { ReadBarriers } from '../../../../cluster/node/replication/read-barriers.ts';
-import { attachmentOf } from '../../../../cluster/store/attachments.ts';
+import { attachmentOf } from '../../../../cluster/persistence/attachments.ts';
 import { decodeOutcomes, encodeOutcomes, type Outcome } from '../../../../codec/cluster/tracker-channel.ts';
 import { isMtError } from '../../../../codec/errors.ts';
 import { RAFT_PAYLOAD_BYTES_MAX } from '../../../../codec/limits.ts';

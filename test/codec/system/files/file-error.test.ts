@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fileError } from '../../../../codec/system/files/file-error.ts';
-import { isErrno, fileError as userFileError } from '../../../../daemon/system/disk-error.ts';
+import { isErrno, fileError as userFileError } from '../../../../daemon/base/system/disk-error.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { whyNoTampering } from '../../../harness/syscalls.ts';
 

@@ -1,6 +1,5 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RETIRED_MS } from '../../../../codec/limits.ts';
 import { DAY_MS } from '../../../../codec/time.ts';
 import { type Content, type KeepOptions, planKeep } from '../../../../daemon/folder/core/keeper-plan.ts';
 import { costOf, peakOf } from '../../../../daemon/folder/core/room.ts';

@@ -10,8 +10,8 @@ import * as assert from 'uvu/assert';
 import { otherSyncAt } from '../../../../codec/system/files/other-syncs.ts';
 import { loadLibc } from '../../../../codec/system/process/libc.ts';
 import { listWriters } from '../../../../codec/system/process/writers.ts';
+import { fileError } from '../../../../daemon/base/system/disk-error.ts';
 import type { Disk } from '../../../../daemon/folder/ports/disk.ts';
-import { fileError } from '../../../../daemon/system/disk-error.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
 
@@ -209,7 +209,7 @@ test(
 );
 
 test("macOS's refusal names its setting", () => {
-  const module = new URL('../../../../daemon/system/disk-error.ts', import.meta.url);
+  const module = new URL('../../../../daemon/base/system/disk-error.ts', import.meta.url);
   const program = `
     Object.defineProperty(process, 'platform', { value: 'darwin' });
     const { fileError } = await import('${module}');

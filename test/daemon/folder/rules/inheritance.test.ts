@@ -5,7 +5,7 @@ import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { type InheritanceSource, inheritanceAt } from '../../../../daemon/folder/rules/inheritance.ts';
 import type { Folder } from '../../../../daemon/folder/service/folder.ts';
 import { sourceOf } from '../../../../daemon/folder/service/inheritance-source.ts';
-import type { TrackerClient } from '../../../../daemon/trackers/client.ts';
+import type { TrackerClient } from '../../../../daemon/network/trackers/client.ts';
 
 const test = suite('daemon/folder inheritance');
 

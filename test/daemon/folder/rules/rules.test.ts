@@ -5,12 +5,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pathProblem } from '../../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../../codec/tracker/tree-rpc.ts';
+import { conflictName, originalOf } from '../../../../daemon/base/system/conflict-name.ts';
 import { isSelected, withDeselected, withSelected } from '../../../../daemon/folder/core/selection.ts';
 import { flawOf, GITIGNORE_BYTES_MAX, parseGitignore } from '../../../../daemon/folder/rules/gitignore.ts';
 import { IgnoreRules, type RuleSources } from '../../../../daemon/folder/rules/ignore.ts';
 import { type KeptRules, keepLostRules } from '../../../../daemon/folder/rules/kept-rules.ts';
 import { isPathRule } from '../../../../daemon/folder/rules/path-rules.ts';
-import { conflictName, originalOf } from '../../../../daemon/system/conflict-name.ts';
 import { fc } from '../../../harness/fast-check.ts';
 
 const test = suite('folder rules');

@@ -5,8 +5,8 @@ import { comparisonNotes, firstSyncWarnings } from '../../../../cli/render/first
 import { listPast } from '../../../../cluster/state/queries/past-listing.ts';
 import { changes, checkPast } from '../../../../cluster/state/queries/tree-queries.ts';
 import type { CommitStep } from '../../../../codec/tracker/tree-rpc.ts';
-import { hashBytes } from '../../../../daemon/disk/hash-bytes.ts';
 import { type CompareRequest, compareFiles } from '../../../../daemon/folder/service/compare.ts';
+import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
 import { TestFolder } from '../../../cluster/state/folder.ts';
 import { ok, World } from '../../../cluster/state/world.ts';
 import { safety } from '../../../harness/safety.ts';

@@ -9,10 +9,10 @@ import { mock } from 'node:test';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hashBytes, hashedFrom } from '../../../../daemon/disk/hash-bytes.ts';
 import { gatewayFiles, openDataDir } from '../../../../daemon/gateway/process/data-dir.ts';
 import { Spool } from '../../../../daemon/gateway/spool/spool.ts';
 import { FLUSH_BYTES } from '../../../../daemon/gateway/spool/upload-writer.ts';
+import { hashBytes, hashedFrom } from '../../../../daemon/storage/disk/hash-bytes.ts';
 import { until } from '../../../harness/until.ts';
 
 const test = suite('daemon/gateway early hashes');

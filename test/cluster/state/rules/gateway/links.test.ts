@@ -14,8 +14,8 @@ import {
 } from '../../../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';
-import { checkWhole } from '../../../../../daemon/control/link-survey.ts';
-import type { TrackerClient } from '../../../../../daemon/trackers/client.ts';
+import { checkWhole } from '../../../../../daemon/control/links/link-survey.ts';
+import type { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../../folder.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, refused, secretHashOf, World } from '../../world.ts';

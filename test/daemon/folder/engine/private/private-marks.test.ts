@@ -2,10 +2,10 @@
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { FolderDb } from '../../../../../daemon/folder/engine/database/folder-db.ts';
 import { importMarks } from '../../../../../daemon/folder/engine/private/imported-marks.ts';
 import { coverAt, type Mark, originOf } from '../../../../../daemon/folder/engine/private/mark.ts';
 import { MarkTable } from '../../../../../daemon/folder/engine/private/mark-table.ts';
-import { FolderDb } from '../../../../../daemon/folder/engine/store/folder-db.ts';
 
 const test = suite('private marks');
 const DIRECTORY = { inode: '7', birth: '1000' };

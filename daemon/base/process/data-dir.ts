@@ -1,0 +1,132 @@
+// Opens and locks the data directory, and loads or creates the daemon's key and certificate.
+import { execFile } from 'node:child_process';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { fingerprintOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { type Address, formatAddress } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { holdPrivateDir } from '../../../codec/service/private-dir.ts';
+import { ownProgram } from '../../../codec/system/base/own-files.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
+import { replaceFileSync } from '../../../codec/system/files/durable.ts';
+import { isOpenToOthers, makePrivateFile } from '../../../codec/system/files/private.ts';
+import { workerUrl } from '../../../codec/system/process/thread.ts';
+import { stateError } from '../system/disk-error.ts';
+import type { DaemonArguments } from './arguments.ts';
+import { dataFiles } from './paths.ts';
+
+export interface DataDir {
+  readonly files: ReturnType<typeof dataFiles>;
+  /** Records this process, for the error that a second daemon shows. */
+  announce(address: Address, socket: string): void;
+  release(): void;
+}
+
+/**
+ * Makes the directory (0700) if need be and takes its lock.
+ * @throws MtError DATA_DIR_LOCKED with the command that starts another daemon, PERMISSION, DISK_FULL.
+ */
+export function openDataDir(args: DaemonArguments): DataDir {
+  const { dataDir } = args;
+  const files = dataFiles(dataDir);
+  let release: (() => void) | null;
+  try {
+    release = holdPrivateDir(dataDir, files);
+  } catch (cause) {
+    throw isMtError(cause) ? cause : stateError(`The data directory ${dataDir} cannot be used`, cause);
+  }
+  if (!release) throw locked(args, files.running);
+  return {
+    files,
+    announce: (address, socket) =>
+      writeFileSync(files.running, JSON.stringify({ pid: process.pid, address, socket }), { mode: 0o600 }),
+    release,
+  };
+}
+
+/**
+ * Loads the daemon's key and certificate, creating them at the first start.
+ * @throws MtError INTERNAL if the file exists but is damaged.
+ */
+export async function loadIdentity(path: string): Promise<TlsIdentity> {
+  let text = readIfThere(path);
+  if (text === null) {
+    text = await makeIdentity();
+    writeDurably(path, text);
+  }
+  if (isOpenToOthers(path)) makePrivateFile(path);
+  const keyPem = /-----BEGIN PRIVATE KEY-----[^-]+-----END PRIVATE KEY-----/.exec(text)?.[0];
+  const certPem = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/.exec(text)?.[0];
+  try {
+    const certificate = new X509Certificate(certPem!);
+    if (!certificate.checkPrivateKey(createPrivateKey(keyPem!))) throw new Error('key and certificate do not match');
+    return { keyPem: keyPem!, certPem: certPem!, fingerprint: fingerprintOf(certificate.publicKey) };
+  } catch (cause) {
+    throw new MtError(
+      'INTERNAL',
+      `The key of this daemon in ${path} is damaged`,
+      'Restore it from a backup. If you have none, delete it: the daemon then makes a new key, and you log in again.',
+      { cause },
+    );
+  }
+}
+
+/** Generates the key and certificate as PEM, in a short-lived subprocess (see identity-worker.ts). */
+function makeIdentity(): Promise<string> {
+  const program = ownProgram('identity-worker', () => fileURLToPath(workerUrl('identity-worker', import.meta.url)));
+  return new Promise((resolve, reject) => {
+    // Not promisified, because that error would include the output, which is a private key.
+    execFile(process.execPath, [program], (error, text) => (error ? reject(error) : resolve(text)));
+  });
+}
+
+function locked(args: DaemonArguments, runningFile: string): MtError {
+  const holder = readHolder(runningFile);
+  const { listen } = args;
+  const port = listen !== null && holder?.port === listen.port ? listen.port + 1 : listen?.port;
+  const other = `${args.dataDir}-2`;
+  const command = [
+    'mt',
+    'peerd',
+    ...(listen === null ? [] : [formatAddress({ host: listen.host, port: port! })]),
+    args.trackerInfoFile,
+    '--data-dir',
+    other,
+    '--socket',
+    join(other, 'peerd.sock'),
+  ];
+  const elsewhere =
+    holder && holder.socket !== args.socket ? `Use it with: --socket ${shellWord(holder.socket)}. ` : '';
+  return new MtError(
+    'DATA_DIR_LOCKED',
+    `Another mt-peerd${holder ? ` (process ${holder.pid})` : ''} already uses the data directory ${args.dataDir}`,
+    `${elsewhere}To start a second one: ${command.map((word) => shellWord(word)).join(' ')}`,
+  );
+}
+
+function readHolder(path: string): { pid: number; port: number; socket: string } | null {
+  const { pid, address, socket } = orNull(() => JSON.parse(readFileSync(path, 'utf8'))) ?? {};
+  const isWhole = Number.isSafeInteger(pid) && Number.isSafeInteger(address?.port) && typeof socket === 'string';
+  return isWhole ? { pid, port: address.port, socket } : null;
+}
+
+function readIfThere(path: string): string | null {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw stateError(`${path} cannot be read`, cause);
+  }
+}
+
+/** Writes atomically and durably. */
+function writeDurably(path: string, text: string): void {
+  try {
+    replaceFileSync(path, text, { isDurable: true });
+  } catch (cause) {
+    throw stateError(`${path} cannot be written`, cause);
+  }
+}

@@ -1,0 +1,65 @@
+// `mt-peerd --detach`: starts the same command in the background, waits until it is ready or has failed, and reports
+// the result. The child runs unchanged, with a log file as stderr and no terminal.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { openSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../../../codec/system/files/private.ts';
+import { stateError } from '../system/disk-error.ts';
+
+const LOG_FILE = 'peerd.log';
+/** How much of a failed start's log is shown to the user. */
+const TAIL_CHARS_MAX = 4_000;
+
+/**
+ * Exits this process: with 0 once the daemon is ready, otherwise with the daemon's exit code.
+ * @throws MtError DISK_FULL if the daemon could not even log why it exited.
+ */
+export async function detach(dataDir: string): Promise<void> {
+  const { path, fd, sizeBefore } = openLog(dataDir);
+  const args = process.argv.slice(1).filter((arg) => arg !== '--detach');
+  const child = spawn(process.execPath, [...process.execArgv, ...args], {
+    detached: true, // its own session, so that neither Ctrl-C nor a closed terminal reaches it
+    windowsHide: true,
+    stdio: ['ignore', 'pipe', fd],
+  });
+  const ready = new Promise<string>((resolve) => {
+    let said = '';
+    child.stdout!.setEncoding('utf8').on('data', (text: string) => {
+      said += text;
+      if (said.includes('\n')) resolve(said);
+    });
+  });
+  const ended = once(child, 'exit').then(([code]): number => code ?? 1);
+  const result = await Promise.race([ready, ended]);
+  if (typeof result === 'number') {
+    const said = readFileSync(path).subarray(sizeBefore).toString('utf8').slice(-TAIL_CHARS_MAX);
+    if (said === '') throw silentEnd(path);
+    process.stderr.write(said);
+    process.exit(result);
+  }
+  process.stdout.write(`${result}In the background as process ${child.pid}, log ${path}\n`);
+  process.exit(0);
+}
+
+/** The error for a daemon that exited without a message, as on a full disk. */
+function silentEnd(log: string): MtError {
+  return new MtError(
+    'DISK_FULL',
+    `The daemon stopped at once and could not write the reason to ${log}. Its disk is probably full`,
+    'Free some space there and start it again.',
+  );
+}
+
+function openLog(dataDir: string): { path: string; fd: number; sizeBefore: number } {
+  const path = join(dataDir, LOG_FILE);
+  try {
+    makePrivateDirectory(dataDir);
+    const fd = openSync(path, 'a', 0o600);
+    if (isOpenToOthers(path)) makePrivateFile(path);
+    return { path, fd, sizeBefore: statSync(path).size };
+  } catch (error) {
+    throw stateError(`The log ${path} cannot be written`, error);
+  }
+}

@@ -1,0 +1,58 @@
+// Records a daemon's start arguments, so that `mt-peerd` and `mt daemon start` can repeat them. There is one small file
+// per data directory. A failure to write it does not stop the daemon.
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as v from 'valibot';
+import { countSchema } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { defaultPeerDir, defaultSocket, startRecordsDir } from '../../../codec/system/base/places.ts';
+import { replaceFileSync } from '../../../codec/system/files/durable.ts';
+
+const lastStartSchema = v.object({
+  /** Unix ms. */
+  at: countSchema,
+  data_dir: v.string(),
+  socket: v.string(),
+  /** The configuration file that was named; null: none. */
+  config: v.nullable(v.string()),
+  /** As on a command line, paths absolute. */
+  options: v.record(v.string(), v.string()),
+});
+export type LastStart = v.InferOutput<typeof lastStartSchema>;
+
+export function noteStart(env: NodeJS.ProcessEnv, start: LastStart): void {
+  const folder = startRecordsDir(env);
+  const name = createHash('sha256').update(start.data_dir).digest('hex').slice(0, 16);
+  const path = join(folder, `${name}.json`);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  replaceFileSync(path, JSON.stringify(start));
+}
+
+/**
+ * The recorded start of the daemon with this data directory or socket. If neither is named, that of the daemon at the
+ * default socket, or else the most recent one. An unknown socket selects the default data directory.
+ * @returns null if there is no record.
+ */
+export function readLastStart(
+  env: NodeJS.ProcessEnv,
+  named: { readonly dataDir: string | undefined; readonly socket: string | undefined },
+): LastStart | null {
+  const starts = readAll(startRecordsDir(env)).sort((a, b) => b.at - a.at);
+  const fits = (start: LastStart) =>
+    (named.dataDir === undefined || start.data_dir === named.dataDir) &&
+    (named.socket === undefined || start.socket === named.socket);
+  const meant = starts.filter(fits);
+  const found = meant.find(({ socket }) => socket === defaultSocket(env)) ?? meant[0];
+  if (found || named.dataDir !== undefined) return found ?? null;
+  return starts.find((start) => start.data_dir === defaultPeerDir(env)) ?? null;
+}
+
+function readAll(folder: string): LastStart[] {
+  const names = (orNull(() => readdirSync(folder)) ?? []).filter((name) => name.endsWith('.json'));
+  return names.flatMap((name) => {
+    // Another version may have written it in another format.
+    const start = orNull(() => v.parse(lastStartSchema, JSON.parse(readFileSync(join(folder, name), 'utf8'))));
+    return start && existsSync(start.data_dir) ? [start] : [];
+  });
+}

@@ -1,0 +1,78 @@
+// A worker thread that answers jobs in order. It keeps the process alive only while a job is pending.
+import type { Worker } from 'node:worker_threads';
+import { startThread } from '../../../codec/system/process/thread.ts';
+
+/** Only small messages are on a thread's heap, so it needs less than Node's default. */
+const HEAP_DEFAULT = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 };
+
+export interface JobThreadOptions {
+  /** As in `startThread`. The worker must post one answer for each message, in order. */
+  readonly name: string;
+  readonly beside: string;
+  /** Its `workerData`. */
+  readonly data?: unknown;
+  readonly heap?: typeof HEAP_DEFAULT;
+  /** It ends after this long without a job. By default it lives until `close`. */
+  readonly idleMsMax?: number;
+}
+
+interface Pending<Answer> {
+  readonly cost: number;
+  readonly resolve: (answer: Answer) => void;
+  readonly reject: (error: Error) => void;
+}
+
+export class JobThread<Job, Answer> {
+  /** The summed cost of the pending jobs. */
+  load = 0;
+  readonly #worker: Worker;
+  readonly #pending: Pending<Answer>[] = [];
+  readonly #idle: NodeJS.Timeout | undefined;
+  #ended: Error | null = null;
+
+  constructor({ name, beside, data, heap = HEAP_DEFAULT, idleMsMax }: JobThreadOptions) {
+    this.#worker = startThread(name, beside, { workerData: data, resourceLimits: heap });
+    this.#worker.on('message', (answer: Answer) => this.#onAnswer(answer));
+    this.#worker.on('error', (error: Error) => this.#end(error));
+    this.#worker.on('exit', () => this.#end(new Error(`the thread ${name} ended`)));
+    this.#worker.unref();
+    const closeIfIdle = () => void (this.#pending.length === 0 && this.close());
+    if (idleMsMax !== undefined) this.#idle = setTimeout(closeIfIdle, idleMsMax).unref();
+  }
+
+  /** A thread that has ended is never restarted, because the state that jobs left in it is gone. */
+  get isAlive(): boolean {
+    return this.#ended === null;
+  }
+
+  /** @param cost in the caller's unit, for `load`. @throws if the thread ends before its answer. */
+  run(job: Job, cost = 0): Promise<Answer> {
+    if (this.#ended) return Promise.reject(this.#ended);
+    this.#worker.postMessage(job);
+    if (this.#pending.length === 0) this.#worker.ref();
+    this.load += cost;
+    return new Promise((resolve, reject) => this.#pending.push({ cost, resolve, reject }));
+  }
+
+  async close(): Promise<void> {
+    this.#end(new Error('the thread was closed'));
+    await this.#worker.terminate();
+  }
+
+  #onAnswer(answer: Answer): void {
+    if (this.#ended) return;
+    const { cost, resolve } = this.#pending.shift()!;
+    this.load -= cost;
+    if (this.#pending.length === 0) {
+      this.#worker.unref();
+      this.#idle?.refresh();
+    }
+    resolve(answer);
+  }
+
+  #end(error: Error): void {
+    this.#ended ??= error;
+    clearTimeout(this.#idle);
+    for (const { reject } of this.#pending.splice(0)) reject(this.#ended);
+  }
+}

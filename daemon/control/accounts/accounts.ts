@@ -1,0 +1,61 @@
+// Control methods about accounts and sessions.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { formatAddress } from '../../../codec/ids.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+import { requestsFor } from '../status/status.ts';
+
+type Methods =
+  | 'create_user'
+  | 'find_user'
+  | 'login'
+  | 'logout'
+  | 'change_password'
+  | 'password_status'
+  | 'whoami'
+  | 'list_sessions';
+
+/**
+ * The lookup only adds a warning. `mt` waits 3 s beyond its --timeout, and must learn by then that the account was
+ * created.
+ */
+const SIMILAR_MS_MAX = 2_000;
+
+export function accountHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  const { client, session } = context;
+  return {
+    create_user: async ({ user_id, password, ...rest }) => {
+      await client.command('create_user', { user_id, password }, callOptions(rest));
+      // The account exists now, even if this lookup fails, as it does with older trackers.
+      const found = await client
+        .read('find_user', { user_id }, { signal: AbortSignal.timeout(SIMILAR_MS_MAX) })
+        .catch(() => null);
+      return found?.similar ? { similar: found.similar } : {};
+    },
+    find_user: ({ user_id, ...rest }, { signal }) => client.read('find_user', { user_id }, callOptions(rest, signal)),
+    login: async ({ user_id, password, otp, timeout_ms }, { signal }) => {
+      await session.login(user_id, password, { otp, timeoutMs: timeout_ms });
+      return { requests: await requestsFor(context, signal) };
+    },
+    logout: async ({ timeout_ms }) => {
+      await session.logout(timeout_ms);
+      return {};
+    },
+    change_password: ({ old_password, new_password, ...rest }) =>
+      client.command('change_password', { old_password, new_password }, callOptions(rest)),
+    password_status: (params, { signal }) => client.read('password_status', {}, callOptions(params, signal)),
+    whoami: () => ({ user_id: session.userId }),
+    list_sessions: async (params, { signal }) => {
+      const rows = await client.listAll('list_sessions', {}, callOptions(params, signal));
+      return {
+        sessions: rows.map(({ session: token, fingerprint, address, online, since }) => ({
+          session: token,
+          this_daemon: fingerprint === client.identity.fingerprint,
+          address: address && formatAddress(address),
+          online,
+          since,
+        })),
+      };
+    },
+  };
+}

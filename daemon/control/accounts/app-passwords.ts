@@ -1,0 +1,51 @@
+// The control method that makes an app password, for the daemon and the gateway. computers.ts lists and ends them.
+import { davUrlOf, formatAppPassword } from '../../../codec/auth/app-password.ts';
+import { fingerprintOf } from '../../../codec/auth/identity.ts';
+import { generateLinkSecret, hashLinkSecret, linkKeyOf } from '../../../codec/auth/link-secret.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { callOptions } from '../base/context.ts';
+import { computerIdOf } from './computers.ts';
+
+const NAME_DEFAULT = 'WebDAV app';
+
+export function appPasswordHandlers({
+  client,
+}: {
+  readonly client: TrackerClient;
+}): Pick<Handlers<ControlApi>, 'create_app_password'> {
+  return {
+    create_app_password: async ({ timeout_ms, name, ...terms }) => {
+      const secret = generateLinkSecret();
+      const fingerprint = fingerprintOf(linkKeyOf(secret));
+      const derived = { secret_hash: hashLinkSecret(secret), fingerprint };
+      const request = { ...terms, ...derived, name: name.trim().toWellFormed() || NAME_DEFAULT };
+      const made = await client
+        .command('create_app_password', request, callOptions({ timeout_ms }))
+        .catch((error: unknown) => {
+          throw isMtError(error, 'PROTOCOL_VERSION') ? needsNewerTrackers(terms) : error;
+        });
+      const { user_id, expires_at, gateway_url, add } = made;
+      if (terms.add && !add) {
+        await client.command('retire_computer', { group_id: null, user_id, fingerprint }, callOptions({ timeout_ms }));
+        throw needsNewerTrackers(terms);
+      }
+      return {
+        computer_id: computerIdOf({ user_id, fingerprint }),
+        user_id,
+        password: formatAppPassword(secret),
+        url: davUrlOf(gateway_url, terms.group_id, terms.path),
+        expires_at,
+        ...(add && { add }),
+      };
+    },
+  };
+}
+
+function needsNewerTrackers({ add }: { add?: true | undefined }): MtError {
+  const [what, release] = add ? ['An app password that only adds', '0.6.0'] : ['An app password', '0.5.0'];
+  const advice = 'Ask the people who run them to update all trackers, then make it again.';
+  return new MtError('PROTOCOL_VERSION', `${what} needs trackers of release ${release} or later`, advice);
+}

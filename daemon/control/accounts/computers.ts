@@ -1,0 +1,101 @@
+// Control methods about computers: listing them, and retiring one.
+import { createHash } from 'node:crypto';
+import { COMPUTER_ID_LENGTH, type ComputerRow, type computerApi } from '../../../codec/control/computer-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { MtError, nullOn, withCommand } from '../../../codec/errors.ts';
+import type { TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { callOptions } from '../base/context.ts';
+import { addCopies } from '../base/only-copies.ts';
+import { withLinkPaths } from '../links/links.ts';
+
+type Wait = ReturnType<typeof callOptions>;
+
+interface Parts {
+  readonly client: TrackerClient;
+  readonly session: { readonly userId: string | null };
+  /** The most last copies that an answer names. */
+  readonly namedMax?: number;
+}
+
+export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof typeof computerApi> {
+  const { client, session, namedMax } = parts;
+  /** The parameters that name a computer at the trackers. The user's own is retired from every group. */
+  const find = async ({ group_id, computer_id }: { group_id: string | null; computer_id: string }, wait: Wait) => {
+    const lists = await Promise.all([...new Set([group_id, null])].map((id) => listComputers(client, id, wait)));
+    const found = lists.flat().find((computer) => computerIdOf(computer) === computer_id);
+    if (!found)
+      throw new MtError(
+        'NO_SUCH_COMPUTER',
+        `There is no computer ${computer_id}`,
+        withCommand('List them with: ', 'mt computers'),
+      );
+    const { user_id, fingerprint } = found;
+    return { group_id: user_id === session.userId ? null : group_id, user_id, fingerprint };
+  };
+  return {
+    list_computers: async ({ group_id, ...rest }, { signal }) => {
+      const rows = (await listComputers(client, group_id, callOptions(rest, signal))).map((computer) =>
+        computerRowOf(parts, computer),
+      );
+      return { computers: rows.sort((a, b) => a.user_id.localeCompare(b.user_id) || b.last_seen - a.last_seen) };
+    },
+    list_only_copies: async (params, { signal }) => {
+      const wait = callOptions(params, signal);
+      return await addCopies(client.pages('list_only_copies', await find(params, wait), wait), namedMax);
+    },
+    forget_computer: async (params) => {
+      const wait = callOptions(params);
+      const computer = await find(params, wait);
+      const copies = await addCopies(client.pages('list_only_copies', computer, wait), namedMax);
+      const retired = await client.command('retire_computer', computer, wait);
+      return {
+        logged_out: computer.group_id === null,
+        ...copies,
+        ...retired,
+        ...(await withLinkPaths(client, retired, wait)),
+      };
+    },
+    revoke_session: async ({ session: target, ...rest }) => {
+      const wait = callOptions(rest);
+      const { fingerprint } =
+        (await client.listAll('list_sessions', {}, wait)).find((row) => row.session === target) ?? {};
+      const computer = fingerprint && { group_id: null, user_id: session.userId!, fingerprint };
+      const only_copies = computer
+        ? await client.listAll('list_only_copies', computer, wait).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'))
+        : undefined;
+      const retired = await client.command('revoke_session', { target }, wait);
+      return { ...(only_copies && { only_copies }), ...retired, ...(await withLinkPaths(client, retired, wait)) };
+    },
+  };
+}
+
+export function computerRowOf({ client, session }: Parts, computer: TrackedComputer): ComputerRow {
+  const { user_id, name, online, last_seen, state, logged_in, fingerprint, app_password } = computer;
+  const status = state === 'unpublished' ? 'attention' : state;
+  const this_computer = user_id === session.userId && fingerprint === client.identity.fingerprint;
+  return {
+    computer_id: computerIdOf(computer),
+    user_id,
+    name,
+    online,
+    last_seen,
+    status,
+    logged_in,
+    this_computer,
+    kind: computer.kind ?? (app_password ? 'app_password' : null),
+    version: computer.version ?? null,
+    ...(app_password && { app_password }),
+    ...(computer.store && { store: true }),
+  };
+}
+
+function listComputers(client: TrackerClient, group_id: string | null, wait: Wait): Promise<TrackedComputer[]> {
+  return client.listAll('list_computers', { group_id }, wait);
+}
+
+/** One daemon key can be logged in as several users in turn, and is then several computers. */
+export function computerIdOf({ user_id, fingerprint }: Pick<TrackedComputer, 'user_id' | 'fingerprint'>): string {
+  return createHash('sha256').update(`${user_id}/${fingerprint}`).digest('hex').slice(0, COMPUTER_ID_LENGTH);
+}

@@ -1,0 +1,62 @@
+// Control methods that list groups, their members and their requests, and read display names.
+
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { peopleControl } from '../../../codec/control/people-control.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { Result } from '../../../codec/wire/rpc-types.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+
+/** In the order of the listing. */
+const STANDINGS = ['owner', 'member', 'requested', 'none'];
+
+type Listings = 'list_groups' | 'list_members' | 'list_requests' | keyof typeof peopleControl;
+
+export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<Handlers<ControlApi>, Listings> {
+  return {
+    list_groups: async ({ part = '', ...rest }, { signal }) => {
+      const groups = await client.listAll('list_groups', {}, callOptions(rest, signal));
+      const wanted = groups.filter(({ group_id, display_name = '' }) =>
+        [group_id, display_name].some((name) => name.toLowerCase().includes(part.normalize().toLowerCase())),
+      );
+      // The sort is stable, so groups of equal standing stay sorted by name.
+      return { groups: wanted.sort((a, b) => STANDINGS.indexOf(a.standing) - STANDINGS.indexOf(b.standing)) };
+    },
+    list_members: async ({ group_id, ...rest }, { signal }) => {
+      const wait = callOptions(rest, signal);
+      const members = [];
+      let about: Omit<Result<ControlApi, 'list_members'>, 'members'> = {};
+      for await (const page of client.pages('list_members', { group_id }, wait)) {
+        for (const { reader, admin, ...member } of page.members) {
+          members.push({
+            ...member,
+            role: member.owner ? 'owner' : admin ? 'admin' : reader ? 'reader' : 'member',
+          } as const);
+        }
+        const { everyone_edits = false, stored, is_team, was_stored } = page;
+        about = {
+          everyone_edits,
+          ...(stored && { stored }),
+          ...(is_team !== undefined && { is_team }),
+          ...(was_stored && { was_stored }),
+        };
+      }
+      return { members, ...about };
+    },
+    list_own_groups: async (params, { signal }) => ({
+      groups: await client.listAll('list_own_groups', {}, callOptions(params, signal)),
+    }),
+    list_colleagues: async (params, { signal }) => {
+      const { value } = await client.pages('list_colleagues', {}, callOptions(params, signal)).next();
+      return { colleagues: value.colleagues };
+    },
+    find_display_name: ({ of, ...rest }, { signal }) =>
+      of.kind === 'server'
+        ? client.read('read_server_name', {}, callOptions(rest, signal))
+        : client.read('find_display_name', { of }, callOptions(rest, signal)),
+    list_requests: async ({ group_id, ...rest }, { signal }) => {
+      const wait = callOptions(rest, signal);
+      if (group_id === undefined) return { requests: await client.listAll('list_own_requests', {}, wait) };
+      return { requests: await client.listAll('list_requests', { group_id }, wait) };
+    },
+  };
+}

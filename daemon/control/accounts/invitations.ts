@@ -1,0 +1,194 @@
+// Control methods about invitations. The daemon generates the secret and puts it into the code. The trackers get only
+// its hash until the invitation is used.
+import { join } from 'node:path';
+import { fingerprintOf } from '../../../codec/auth/identity.ts';
+import {
+  decodeInvitation,
+  encodeInvitation,
+  gatewayUrlIn,
+  generateInvitation,
+  hashSecret,
+  type Invitation,
+  invitationUrlOf,
+  refuseServerCode,
+} from '../../../codec/auth/invitation.ts';
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
+import { withCause } from '../../../codec/causes/causes.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
+import { type Address, formatAddress } from '../../../codec/ids.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
+import type { Handlers, Params, Result } from '../../../codec/wire/rpc.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { probeTracker } from '../../network/trackers/dial-tracker.ts';
+import { readGatewayUrl } from '../../network/trackers/gateway-url.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+
+/** Enough for TLS and hello with a tracker on another continent. */
+const PROBE_MS_MAX = 2_500;
+/** `mt` waits 3 s beyond its --timeout, and must get the code by then. */
+const GATEWAY_URL_MS_MAX = 2_500;
+
+type Method = 'join_as_store' | 'invite' | 'open_invitation' | 'join' | 'list_invitations';
+
+export function invitationHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Method> {
+  const { client, session } = context;
+  return {
+    ...invitingHandlers(client, () => findGateway(client)),
+    open_invitation: ({ code, ...rest }, { signal }) =>
+      client.read('open_invitation', secretOf(context, code), callOptions(rest, signal)),
+    join_as_store: ({ code, ...rest }) => joinAsStore(context, code, callOptions(rest)),
+    join: async ({ code, user, ...rest }) => {
+      const invitation = secretOf(context, code);
+      const here = session.userId;
+      if (here !== null && (user === null || user.user_id === here)) {
+        return { user_id: here, ...(await client.command('accept_invitation', invitation, callOptions(rest))) };
+      }
+      if (user === null)
+        throw new MtError('NOT_LOGGED_IN', 'Nobody is logged in at this daemon, so a user name is needed');
+      let groups: Omit<Result<ControlApi, 'join'>, 'user_id'> = { group_id: null };
+      await session.begin(user.user_id, async (address) => {
+        const { group_id, group_ids, ...made } = await client.command(
+          'join',
+          { ...invitation, ...user, address },
+          callOptions(rest),
+        );
+        groups = { group_id, ...(group_ids && { group_ids }) };
+        return made;
+      });
+      return { user_id: user.user_id, ...groups };
+    },
+  };
+}
+
+/** Logs in with a code of `mt-trackerd store_code`. @throws MtError INVALID_INVITATION, ALREADY_LOGGED_IN */
+export async function joinAsStore(
+  context: ControlContext,
+  code: string,
+  wait: ReturnType<typeof callOptions>,
+): Promise<{ user_id: string }> {
+  const { client, session } = context;
+  const secret = secretOf(context, code);
+  const { user_id, store } = await client.read('open_invitation', secret, wait);
+  if (!store) throw new MtError('INVALID_INVITATION', "This code is a person's invitation, not the store's code");
+  await session.begin(user_id, async (address) => ({
+    ...(await client.command('store_login', { ...secret, address }, wait)),
+    isStore: true,
+  }));
+  return { user_id };
+}
+
+/** The methods that a gateway offers too. */
+export function invitingHandlers(
+  client: TrackerClient,
+  gatewayUrl: () => Promise<string | null>,
+): Pick<Handlers<ControlApi>, 'invite' | 'list_invitations'> {
+  return {
+    invite: (params) => makeInvitation(client, 'invite', params, gatewayUrl),
+    list_invitations: async ({ group_id, ...rest }, { signal }) => {
+      const invitations = [];
+      let removals_hold = false;
+      for await (const page of client.pages('list_invitations', { group_id }, callOptions(rest, signal))) {
+        invitations.push(...page.invitations);
+        removals_hold = page.removals_hold ?? false;
+      }
+      return { invitations, removals_hold };
+    },
+  };
+}
+
+export async function makeInvitation(
+  client: TrackerClient,
+  method: 'invite' | 'operator_invite',
+  { group_id, uses, life_ms, role, further_groups = [], ...rest }: Params<ControlApi, 'invite'>,
+  gatewayUrl: () => Promise<string | null>,
+): Promise<Result<ControlApi, 'invite'>> {
+  const group_ids = [...new Set(group_id === null ? further_groups : [group_id, ...further_groups])];
+  const isSeveral = group_ids.length > 1;
+  // An older tracker would drop the unknown field and invite a member, and it refuses this read.
+  if (role === 'reader' && group_id !== null && method === 'invite')
+    await client.read('list_devices', { group_id }, callOptions(rest));
+  const generated = generateCode(client);
+  const { id, secret_hash } = generated.hashed;
+  const payload = {
+    invitation_id: id,
+    secret_hash,
+    group_id: group_ids[0] ?? null,
+    ...(isSeveral && { further_groups: group_ids.slice(1) }),
+    uses,
+    life_ms,
+    ...(role === 'reader' && { reader: true as const }),
+  };
+  const { expires_at } = await client.command(method, payload, callOptions(rest));
+  const outer = ownCluster(client).trackers.filter(({ host }) => !isLoopback(host));
+  const [gateway, isAnswering] = await Promise.all([gatewayUrl(), isAnyAnswering(client, outer)]);
+  const made = {
+    ...generated.written(gateway),
+    invitation_id: id,
+    group_id: payload.group_id,
+    ...(isSeveral && { group_ids }),
+    uses,
+    expires_at,
+  };
+  if (outer.length === 0) return { ...made, here_only: true };
+  return { ...made, ...(!isAnswering && { unanswered: outer.map(formatAddress) }) };
+}
+
+/** A new invitation or login code: its form for the trackers, and its forms for people. */
+export function generateCode(client: TrackerClient) {
+  const generated = generateInvitation();
+  return {
+    hashed: { id: generated.id, secret_hash: hashSecret(generated) },
+    written: (gatewayUrl: string | null) => {
+      const code = encodeInvitation({ ...ownCluster(client), ...generated });
+      return { code, url: gatewayUrl && invitationUrlOf(gatewayUrl, code) };
+    },
+  };
+}
+
+/** The gateway's address; null if there is none, or if the trackers do not tell it in time. */
+export async function findGateway(client: TrackerClient): Promise<string | null> {
+  return (await readGatewayUrl(client, { timeoutMs: GATEWAY_URL_MS_MAX }))?.url ?? null;
+}
+
+/** The trackers' addresses, with loopback ones last, and the fingerprint of the cluster key. */
+export function ownCluster(client: TrackerClient): Pick<Invitation, 'trackers' | 'fingerprint'> {
+  const trackers = client.members().map(({ address }) => address);
+  const rank = ({ host }: { host: string }) => (isLoopback(host) ? 1 : 0);
+  return { trackers: trackers.sort((a, b) => rank(a) - rank(b)), fingerprint: fingerprintOf(client.trust.keys[0]!) };
+}
+
+/**
+ * Whether a tracker of this cluster answers at one of these addresses, or through a tunnel on one of their hosts. This
+ * daemon itself may use another, such as loopback.
+ */
+async function isAnyAnswering(client: TrackerClient, addresses: readonly Address[]): Promise<boolean> {
+  const connected = client.tracker && formatAddress(client.tracker.address);
+  if (addresses.some((address) => formatAddress(address) === connected)) return true;
+  const options = { identity: client.identity, trust: client.trust, signal: AbortSignal.timeout(PROBE_MS_MAX) };
+  const tunnels = client.tunnels.routes().filter(({ host }) => addresses.some((address) => address.host === host));
+  return probeTracker([...addresses, ...tunnels], options).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** @throws MtError INVALID_INVITATION; UNTRUSTED_CLUSTER when the code leads to other trackers than this daemon's. */
+function secretOf(
+  { trust, client, about }: ControlContext,
+  code: string,
+): { invitation_id: string; secret: Uint8Array<ArrayBuffer> } {
+  const { id, secret, fingerprint, trackers } = decodeInvitation(code);
+  if (trust.isOther(fingerprint)) {
+    const other = `${about.dataDir}-2`;
+    const places = `--data-dir ${shellWord(other)} --socket ${shellWord(join(other, 'peerd.sock'))}`;
+    throw new MtError(
+      'UNTRUSTED_CLUSTER',
+      withCause('This invitation belongs to a different network than this daemon', 'other_network'),
+      withCommand('A second daemon can belong to it: ', `mt join <code> ${places}`),
+    );
+  }
+  client.onInvitation(trackers, gatewayUrlIn(code));
+  refuseServerCode({ id, secret });
+  return { invitation_id: id, secret };
+}

@@ -1,0 +1,158 @@
+// Control methods with which computers leave a group or stop keeping it. Each answer names the files that only those computers have.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { leavingApi } from '../../../codec/control/leaving-api.ts';
+import { EXIT_OF, isMtError, notLoggedIn } from '../../../codec/errors.ts';
+import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
+import { type LastCopies, lastCopiesCondition } from '../../../codec/tracker/last-copies.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+import { addCopies, type OnlyCopies } from '../base/only-copies.ts';
+
+/** For a million files from a busy tracker. */
+const LISTING_MS_MAX = 300_000;
+/** Then the command is sent without its condition, so that no member can stay in a group by publishing files all the time. */
+const CONDITIONAL_ATTEMPTS_MAX = 3;
+
+type Wait = ReturnType<typeof callOptions>;
+
+interface Leavers {
+  readonly group_id: string;
+  /** All computers of this member; null: this computer. */
+  readonly user_id: string | null;
+}
+
+interface Parts {
+  readonly client: TrackerClient;
+  readonly session: { readonly userId: string | null };
+  /** The most last copies that an answer names. */
+  readonly namedMax?: number;
+}
+
+/** The trackers could not tell. */
+const UNKNOWN = { only_copies: null } as const;
+
+export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof leavingApi> {
+  const { client, modes } = context;
+
+  /** A folder can be ended without the trackers. */
+  const ofThisComputer = async (group_id: string, wait: Wait): Promise<OnlyCopy[] | null> => {
+    if (!client.tracker && client.connectionError) return null;
+    return (await lastCopies(context, { group_id, user_id: null }, wait).catch(unlessUnanswered))?.only_copies ?? null;
+  };
+  const membership = membershipHandlers(context);
+
+  return {
+    ...membership,
+    list_last_copies: async (params, call) =>
+      params.user_id === null
+        ? { only_copies: await ofThisComputer(params.group_id, callOptions(params, call.signal)) }
+        : membership.list_last_copies(params, call),
+    unsync: async ({ group_id, ...rest }) => {
+      const { path } = (await modes.unsync(group_id)).record;
+      return { group_id, path, only_copies: await ofThisComputer(group_id, callOptions(rest)) };
+    },
+    unkeep: async ({ group_id, ...rest }) => {
+      const { path } = (await modes.unkeep(group_id)).record;
+      return { group_id, directory: path, only_copies: await ofThisComputer(group_id, callOptions(rest)) };
+    },
+  };
+}
+
+/** The methods that need no folder, which a gateway offers too. */
+export function membershipHandlers(
+  context: Parts,
+): Pick<Handlers<ControlApi>, 'list_last_copies' | 'remove_member' | 'leave_group'> {
+  const { client, session } = context;
+  return {
+    list_last_copies: async ({ group_id, user_id, ...rest }, { signal }) =>
+      (await lastCopies(context, { group_id, user_id }, callOptions(rest, signal))) ?? UNKNOWN,
+    remove_member: ({ group_id, user_id, ...rest }) =>
+      endMembership(
+        () => lastCopies(context, { group_id, user_id }, callOptions(rest)),
+        (condition) => client.command('remove_member', { group_id, user_id, ...condition }, callOptions(rest)),
+      ),
+    leave_group: ({ group_id, ...rest }) =>
+      endMembership(
+        () => lastCopies(context, { group_id, user_id: session.userId }, callOptions(rest)),
+        (condition) => client.command('leave_group', { group_id, ...condition }, callOptions(rest)),
+      ),
+  };
+}
+
+/** Sends the command on the condition that the group has no other last copies than the answer names. @throws MtError */
+export async function endMembership<R>(
+  list: () => Promise<OnlyCopies | null>,
+  send: (condition: { last_copies?: LastCopies }) => Promise<R>,
+): Promise<R & (OnlyCopies | typeof UNKNOWN)> {
+  for (let attempt = 1; ; attempt++) {
+    const copies = await list();
+    const last_copies = copies && lastCopiesCondition(copies.only_copies, copies.unnamed);
+    let answer: R;
+    try {
+      answer = await send(last_copies !== null && attempt <= CONDITIONAL_ATTEMPTS_MAX ? { last_copies } : {});
+    } catch (error) {
+      if (isMtError(error, 'VERSION_CONFLICT') && attempt <= CONDITIONAL_ATTEMPTS_MAX) continue;
+      if (!isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) throw error;
+      // Trackers before log rules 5 know no condition.
+      answer = await send({});
+    }
+    return { ...answer, ...(copies ?? UNKNOWN) };
+  }
+}
+
+/**
+ * A caller whom the trackers refuse takes nothing away: the command that follows fails, or only withdraws a request.
+ * @returns null if the trackers are too old to tell. @throws MtError if they do not answer.
+ */
+async function lastCopies(context: Parts, leavers: Leavers, wait: Wait): Promise<OnlyCopies | null> {
+  for (const list of [listTogether, listSingly]) {
+    try {
+      return await list(context, leavers, wait);
+    } catch (error) {
+      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) continue;
+      if (isUnanswered(error) || !isMtError(error)) throw error;
+      return { only_copies: [] };
+    }
+  }
+  return null;
+}
+
+/** The caller's time limit applies to the first page, so that a member with many files can leave. */
+async function listTogether({ client, session, namedMax }: Parts, leavers: Leavers, wait: Wait): Promise<OnlyCopies> {
+  const user_id = leavers.user_id ?? session.userId;
+  if (user_id === null) throw notLoggedIn();
+  const fingerprint = leavers.user_id === null ? client.identity.fingerprint : null;
+  const params = { group_id: leavers.group_id, user_id, fingerprint };
+  const { files, next } = (await client.pages('list_last_copies', params, wait).next()).value;
+  const rest =
+    next === null ? [] : client.pages('list_last_copies', params, { ...wait, timeoutMs: LISTING_MS_MAX }, next);
+  return await addCopies(rest, namedMax, await addCopies([{ files }], namedMax));
+}
+
+/** Trackers of release 0.4.0 tell of one computer at a time, and so miss a file that two of the leaving ones have. */
+async function listSingly(
+  { client, namedMax }: Parts,
+  { group_id, user_id }: Leavers,
+  wait: Wait,
+): Promise<OnlyCopies> {
+  const copies: OnlyCopies = { only_copies: [] };
+  for (const { user_id: owner, fingerprint } of await client.listAll('list_computers', { group_id }, wait)) {
+    if (user_id === null ? fingerprint === client.identity.fingerprint : owner === user_id)
+      await addCopies(
+        client.pages('list_only_copies', { group_id, user_id: owner, fingerprint }, wait),
+        namedMax,
+        copies,
+      );
+  }
+  return copies;
+}
+
+function isUnanswered(error: unknown): boolean {
+  return isMtError(error) && EXIT_OF[error.code] === EXIT_OF.NO_QUORUM;
+}
+
+function unlessUnanswered(error: unknown): null {
+  if (isUnanswered(error)) return null;
+  throw error;
+}

@@ -1,0 +1,211 @@
+// Control methods of an operator, which a gateway offers too. The trackers check the role at every call. Passwords and
+// login codes are drawn here, so that no reply of the trackers contains one.
+import { generatePassword } from '../../../codec/auth/generated-password.ts';
+import type { AuditEvent } from '../../../codec/control/audit-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { operatorApi } from '../../../codec/control/operator-api.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
+import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
+import type { AuditRow } from '../../../codec/tracker/audit-rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { callOptions } from '../base/context.ts';
+import { computerIdOf, computerRowOf } from './computers.ts';
+import { findGateway, generateCode, makeInvitation } from './invitations.ts';
+
+interface Parts {
+  readonly client: TrackerClient;
+  readonly session: { readonly userId: string | null };
+}
+
+interface Asked {
+  readonly timeout_ms?: number | undefined;
+  readonly otp?: string | undefined;
+  readonly yes?: boolean | undefined;
+}
+
+const limit = PAGE_ITEMS_MAX;
+
+/** @param gatewayUrl gives the gateway's address, or null. */
+export function operatorHandlers(
+  parts: Parts,
+  gatewayUrl: () => Promise<string | null> = () => findGateway(parts.client),
+): Pick<Handlers<ControlApi>, keyof typeof operatorApi> {
+  const { client } = parts;
+  /** Call it last before the command, so that a refusal for another reason uses no code up. */
+  const confirm = async ({ otp, ...rest }: Asked): Promise<void> => {
+    if (otp !== undefined) await client.command('operator_confirm', { otp }, callOptions(rest));
+  };
+  /** A reset logs out the same computers as a suspension. */
+  const confirmReset = async (user_id: string, asked: Asked): Promise<void> => {
+    requireAccepted(asked, await client.read('plan_suspension', { user_id }, callOptions(asked)));
+    await confirm(asked);
+  };
+  const written = async (generated: ReturnType<typeof generateCode>) => {
+    const { code, url } = generated.written(await gatewayUrl());
+    return { login_code: code, url };
+  };
+  return {
+    operator_role: (params, { signal }) => client.read('operator_role', {}, callOptions(params, signal)),
+    operator_status: async (params, { signal }) => {
+      const wait = callOptions(params, signal);
+      const { server } = await client.read('operator_health', {}, wait);
+      return { ...(await client.read('tracker_status', {}, wait)), server };
+    },
+    operator_people: ({ after, part, ...rest }, { signal }) =>
+      client.readPage('operator_people', { after, limit, part }, callOptions(rest, signal)),
+    operator_groups: ({ after, part, ...rest }, { signal }) =>
+      client.readPage('operator_groups', { after, limit, part }, callOptions(rest, signal)),
+    operator_links: ({ after, user_id, ...rest }, { signal }) =>
+      client.readPage('operator_links', { after, limit, user_id }, callOptions(rest, signal)),
+    operator_audit: async ({ timeout_ms, ...params }, { signal }) => {
+      const page = await client.readPage('operator_audit', { ...params, limit }, callOptions({ timeout_ms }, signal));
+      return { ...page, events: page.events.map(auditEventOf) };
+    },
+    operator_computers: async ({ after, user_id, ...rest }, { signal }) => {
+      const { computers, next } = await client.readPage(
+        'operator_computers',
+        { after, limit, user_id },
+        callOptions(rest, signal),
+      );
+      return { computers: computers.map((computer) => computerRowOf(parts, computer)), next };
+    },
+
+    operator_suspend: async ({ user_id, dry_run, ...asked }) => {
+      const plan = await client.read('plan_suspension', { user_id }, callOptions(asked));
+      if (dry_run) return plan;
+      requireAccepted(asked, plan);
+      await client.command('operator_suspend', { user_id }, callOptions(asked));
+      return plan;
+    },
+    operator_forget: async ({ user_id, computer_id, stolen, dry_run, ...asked }) => {
+      const all = await client.listAll('operator_computers', { user_id }, callOptions(asked));
+      const { fingerprint } = all.find((computer) => computerIdOf(computer) === computer_id) ?? {};
+      if (fingerprint === undefined) {
+        const advice = withCommand('List them with: ', `mt operator computers ${user_id}`);
+        throw new MtError('NO_SUCH_COMPUTER', `${user_id} has no computer ${computer_id}`, advice);
+      }
+      const plan = await client.read('plan_forgetting', { user_id, fingerprint, stolen }, callOptions(asked));
+      if (dry_run) return plan;
+      requireAccepted(asked, plan);
+      await client.command('operator_forget', { user_id, fingerprint, stolen }, callOptions(asked));
+      return plan;
+    },
+    operator_revoke_link: ({ link_id, ...rest }) =>
+      client.command('operator_revoke_link', { link_id }, callOptions(rest)),
+    operator_remove_member: async ({ group_id, user_id, dry_run, ...asked }) => {
+      const plan = await client.read('plan_leaving', { group_id, user_id }, callOptions(asked));
+      if (dry_run) return plan;
+      requireAccepted(asked, { groups: [{ group_id, ends: false, ...plan }] });
+      await confirm(asked);
+      await client.command(
+        'operator_remove_member',
+        { group_id, user_id, yes: asked.yes === true },
+        callOptions(asked),
+      );
+      return plan;
+    },
+
+    operator_add_member: async ({ group_id, user_id, role, ...asked }) => {
+      await confirm(asked);
+      await client.command('operator_add_member', { group_id, user_id, role: role ?? null }, callOptions(asked));
+      return { group_id, user_id, role: role ?? 'member' };
+    },
+    operator_invite: async ({ otp, ...params }) => {
+      await confirm({ otp, timeout_ms: params.timeout_ms });
+      return makeInvitation(client, 'operator_invite', params, gatewayUrl);
+    },
+    operator_store: async ({ group_id, ...asked }) => {
+      await confirm(asked);
+      return { group_id, ...(await client.command('operator_store', { group_id }, callOptions(asked))) };
+    },
+    operator_resume: async ({ user_id, ...asked }) => {
+      await confirm(asked);
+      const generated = generateCode(client);
+      const { has_code } = await client.command(
+        'operator_resume',
+        { user_id, login_code: generated.hashed },
+        callOptions(asked),
+      );
+      return { user_id, ...(has_code && (await written(generated))) };
+    },
+    operator_remove: async ({ user_id, successor, dry_run, ...asked }) => {
+      const plan = await client.read('plan_removal', { user_id, successor }, callOptions(asked));
+      if (dry_run) return plan;
+      requireAccepted(asked, plan);
+      await confirm(asked);
+      await client.command('operator_remove', { user_id, successor, yes: asked.yes === true }, callOptions(asked));
+      return plan;
+    },
+    operator_reset_password: async ({ user_id, password: given, ...asked }) => {
+      await confirmReset(user_id, asked);
+      const generated = generateCode(client);
+      const password = given ?? generatePassword();
+      const is_drawn = given === undefined;
+      const params = { user_id, password, is_drawn, login_code: generated.hashed };
+      const { has_code, ...ended } = await client.command('operator_reset_password', params, callOptions(asked));
+      return { user_id, ...(is_drawn && { password }), ...(has_code && (await written(generated))), ...ended };
+    },
+    operator_reset_second_factor: async ({ user_id, ...asked }) => {
+      await confirmReset(user_id, asked);
+      const generated = generateCode(client);
+      await client.command(
+        'operator_reset_second_factor',
+        { user_id, login_code: generated.hashed },
+        callOptions(asked),
+      );
+      return { user_id, ...(await written(generated)) };
+    },
+  };
+}
+
+interface Consequences {
+  readonly logs_out_server?: boolean;
+  readonly groups?: readonly {
+    readonly group_id: string;
+    readonly ends: boolean;
+    readonly only_copies: readonly unknown[];
+    readonly unnamed?: number | undefined;
+  }[];
+}
+
+/** A message has a limit on its length. */
+const GROUPS_LISTED_MAX = 10;
+
+/** @throws MtError NEEDS_ATTENTION without `yes`, if a group would end, files be lost, or the server's folders stop. */
+function requireAccepted({ yes }: Asked, { logs_out_server, groups = [] }: Consequences): void {
+  const named = (what: string, some: typeof groups): string[] => {
+    const ids = some.slice(0, GROUPS_LISTED_MAX).map(({ group_id }) => group_id);
+    return ids.length === 0 ? [] : [`${what} ${ids.join(', ')}${some.length > ids.length ? ' and others' : ''}`];
+  };
+  const effects = [
+    ...named(
+      'end',
+      groups.filter(({ ends }) => ends),
+    ),
+    ...named(
+      'lose the only copy of files in',
+      groups.filter(({ only_copies, unnamed }) => only_copies.length > 0 || unnamed),
+    ),
+    ...(logs_out_server ? ["log out the server's own daemon, whose folders then stop"] : []),
+  ];
+  if (yes || effects.length === 0) return;
+  const advice = withCommand('Nothing was changed. To go ahead, add ', '--yes', '.');
+  throw new MtError('NEEDS_ATTENTION', `This would ${effects.join(', and ')}`, advice);
+}
+
+/** People know a computer by its id, and not by its key. */
+function auditEventOf({ index, at, by, fingerprint, detail: all, ...rest }: AuditRow): AuditEvent {
+  const idOf = (user_id: string | null, key: unknown) =>
+    user_id !== null && typeof key === 'string' ? computerIdOf({ user_id, fingerprint: key }) : null;
+  const { fingerprint: concerned, ...detail } = all;
+  const computer_id = idOf(rest.user_id, concerned);
+  return {
+    index,
+    at,
+    by,
+    computer: idOf(by, fingerprint),
+    ...rest,
+    detail: { ...detail, ...(computer_id && { computer_id }) },
+  };
+}

@@ -1,0 +1,64 @@
+// Control methods about the second factor and login codes, which a gateway offers too. Secrets and codes are drawn here,
+// so that no reply of the trackers contains one.
+import {
+  generateAppSecret,
+  generateRecoveryCode,
+  hashRecoveryCode,
+  parseAppSecret,
+} from '../../../codec/auth/one-time-code.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { factorApi } from '../../../codec/control/factor-api.ts';
+import { MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
+import { APP_SECRET_SIZE, RECOVERY_CODE_COUNT } from '../../../codec/tracker/factor-rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { callOptions } from '../base/context.ts';
+import { findGateway, generateCode } from './invitations.ts';
+
+interface Parts {
+  readonly client: TrackerClient;
+  readonly session: { readonly userId: string | null };
+}
+
+/** @param gatewayUrl gives the gateway's address, or null. */
+export function secondFactorHandlers(
+  { client, session }: Parts,
+  gatewayUrl: () => Promise<string | null> = () => findGateway(client),
+): Pick<Handlers<ControlApi>, keyof typeof factorApi> {
+  return {
+    second_factor_status: (params, { signal }) => client.read('second_factor_status', {}, callOptions(params, signal)),
+    new_second_factor: async () => {
+      const { userId } = session;
+      if (userId === null) throw notLoggedIn();
+      const url = await gatewayUrl();
+      const server = url === null ? client.members()[0]!.address.host : new URL(url).hostname;
+      return generateAppSecret(`${userId}@${server}`);
+    },
+    second_factor_on: async ({ password, secret, code, otp, ...rest }) => {
+      const recovery_codes = Array.from({ length: RECOVERY_CODE_COUNT }, generateRecoveryCode);
+      const recovery_hashes = recovery_codes.map(hashRecoveryCode);
+      const params = { password, secret: requireAppSecret(secret), code, otp, recovery_hashes };
+      await client.command('second_factor_on', params, callOptions(rest));
+      return { recovery_codes };
+    },
+    second_factor_off: ({ password, otp, ...rest }) =>
+      client.command('second_factor_off', { password, otp }, callOptions(rest)),
+    login_code: async (params) => {
+      const generated = generateCode(client);
+      const { expires_at } = await client.command('create_login_code', generated.hashed, callOptions(params));
+      return { ...generated.written(await gatewayUrl()), expires_at };
+    },
+  };
+}
+
+/** @throws MtError INVALID_ARGUMENT, which does not repeat the text. */
+function requireAppSecret(typed: string): Uint8Array<ArrayBuffer> {
+  const secret = parseAppSecret(typed);
+  const { min, max } = APP_SECRET_SIZE;
+  if (secret !== null && secret.length >= min && secret.length <= max) return secret;
+  throw new MtError(
+    'INVALID_ARGUMENT',
+    `An app's secret has ${min} to ${max} bytes, written with the letters A to Z and the digits 2 to 7`,
+    withCommand('Make one with: ', 'mt second_factor new'),
+  );
+}

@@ -1,0 +1,57 @@
+// The dependencies of the control API's handlers.
+
+import type { FileRef } from '../../../codec/ids.ts';
+import type { Folders } from '../../folder/service/folders.ts';
+import type { Modes } from '../../folder/service/modes.ts';
+import type { TopFolder } from '../../folder/top-folder/top-folder.ts';
+import type { DataPlane } from '../../network/flow/ports.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import type { Outbox } from '../../network/trackers/outbox.ts';
+import type { ClusterTrust } from '../../network/trackers/trust.ts';
+import type { Reachability } from '../../session/reachability.ts';
+import type { Session } from '../../session/session.ts';
+import type { SettingsStore } from '../../storage/database/settings-store.ts';
+import type { Copies } from '../../storage/local-content/copies.ts';
+import type { OwnReads } from '../../transfers/reader/own-reads.ts';
+import type { Scrubber } from '../../transfers/shares/integrity/scrubber.ts';
+import type { ShareMaintenance } from '../../transfers/shares/integrity/share-maintenance.ts';
+import type { Shares } from '../../transfers/shares/registry.ts';
+import type { Uploads } from '../../transfers/shares/upload.ts';
+
+export interface ControlContext {
+  readonly client: TrackerClient;
+  readonly trust: ClusterTrust;
+  readonly session: Session;
+  readonly shares: Shares;
+  readonly copies: Copies;
+  readonly maintenance: ShareMaintenance;
+  readonly uploads: Uploads;
+  readonly folders: Folders;
+  readonly modes: Modes;
+  readonly top: TopFolder;
+  readonly scrubber: Scrubber;
+  readonly outbox: Outbox;
+  readonly dataPlane: DataPlane;
+  readonly reads: OwnReads;
+  readonly settings: SettingsStore;
+  readonly about: Reachability & {
+    readonly version: string;
+    readonly dataDir: string;
+    readonly socket: string;
+    readonly startedAtMs: number;
+    /** True if the daemon is unused, and neither a configuration file nor a service names its trackers. */
+    readonly canMove: () => boolean;
+  };
+}
+
+/** The caller's timeout for tracker calls, if it gave one, and its abort signal. */
+export function callOptions(params: { timeout_ms?: number | undefined }, signal?: AbortSignal) {
+  return {
+    ...(params.timeout_ms === undefined ? {} : { timeoutMs: params.timeout_ms }),
+    ...(signal ? { signal } : {}),
+  };
+}
+
+export function fileOf(params: { group_id: string; file_name: string }): FileRef {
+  return { groupId: params.group_id, fileName: params.file_name };
+}

@@ -1,0 +1,18 @@
+// Where this daemon has a file of a group: in a folder, or as a single share.
+import type { FileRef } from '../../../codec/ids.ts';
+import { isOutdated, placeOf } from '../../folder/service/files.ts';
+import type { ControlContext } from './context.ts';
+
+type Stores = Pick<ControlContext, 'folders' | 'shares'>;
+
+export function pathOfCopy({ folders, shares }: Stores, file: FileRef): string | undefined {
+  const found = folders.files.intact(file);
+  if (found) return placeOf(found);
+  const record = shares.record(file);
+  return record && shares.files.isServable(record) ? record.path : undefined;
+}
+
+export function isCopyOutdated({ folders, shares }: Stores, file: FileRef): boolean {
+  const found = folders.files.intact(file);
+  return found ? isOutdated(found.row) : shares.newerVersion(file) !== null;
+}

@@ -1,0 +1,22 @@
+// Collects a listing of the files that only some computers have. A gateway names the first ones and counts the rest, so that its memory
+// does not grow with a group.
+import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
+
+export interface OnlyCopies {
+  only_copies: OnlyCopy[];
+  /** How many more there are. */
+  unnamed?: number;
+}
+
+export async function addCopies(
+  pages: AsyncIterable<{ files: OnlyCopy[] }> | Iterable<{ files: OnlyCopy[] }>,
+  namedMax = Infinity,
+  copies: OnlyCopies = { only_copies: [] },
+): Promise<OnlyCopies> {
+  for await (const { files } of pages) {
+    const named = files.slice(0, namedMax - copies.only_copies.length);
+    copies.only_copies.push(...named);
+    if (named.length < files.length) copies.unnamed = (copies.unnamed ?? 0) + files.length - named.length;
+  }
+  return copies;
+}

@@ -1,0 +1,30 @@
+// Control methods of the page's Home and History. They need only the trackers, so a gateway offers them too.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { searchGroups } from '../../folder/browse/search.ts';
+import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
+import { undo } from '../../folder/rewind/undo.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { callOptions } from '../base/context.ts';
+
+export function activityHandlers(
+  client: TrackerClient,
+): Pick<Handlers<ControlApi>, 'list_recent' | 'search_groups' | 'list_activity' | 'undo_change'> {
+  return {
+    list_recent: (params, { signal }) => client.read('list_recent', {}, callOptions(params, signal)),
+    search_groups: async ({ text, ...rest }, { signal }) => {
+      const wait = callOptions(rest, signal);
+      const groupIds = (await client.listAll('list_groups', {}, wait))
+        .filter(({ standing }) => standing === 'owner' || standing === 'member')
+        .map(({ group_id }) => group_id);
+      return searchGroups((params) => client.read('browse', params, wait), groupIds, text);
+    },
+    list_activity: ({ timeout_ms, ...query }, { signal }) =>
+      client.read('list_activity', query, callOptions({ timeout_ms }, signal)),
+    undo_change: async ({ group_id, key, at, dry_run, ...rest }, { signal }) => {
+      const plan = await client.read('plan_undo', { group_id, key, at }, callOptions(rest, signal));
+      if (!dry_run) await undo(trackersOfGroup(client, group_id, callOptions(rest)), plan);
+      return { effect: plan.effect, path: plan.revert.path };
+    },
+  };
+}

@@ -1,0 +1,75 @@
+// Control methods of the page's file manager. daemon/folder/browse/ and the folder's engine do the work.
+import type { browseApi } from '../../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import { listEntries } from '../../folder/browse/listing.ts';
+import { groupDeletions, restoreRow } from '../../folder/browse/trash.ts';
+import type { Engine } from '../../folder/engine/engine.ts';
+import { listDeleted } from '../../folder/rewind/restore.ts';
+import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+import { activityHandlers } from './activity.ts';
+
+/** The trackers commit concurrent commands together. */
+const REMOVALS_AT_ONCE = 32;
+
+export function browseHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof browseApi> {
+  const { client, folders } = context;
+  const findEdits = async (groupId: string): Promise<Engine['edits'] | undefined> =>
+    (await folders.active()).find(({ record }) => record.groupId === groupId && record.mode === 'two-way')?.engine
+      .edits;
+  const requireEdits = async (groupId: string): Promise<Engine['edits']> => {
+    const edits = await findEdits(groupId);
+    if (edits) return edits;
+    throw new MtError('NO_SUCH_SHARE', `No folder on this computer syncs with ${groupId}`, 'Sync a folder first.');
+  };
+  return {
+    list_entries: ({ group_id, timeout_ms, ...query }, { signal }) =>
+      listEntries(context, group_id, query, callOptions({ timeout_ms }, signal)),
+    make_directory: async ({ group_id, path }) => {
+      await (await requireEdits(group_id)).makeDirectory(path);
+      return {};
+    },
+    move_entry: async ({ group_id, path, to }) => {
+      await (await requireEdits(group_id)).move(path, to);
+      return {};
+    },
+    add_entry: async ({ group_id, path, source, existing }) => ({
+      path: await (await requireEdits(group_id)).add(path, source, existing),
+    }),
+    replace_entry: async ({ group_id, path, source, expect_sha1 }) => {
+      await (await requireEdits(group_id)).replace(path, source, expect_sha1);
+      return {};
+    },
+    resolve_conflict: async ({ group_id, path, keep }) => ({
+      path: await (await requireEdits(group_id)).resolveConflict(path, keep),
+    }),
+    delete_entry: async ({ group_id, path, ...rest }) => {
+      const edits = await findEdits(group_id);
+      const { kept, others } = edits ? await edits.delete(path) : { kept: 0, others: [path] };
+      await forEachConcurrently(others, REMOVALS_AT_ONCE, async (other) => {
+        await client.command('remove_file', { group_id, file_name: fileNameOfPath(other) }, callOptions(rest));
+      });
+      return { kept };
+    },
+    ...trashHandlers(client),
+    ...activityHandlers(client),
+  };
+}
+
+export function trashHandlers(
+  client: ControlContext['client'],
+): Pick<Handlers<ControlApi>, 'list_trash' | 'restore_deleted'> {
+  return {
+    list_trash: async ({ group_id, limit, ...rest }, { signal }) => {
+      const rows = groupDeletions(await listDeleted(trackersOfGroup(client, group_id, callOptions(rest, signal)), ''));
+      return { rows: rows.slice(0, limit), total: rows.length };
+    },
+    restore_deleted: async ({ group_id, path, since, at, ...rest }) => ({
+      restored: await restoreRow(trackersOfGroup(client, group_id, callOptions(rest)), { path, since, at }),
+    }),
+  };
+}

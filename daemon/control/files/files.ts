@@ -1,0 +1,127 @@
+// Control methods about the files of groups.
+
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { type FilesPage, filesIn } from '../../../codec/control/control-versions.ts';
+import { HISTORY_LATEST_EVENTS, listedFile } from '../../../codec/tracker/file-reads.ts';
+import { type Columns, pack, type Row } from '../../../codec/wire/columns.ts';
+import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import { uploadFile } from '../../folder/service/upload.ts';
+import { columnsIn } from '../../network/trackers/listing.ts';
+import { type ControlContext, callOptions, fileOf } from '../base/context.ts';
+import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
+
+const HISTORY_EVENTS_AT_ONCE = 2 * HISTORY_LATEST_EVENTS;
+
+type Methods = 'list_files' | 'list_versions' | 'history' | 'list_seeders' | 'upload_file' | 'stop_share';
+
+export function fileHandlers({
+  client,
+  shares,
+  uploads,
+  folders,
+}: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  return {
+    list_files: async ({ group_id, removed, in_pages, brief, ...rest }, { signal, emit }) => {
+      const isOutdated = (fileName: string) => isCopyOutdated({ folders, shares }, { groupId: group_id, fileName });
+      const pathOf = (fileName: string) => pathOfCopy({ folders, shares }, { groupId: group_id, fileName });
+      const files: ReturnType<typeof filesIn> = [];
+      const method = removed ? 'list_removed' : 'list_files';
+      // There may be 100,000 files, so each page is converted and dropped before the next is read.
+      for await (const page of client.pages(method, { group_id }, callOptions(rest, signal))) {
+        const told = columnsIn(listedFile, page);
+        const table = tableOf(told, isOutdated);
+        const listed = brief ? table : { ...table, ...extraColumns(told, pathOf) };
+        // A client that sends `brief` at all supports it.
+        if (in_pages) emit(brief === undefined ? listed : pack(listed));
+        else files.push(...filesIn(listed));
+      }
+      return { files };
+    },
+    list_versions: async ({ group_id, file_name, ...rest }, { signal }) => {
+      const { versions } = await client.read('list_versions', { group_id, file_name }, callOptions(rest, signal));
+      return { versions: versions.map((version) => ({ ...version, sha1: hexOf(version.sha1) })) };
+    },
+    history: async ({ group_id, file_name, after, revisions, ...rest }, { signal }) => {
+      const answer: Result<ControlApi, 'history'> = { events: [], cursor: after };
+      for await (const page of client.pages('history', { group_id, file_name }, callOptions(rest, signal), after)) {
+        if (answer.events.length >= HISTORY_EVENTS_AT_ONCE) return { ...answer, more: true };
+        // A key begins with the index of the log entry.
+        for (const { key, ...event } of page.events)
+          answer.events.push(revisions ? { ...event, revision: Number.parseInt(key, 10) } : event);
+        answer.cursor = page.events.at(-1)?.key ?? answer.cursor;
+        answer.history_since = page.history_since ?? null;
+      }
+      return answer;
+    },
+    list_seeders: async ({ group_id, file_name, ...rest }, { signal }) => ({
+      seeders: await client.listAll('list_seeders', { group_id, file_name }, callOptions(rest, signal)),
+    }),
+    upload_file: async ({ path, group_id, replace, force, or_known = false, timeout_ms }, { signal, emit }) => {
+      const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
+      const mode = replace || force ? (force ? 'force' : 'replace') : 'add';
+      const request = {
+        path,
+        groupId: group_id,
+        mode,
+        orKnown: or_known,
+        timeoutMs: timeout_ms,
+        signal,
+        onProgress,
+      } as const;
+      const { manifest, newFile, version, ...uploaded } = await uploadFile(folders, uploads, request);
+      return {
+        group_id,
+        file_name: uploaded.fileName,
+        ...kindOf(manifest.size, manifest.treeSize),
+        size: manifest.size,
+        sha1: hexOf(manifest.sha1),
+        piece_count: manifest.pieceCount,
+        version,
+        new_file: newFile,
+      };
+    },
+    stop_share: async (params) => {
+      const file = fileOf(params);
+      await shares.stop(file, params.timeout_ms, await folders.files.stop(file));
+      return {};
+    },
+  };
+}
+
+type ListedColumns = Columns<Row<typeof listedFile>>;
+
+/** Converts the trackers' listing for `mt`. Older trackers report no versions, copies or publishers. */
+function tableOf(
+  { file_name, size, tree_size, sha1, piece_count, seeders, version }: ListedColumns,
+  isOutdated: (name: string) => boolean,
+): FilesPage {
+  const kinds = tree_size?.map((bytes, at) => kindOf(size[at]!, bytes));
+  const outdated = file_name.map((name) => isOutdated(name) || undefined);
+  return {
+    file_name,
+    size,
+    sha1,
+    piece_count,
+    seeders,
+    version: version ?? file_name.map(() => 1),
+    ...(kinds && { kind: kinds.map(({ kind }) => kind), content_size: kinds.map((of) => of.content_size) }),
+    ...(outdated.some(Boolean) && { outdated }),
+  };
+}
+
+/** The columns that a brief listing omits. @param pathOf the local path of a listed file */
+function extraColumns(told: ListedColumns, pathOf: (name: string) => string | undefined): Partial<FilesPage> {
+  const path = told.file_name.map(pathOf);
+  return {
+    copies: told.copies ?? told.seeders,
+    publisher: told.publisher ?? told.file_name.map(() => null),
+    changed_at: told.changed_at ?? told.file_name.map(() => null),
+    ...(path.some(Boolean) && { path }),
+  };
+}
+
+/** The rows of plain files omit the kind. */
+function kindOf(size: number, treeSize: number | undefined): { kind?: 'directory'; content_size?: number } {
+  return treeSize === undefined ? {} : { kind: 'directory', content_size: size - treeSize };
+}

@@ -1,0 +1,65 @@
+// Control methods about file locks.
+
+import { prefixed } from '../../../codec/causes/causes.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { publishFile, syncFile } from '../../folder/locks/sync-file.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+
+type Methods = 'lock' | 'unlock' | 'list_locks';
+
+export function lockHandlers({ client, folders, session }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  return {
+    lock: async ({ group_id, path, life_ms, ...rest }, { signal }) => {
+      const limit = limited(signal, rest.timeout_ms);
+      const lock = await client.command('lock', { group_id, path, life_ms, automatic: false }, callOptions(rest));
+      await folders.active();
+      const folder = folders.receiver(group_id);
+      const failed = explain(`You hold the lock on "${path}", but this computer does not have its newest version`);
+      const is_here = folder !== undefined && (await syncFile(folder.engine, path, 'current', limit).catch(failed));
+      return { ...lock, group_id, is_here };
+    },
+    unlock: async ({ group_id, path, force, ...rest }, { signal }) => {
+      const limit = limited(signal, rest.timeout_ms);
+      const list = () => client.listAll('list_locks', { group_id }, callOptions(rest, signal));
+      const own = (await list()).find((lock) => lock.path === path && lock.user_id === session.userId);
+      if (own && !force) {
+        const failed = explain(`"${path}" stays locked, because your last edit is not published`);
+        await publishFile(
+          folders.of(group_id).map(({ engine }) => engine),
+          path,
+          limit,
+        ).catch(failed);
+      }
+      try {
+        const { user_id } = await client.command(
+          'unlock',
+          { group_id, path, force, automatic: false },
+          callOptions(rest),
+        );
+        return { group_id, path, user_id };
+      } catch (error) {
+        if (!own || !isMtError(error, 'NO_SUCH_FILE')) throw error;
+        // The last edit was a deletion, which ended the lock, or a rename, which the lock followed.
+        const moved = (await list()).find(({ user_id, since }) => user_id === own.user_id && since === own.since);
+        if (moved)
+          await client.command('unlock', { group_id, path: moved.path, force, automatic: false }, callOptions(rest));
+        return { group_id, path, user_id: own.user_id };
+      }
+    },
+    list_locks: async ({ group_id, ...rest }, { signal }) => ({
+      locks: await client.listAll('list_locks', { group_id }, callOptions(rest, signal)),
+    }),
+  };
+}
+
+function limited(signal: AbortSignal, timeoutMs: number | undefined): AbortSignal {
+  return timeoutMs === undefined ? signal : AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+}
+
+function explain(what: string): (error: unknown) => never {
+  return (error) => {
+    throw isMtError(error) ? new MtError(error.code, prefixed(`${what}: `, error.reason), error.advice) : error;
+  };
+}

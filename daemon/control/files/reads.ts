@@ -1,0 +1,57 @@
+// Control methods for reading without syncing (codec/control/read-api.ts). daemon/transfers/reader/ does the work.
+import type { Socket } from 'node:net';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { BYTES_FRAME, type readApi } from '../../../codec/control/read-api.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { encodeFrameHeader } from '../../../codec/wire/frames.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
+import { thumbnailAnswerOf } from '../../transfers/reader/thumbnails.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+
+export type ReadMethod = keyof typeof readApi;
+
+/** @param socket the caller's connection, which `read_file` writes to. */
+export function readHandlers(
+  { reads, client }: ControlContext,
+  socket: Socket,
+): Pick<Handlers<ControlApi>, ReadMethod> {
+  const treeOf = (params: { group_id: string; revision?: number | null; timeout_ms?: number | undefined }) =>
+    reads.tree({
+      groupId: params.group_id,
+      revision: params.revision ?? null,
+      timeoutMs: params.timeout_ms ?? COMMAND_MS_DEFAULT,
+    });
+  return {
+    resolve_moment: async ({ group_id, moment, ...rest }, { signal }) => {
+      const { revision } = await client.read('resolve_moment', { group_id, moment }, callOptions(rest, signal));
+      return { revision };
+    },
+    find_path: ({ path, version, ...rest }, { signal }) =>
+      version === undefined ? treeOf(rest).find(path, signal) : treeOf(rest).findVersion(path, version, signal),
+    list_path: ({ path, cursor, ...rest }, { signal }) => treeOf(rest).list(path, cursor, signal),
+    read_file: async ({ file, first, length, ...rest }, { signal }) => {
+      await treeOf(rest).read(file, { first, length }, (bytes) => sendBytes(socket, bytes), signal);
+      return {};
+    },
+    read_thumbnail: async ({ group_id, path, large = false, timeout_ms = COMMAND_MS_DEFAULT }, { signal }) =>
+      thumbnailAnswerOf(
+        await reads.thumbnail(group_id, path, { isLarge: large, signal, timeoutMs: timeout_ms }),
+        large,
+      ),
+    resize_cache: async ({ size }) => {
+      await reads.resizeCache(size);
+      return {};
+    },
+  };
+}
+
+/** Resolves when the kernel has taken the bytes, which are not copied. */
+function sendBytes(socket: Socket, bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    socket.cork();
+    socket.write(encodeFrameHeader(BYTES_FRAME, bytes.length));
+    socket.write(bytes, (error) => (error ? reject(new MtError('CLOSED', 'The reader has gone')) : resolve()));
+    socket.uncork();
+  });
+}

@@ -1,0 +1,120 @@
+// Control methods about rewinds and named snapshots. They need no folder on this computer.
+
+import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { rewindApi } from '../../../codec/control/rewind-api.ts';
+import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
+import type { SnapshotEntry, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { fileError, isErrno } from '../../base/system/disk-error.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import { type Deleted, restoreDirectory } from '../../folder/rewind/restore.ts';
+import { rewind } from '../../folder/rewind/rewind.ts';
+import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
+import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../../folder/subtree/download-snapshot.ts';
+import type { CallSettings } from '../../network/trackers/client.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+
+export function rewindHandlers({
+  client,
+  copies,
+  folders,
+  modes,
+  dataPlane,
+  uploads,
+}: ControlContext): Pick<Handlers<ControlApi>, keyof typeof rewindApi> {
+  const entriesOf = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotEntry[]> => {
+    let page = await client.read('list_snapshot_entries', { group_id, name, after: null }, wait);
+    const { revision, entries } = page;
+    while (page.next !== null) {
+      page = await client.read('list_snapshot_entries', { group_id, name, after: page.next }, wait);
+      if (page.revision !== revision)
+        throw new MtError('NO_SUCH_SNAPSHOT', `The snapshot ${name} was replaced meanwhile`);
+      entries.push(...page.entries);
+    }
+    return entries;
+  };
+  return {
+    rewind: ({ group_id, ...request }, { signal }) =>
+      rewind(trackersOfGroup(client, group_id, callOptions(request, signal)), request),
+    restore_directory: async ({ group_id, path, ...rest }, { signal }) => {
+      const { restored, refusals, movedTo } = await restoreDirectory(
+        trackersOfGroup(client, group_id, callOptions(rest, signal)),
+        path,
+      );
+      const [first] = refusals;
+      if (first && restored.length === 0) throw first;
+      const pathsOf = (kind: Deleted['kind']) => restored.flatMap((one) => (one.kind === kind ? one.path : []));
+      const refused = first ? { count: refusals.length, first_reason: first.message } : null;
+      const moved = movedTo !== undefined && { moved_to: movedTo };
+      return { files: pathsOf('file'), links: pathsOf('link'), directories: pathsOf('directory'), refused, ...moved };
+    },
+    limit_archive: async ({ group_id, bytes }) => {
+      await folders.active();
+      await modes.requireReceiver(group_id).engine.store({ archiveLimitBytes: bytes ?? undefined });
+      return {};
+    },
+    ...snapshotHandlers(client),
+    tracker_time: async (params, { signal }) => {
+      const wait = callOptions(params, signal);
+      const askedAtMs = performance.now();
+      const { leader } = await client.read('tracker_status', {}, wait);
+      const { now, others } = await client.read('read_clocks', {}, wait);
+      const aheadMs = others.find(({ number }) => number === leader)?.ahead_ms ?? 0;
+      return { now: Math.round(now + aheadMs - (performance.now() - askedAtMs)) };
+    },
+    list_snapshot_names: ({ group_id, ...rest }, { signal }) =>
+      client.read('list_snapshot_names', { group_id }, callOptions(rest, signal)),
+    download_snapshot: async ({ group_id, name, directory, check, ...rest }, { signal }) => {
+      const entries = await entriesOf(group_id, name, callOptions(rest, signal));
+      const ports: SnapshotPorts = {
+        groupId: group_id,
+        transfers: dataPlane,
+        copies,
+        hashOf: async (path) => {
+          const request = {
+            path,
+            groupId: group_id,
+            mode: 'add',
+            timeoutMs: undefined,
+            signal,
+            onProgress: () => {},
+          } as const;
+          return hexOf(manifestHash(encodeManifest(await uploads.describe(request))));
+        },
+        signal,
+      };
+      await (check ? checkSnapshot : writeSnapshot)(entries, directory, ports).catch((error: unknown) => {
+        throw isErrno(error) && !isMtError(error) ? fileError(error, directory) : error;
+      });
+      const files = entries.filter(({ hash }) => hash !== null);
+      return { files: files.length, size: files.reduce((sum, { size }) => sum + size, 0) };
+    },
+  };
+}
+
+export function snapshotHandlers(
+  client: ControlContext['client'],
+): Pick<Handlers<ControlApi>, 'snapshot' | 'list_snapshots'> {
+  const describe = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotRow> => {
+    for (;;) {
+      const { snapshot } = await client.read('describe_snapshot', { group_id, name }, wait);
+      if (snapshot !== null) return snapshot;
+    }
+  };
+  return {
+    snapshot: async ({ group_id, name, ...rest }, { signal }) => {
+      await client.command('create_snapshot', { group_id, name }, callOptions(rest));
+      return describe(group_id, name, callOptions(rest, signal));
+    },
+    list_snapshots: async ({ group_id, ...rest }, { signal }) => {
+      const wait = callOptions(rest, signal);
+      const snapshots: SnapshotRow[] = [];
+      for (const name of (await client.read('list_snapshot_names', { group_id }, wait)).names) {
+        const snapshot = await describe(group_id, name, wait).catch(nullOn('NO_SUCH_SNAPSHOT'));
+        if (snapshot) snapshots.push(snapshot);
+      }
+      return { snapshots };
+    },
+  };
+}

@@ -1,0 +1,58 @@
+// Control methods about downloads and limits. The data plane does the work. Limits that a user sets are remembered for the next start,
+// where flags and the configuration file take precedence.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { TransferLimits } from '../../network/flow/ports.ts';
+import type { SettingsStore } from '../../storage/database/settings-store.ts';
+import { type ControlContext, fileOf } from '../base/context.ts';
+
+type Methods =
+  | 'download_file'
+  | 'show_downloads'
+  | 'show_pieces'
+  | 'pause_download'
+  | 'resume_download'
+  | 'cancel_download'
+  | 'limits';
+
+/** Bytes per second; null leaves a limit unchanged. */
+interface LimitChange {
+  readonly up: number | null;
+  readonly down: number | null;
+}
+
+/** The limits at a start or reload: the configured ones, else the last ones set, else none. */
+export function limitsAtStart(settings: SettingsStore, said: LimitChange): TransferLimits {
+  const set = settings.get('limits');
+  return { up: said.up ?? set?.up ?? 0, down: said.down ?? set?.down ?? 0 };
+}
+
+function remember(settings: SettingsStore, { up, down }: LimitChange): void {
+  if (up === null && down === null) return;
+  const before = settings.get('limits');
+  settings.set('limits', { up: up ?? before?.up ?? null, down: down ?? before?.down ?? null });
+}
+
+export function transferHandlers({ dataPlane, settings }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  return {
+    download_file: (params, { signal, emit }) => dataPlane.download(params, { signal, onProgress: emit }),
+    show_downloads: () => ({ downloads: dataPlane.list() }),
+    show_pieces: (params) => dataPlane.pieces(fileOf(params)),
+    pause_download: async (params) => {
+      await dataPlane.pause(fileOf(params));
+      return {};
+    },
+    resume_download: async (params) => {
+      await dataPlane.resume(fileOf(params));
+      return {};
+    },
+    cancel_download: async (params) => {
+      await dataPlane.cancel(fileOf(params));
+      return {};
+    },
+    limits: ({ up, down }) => {
+      remember(settings, { up, down });
+      return dataPlane.limits({ up, down });
+    },
+  };
+}

@@ -1,0 +1,57 @@
+// Control methods about a group's tree, directories and symlinks included. `list_tree` and `download_subdirectory` need no folder.
+
+import type { browseApi } from '../../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { isMtError, nullOn } from '../../../codec/errors.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { fileError, isErrno } from '../../base/system/disk-error.ts';
+import { downloadSubdirectory, type SubdirectoryPorts } from '../../folder/subtree/download-subdirectory.ts';
+import { listTree } from '../../folder/subtree/list-tree.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
+import { browseHandlers } from './browse.ts';
+
+export function treeHandlers(
+  context: ControlContext,
+): Pick<Handlers<ControlApi>, 'list_tree' | 'download_subdirectory' | 'list_folder_roots' | keyof typeof browseApi> {
+  const { folders } = context;
+  return {
+    ...browseHandlers(context),
+    list_folder_roots: async () => {
+      const unstarted = await folders.unstarted();
+      const active = unstarted ? null : await folders.active().catch(nullOn('NOT_LOGGED_IN'));
+      const records = unstarted?.records ?? active?.map(({ record }) => record) ?? [];
+      return { folders: records.map(({ groupId, path, mode }) => ({ group_id: groupId, path, mode })) };
+    },
+    list_tree: async (params, { signal }) => ({
+      entries: await listTree(context.client, params, callOptions(params, signal)),
+    }),
+    download_subdirectory: async (request, { signal, emit }) => {
+      const { group_id: groupId, path } = request;
+      const query = { group_id: groupId, paths: [path], descendants: true };
+      const [top, ...below] = await listTree(context.client, query, callOptions(request, signal)).catch(
+        (error: unknown) => {
+          // Trackers of earlier releases know no tree.
+          if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return [];
+          throw error;
+        },
+      );
+      if (top?.path !== path || top.kind !== 'directory') return { fetched: null };
+      const ports: SubdirectoryPorts = {
+        download: (params, onProgress) => {
+          signal.throwIfAborted();
+          return context.dataPlane.download(params, { signal, onProgress });
+        },
+        copyOf: (fileName) => ({
+          path: pathOfCopy(context, { groupId, fileName }),
+          isOutdated: isCopyOutdated(context, { groupId, fileName }),
+        }),
+        onProgress: emit,
+      };
+      const fetched = await downloadSubdirectory(below, request, ports).catch((error: unknown) => {
+        throw isErrno(error) ? fileError(error, (error as NodeJS.ErrnoException).path ?? request.destination) : error;
+      });
+      return { fetched };
+    },
+  };
+}

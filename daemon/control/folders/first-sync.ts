@@ -1,0 +1,101 @@
+// Control methods that show what a first sync of a directory would do. They change nothing.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { FirstSync } from '../../../codec/control/preview-api.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { DirectoryIdentity } from '../../base/system/directory-handle.ts';
+import { hasMarker, requireDirectory } from '../../folder/disk/root.ts';
+import { IgnoreRules } from '../../folder/rules/ignore.ts';
+import { privatePathsOf } from '../../folder/rules/inheritance.ts';
+import { compareFiles } from '../../folder/service/compare.ts';
+import type { Folder } from '../../folder/service/folder.ts';
+import { ENTRIES_MAX, syncedFiles, type WalkRules } from '../../folder/service/preview-walk.ts';
+import type { CallSettings } from '../../network/trackers/client.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+
+export function firstSyncHandlers({
+  client,
+  folders,
+  modes,
+}: ControlContext): Pick<Handlers<ControlApi>, 'preview_sync' | 'compare_directory'> {
+  /** Ended ones too, but none of an earlier group of that name. */
+  const foldersOf = (groupId: string, group: GroupSettings): Folder[] =>
+    folders.of(groupId).filter((folder) => !folder.predates(group));
+
+  async function rulesAt(
+    groupId: string,
+    group: GroupSettings,
+    directory: DirectoryIdentity,
+    wait: CallSettings,
+  ): Promise<WalkRules> {
+    const { path } = directory;
+    const there = foldersOf(groupId, group).find(({ record }) => record.isActive && record.path === path);
+    const inheritance = there?.view.inheritable() ?? (await modes.inheritanceAt(groupId, group, directory, wait));
+    const rules = new IgnoreRules({
+      mode: 'two-way',
+      isDeep: true,
+      isTeam: group.team,
+      group: group.rules,
+      local: inheritance.localRules,
+      kept: inheritance.keptRules,
+      nested: folders.nestedAt(groupId, path),
+      data: folders.dataIn(path),
+    });
+    return { rules, privatePaths: privatePathsOf(inheritance) };
+  }
+
+  return {
+    preview_sync: async ({ group_id, path, anyway, ...rest }, { signal }) => {
+      await folders.active();
+      const wait = callOptions(rest, signal);
+      const group = await modes.settingsOf(group_id, wait);
+      const synced = foldersOf(group_id, group).find(
+        ({ record }) => record.isActive && record.mode === 'two-way',
+      )?.record;
+      if (synced && ((synced.path === path && !anyway) || hasMarker(path, synced))) return { first: null };
+      const members = await client.listAll('list_members', { group_id }, wait);
+      const first: FirstSync = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
+      // The sync itself creates the directory, or says what is wrong with it.
+      const directory = await requireDirectory(path).catch(() => null);
+      if (directory === null) return { first };
+      const walk = await rulesAt(group_id, group, directory, wait);
+      const onGitignore = (): void => {
+        if (!walk.rules.usesGitignore)
+          first.unused_gitignore = {
+            owner: group.owner,
+            may_turn_on: group.admin === true || group.owner === folders.userId,
+          };
+      };
+      const { files, isComplete } = await folders.withDisk(directory, (disk) =>
+        syncedFiles(disk, { ...walk, onGitignore }, ENTRIES_MAX, signal),
+      );
+      const size = files.reduce((sum, file) => sum + file.size, 0);
+      return { first: { ...first, files: files.length, size, is_complete: isComplete } };
+    },
+    compare_directory: async ({ group_id: groupId, path, whole, ...rest }, { signal, emit }) => {
+      await folders.active();
+      const userId = folders.userId!;
+      const wait = callOptions(rest, signal);
+      const group = await modes.settingsOf(groupId, wait);
+      const directory = await requireDirectory(path).catch((error: unknown) => {
+        if (isMtError(error) && error.code === 'PATH_NOT_FOUND') return null;
+        throw error;
+      });
+      if (directory === null) return { findings: [], is_exact: true, has_purges: false, has_synced: false };
+      modes.requireUsable(directory.path);
+      const has_synced = foldersOf(groupId, group).some(({ record }) =>
+        record.mode === 'send' ? record.path === directory.path : hasMarker(directory.path, record),
+      );
+      const walk = await rulesAt(groupId, group, directory, wait);
+      return await folders.withDisk(directory, async (disk) => {
+        const { files } = await syncedFiles(disk, walk, whole ? Number.POSITIVE_INFINITY : ENTRIES_MAX, signal);
+        const onProgress = (files_done: number): void => void emit({ files_done, files: files.length });
+        return {
+          ...(await compareFiles({ client, wait, groupId, group, userId, disk, files, onProgress })),
+          has_synced,
+        };
+      });
+    },
+  };
+}

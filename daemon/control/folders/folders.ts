@@ -1,0 +1,169 @@
+// Control methods about synced folders.
+
+import { troubleOf } from '../../../codec/causes/causes.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { type FolderRow, WAITING_LISTED_MAX } from '../../../codec/control/folder-api.ts';
+import { isMtError, MtError, toMtError, withCommand } from '../../../codec/errors.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { shownSelection } from '../../folder/core/selection.ts';
+import type { FolderStatus } from '../../folder/engine/engine.ts';
+import { rowOf } from '../../folder/engine/engine.ts';
+import type { Devices } from '../../folder/ports/trackers.ts';
+import type { Folder } from '../../folder/service/folder.ts';
+import { stateOfDevice, waitForFolders } from '../../folder/service/wait.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { noTracker } from '../../network/trackers/errors.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+
+type Methods = 'sync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
+
+/** A status must be current, so it asks the trackers and has the folder check its marker. This bounds each wait. */
+const PROBE_MS_MAX = 2_000;
+const ROUND_MS_MAX = 300;
+/** A round that has found no change yet gets this much longer, since only its end tells `up_to_date` from `syncing`. */
+const CHECK_MS_MAX = 1_500;
+
+const NO_DETAILS = {
+  only: [],
+  skip: [],
+  conflict_files: [],
+  ignored_paths: [],
+  archived: [],
+  history_since: null,
+  devices: [],
+};
+
+export function folderHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  return {
+    sync: async ({ group_id, path, selection, paused, ...rest }, { signal }) => {
+      const { folder, isNew, ended } = await modes.sync(
+        group_id,
+        path,
+        { selection, isPaused: paused },
+        callOptions(rest, signal),
+      );
+      await untilAnnounced(folder, signal);
+      return { group_id, path: folder.record.path, new_sync: isNew, ...(ended && { ended }) };
+    },
+    list_folders: async ({ or_none }, { signal }) => {
+      const unstarted = await unstartedRows(folders);
+      if (unstarted) return { folders: unstarted };
+      const active = await folders.active().catch((error: unknown) => {
+        if (or_none && isMtError(error, 'NOT_LOGGED_IN')) return [];
+        throw error;
+      });
+      const all = await Promise.all(active.map((folder) => currentStatus(client, folder, signal)));
+      return { folders: all.map(({ status }) => rowOf(status)) };
+    },
+    show_folder: async ({ group_id, brief }, { signal }) => {
+      const unstarted = (await unstartedRows(folders))?.find((row) => row.group_id === group_id && row.mode !== 'send');
+      if (unstarted) return { ...unstarted, ...NO_DETAILS };
+      await folders.active();
+      const folder = modes.requireReceiver(group_id);
+      const { status, group } = await currentStatus(client, folder, signal);
+      const devices = (group?.devices ?? []).map((device) => {
+        const { user_id, name, online, last_seen, is_caller } = device;
+        const reported = stateOfDevice(device, group!.revision);
+        const own = status.failure?.code === 'PATH_NOT_FOUND' ? 'missing' : status.status;
+        const state = is_caller ? own : reported === 'unpublished' ? 'attention' : reported;
+        return { user_id, name, online, up_to_date: state === 'up_to_date', status: state, last_seen };
+      });
+      const isLocked = group !== null && Object.keys(folder.view.progress.locks ?? {}).length > 0;
+      const locks =
+        isLocked &&
+        (await client.listAll('list_locks', { group_id }, { timeoutMs: PROBE_MS_MAX, signal }).catch(() => null));
+      const waiting = folder.view.waiting().slice(0, WAITING_LISTED_MAX);
+      const details = {
+        ...(waiting.length > 0 && { waiting }),
+        ...(locks && { locks }),
+        conflict_files: folder.view.conflictFiles(),
+        ignored_paths: brief ? [] : folder.view.ignoredPaths(),
+        archived: brief ? [] : folder.view.orphans(),
+        undo_since: folder.view.undo.sinceMs,
+        undo_limited: folder.view.undo.isLimited,
+        history_since: group?.history_since ?? null,
+      };
+      return { ...rowOf(status), ...shownSelection(folder.record.selection), ...details, devices };
+    },
+    wait_for_folder: async ({ group_id, user_id, everyone, leave_open, timeout_ms }, { signal }) => {
+      const meant = (await folders.active()).filter(({ record }) => record.groupId === group_id);
+      if (meant.length === 0) modes.requireReceiver(group_id);
+      const members =
+        user_id === null ? null : await client.listAll('list_members', { group_id }, { signal }).catch(() => null);
+      if (members && !members.some((member) => member.user_id === user_id)) {
+        throw new MtError(
+          'NO_SUCH_MEMBER',
+          `${user_id} is not a member of ${group_id}`,
+          withCommand('List its members with: ', `mt list_members ${group_id}`),
+        );
+      }
+      const revision = await waitForFolders(
+        meant.map(({ engine }) => engine),
+        {
+          userId: user_id,
+          everyone,
+          timeoutMs: timeout_ms,
+          signal,
+          leavesOpenFiles: leave_open,
+          listDevices: (either) => client.read('list_devices', { group_id }, { signal: either }),
+        },
+      );
+      const hasOpen = leave_open === true && meant.some(({ view }) => view.openFiles.length > 0);
+      return { group_id, revision, ...(hasOpen && { has_open: true as const }) };
+    },
+  };
+}
+
+/** Once the command that started a folder has returned, `mt wait --everyone` on another computer must wait for that folder. */
+export async function untilAnnounced({ engine }: Folder, signal: AbortSignal): Promise<void> {
+  while (engine.isAnnouncing && !signal.aborted && !engine.signal.aborted) await engine.nextChange(20, signal);
+}
+
+/** The status of folders that could not be started; null if there are none. Their counts are unknown. */
+async function unstartedRows(folders: ControlContext['folders']): Promise<FolderRow[] | null> {
+  const unstarted = await folders.unstarted();
+  if (!unstarted?.records.length) return null;
+  return unstarted.records.map(({ groupId, path, mode }) => ({
+    group_id: groupId,
+    path,
+    mode,
+    status: 'attention',
+    state: 'waiting',
+    missing: 0,
+    pending: 0,
+    guard: mode === 'two-way',
+    held: null,
+    conflicts: 0,
+    ignored: 0,
+    troubles: [{ file: null, ...troubleOf(unstarted.failure) }],
+    notes: [],
+  }));
+}
+
+/** @returns `group` null: the trackers did not answer. */
+export async function currentStatus(
+  client: TrackerClient,
+  folder: Folder,
+  signal: AbortSignal,
+): Promise<{ status: FolderStatus; group: Devices | null }> {
+  const ask = (): Promise<Devices> =>
+    client.read('list_devices', { group_id: folder.record.groupId }, { timeoutMs: PROBE_MS_MAX, signal });
+  // A daemon that has just started has no link and no error yet.
+  const answer = await (client.tracker || !client.connectionError ? ask() : Promise.reject(noTracker())).catch(
+    toMtError,
+  );
+  const { engine } = folder;
+  const afterRounds = async (limitMs: number): Promise<FolderStatus> => {
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(limitMs)]);
+    while (engine.isBusy && !deadline.aborted && !folder.signal.aborted) await engine.nextChange(20, deadline);
+    if (folder.signal.aborted) throw new MtError('CANCELLED', 'The folder was closed meanwhile');
+    return engine.status(answer instanceof MtError ? answer : answer.revision);
+  };
+  engine.wake();
+  const status = await afterRounds(ROUND_MS_MAX);
+  const isChecking = engine.isBusy && status.pending === 0 && ['syncing', 'up_to_date'].includes(status.status);
+  return {
+    status: isChecking ? await afterRounds(CHECK_MS_MAX) : status,
+    group: answer instanceof MtError ? null : answer,
+  };
+}

@@ -1,0 +1,62 @@
+// Control methods of `mt keep`: receive-only folders.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { causeIn } from '../../../codec/causes/causes.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+import { currentStatus, untilAnnounced } from './folders.ts';
+
+type Methods = 'keep' | 'show_kept';
+
+/** A move within one disk is usually done by then. A longer one continues in the background. */
+const MOVE_MS_MAX = 3_000;
+
+export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  return {
+    keep: async ({ group_id, path, room, copies, versions, ...rest }, { signal }) => {
+      const { folder, isNew, ended } = await modes.keep(
+        group_id,
+        path,
+        { roomBytes: room, copies, versions },
+        callOptions(rest, signal),
+      );
+      const deadline = AbortSignal.any([signal, folder.signal, AbortSignal.timeout(MOVE_MS_MAX)]);
+      while (folder.engine.isMoving && !folder.view.failure && !deadline.aborted) await sleep(20);
+      await untilAnnounced(folder, signal);
+      return {
+        group_id,
+        directory: folder.record.path,
+        room,
+        copies,
+        versions,
+        new_keep: isNew,
+        ...(ended && { ended }),
+      };
+    },
+    show_kept: async (_params, { signal }) => {
+      const receivers = (await folders.active()).filter(({ record }) => record.mode !== 'send');
+      const rows = receivers.map(async (folder) => {
+        const { status } = await currentStatus(client, folder, signal);
+        const { state, troubles, shortfall } = status;
+        const reason = troubles.find(({ file }) => file === null) ?? shortfall;
+        const { groupId, path, keep } = folder.record;
+        const ofFiles = [
+          ...troubles.flatMap(({ file, message }) => (file === null ? [] : { path: file, message })),
+          ...status.archiveTroubles,
+        ];
+        return {
+          group_id: groupId,
+          directory: path,
+          room: keep.roomBytes,
+          ...folder.view.keptTotals(status),
+          state: state === 'sharing' ? ('fetching' as const) : state,
+          reason: reason?.message ?? null,
+          ...(reason && causeIn(reason)),
+          troubles: ofFiles.map(({ path, message }) => ({ file_name: fileNameOfPath(path), message })),
+        };
+      });
+      return { kept: await Promise.all(rows) };
+    },
+  };
+}

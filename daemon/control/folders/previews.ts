@@ -1,0 +1,95 @@
+// Control methods that show what a first sync would publish, what an ignore rule would match, and what an archive limit would delete. They change nothing.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { previewApi } from '../../../codec/control/preview-api.ts';
+import { pagesOf } from '../../../codec/pages.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { fixedRuleOf, IgnoreRules } from '../../folder/rules/ignore.ts';
+import { patternMatcher } from '../../folder/rules/matcher.ts';
+import {
+  diskEntries,
+  ENTRIES_MAX,
+  type Entry,
+  readGitignore,
+  syncedEntries,
+} from '../../folder/service/preview-walk.ts';
+import type { CallSettings } from '../../network/trackers/client.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+import { firstSyncHandlers } from './first-sync.ts';
+import { findOuterGitignore } from './outer-gitignore.ts';
+
+/** For a warning that every status repeats. */
+const STATUS_ENTRIES_MAX = 20_000;
+
+export function previewHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof previewApi> {
+  const { client, folders, modes } = context;
+  const recordsOf = async (groupId: string) =>
+    (await folders.active()).map(({ record }) => record).filter((record) => record.groupId === groupId);
+
+  async function* groupEntries(group_id: string, wait: CallSettings): AsyncGenerator<Entry> {
+    for await (const { changes } of pagesOf((after) => client.read('changes', { group_id, since: 0, after }, wait))) {
+      for (const { path, kind } of changes) if (kind !== 'removed') yield { path, isDirectory: kind === 'directory' };
+    }
+  }
+
+  return {
+    ...firstSyncHandlers(context),
+    preview_outer_gitignore: async ({ group_id, path, ...rest }, { signal }) => {
+      const own = (await folders.active()).filter(({ record }) => record.groupId === group_id);
+      const roots =
+        path === null ? own.flatMap(({ record }) => (record.mode === 'receive' ? [] : record.path)) : [path];
+      for (const root of roots) {
+        const folder = own.find(({ record }) => record.path === root);
+        const files = async function* (): AsyncGenerator<string> {
+          const known = client.tracker ? null : folder?.view.progress.settings;
+          const group = known ?? (await modes.settingsOf(group_id, callOptions(rest, signal)));
+          const sources = {
+            isTeam: group.team,
+            group: group.rules,
+            local: folder?.record.localRules ?? [],
+            nested: [],
+          };
+          const kept = folder?.view.progress.keptRules;
+          const rules = new IgnoreRules({ ...sources, kept, mode: 'two-way', isDeep: folder?.record.isDeep ?? true });
+          if (!rules.usesGitignore) return;
+          let count = 0;
+          for await (const entry of syncedEntries(root, { rules }, signal)) {
+            if (count++ === (path === null ? STATUS_ENTRIES_MAX : ENTRIES_MAX)) return;
+            if (!entry.isDirectory) yield entry.path.normalize();
+          }
+        };
+        const found = await findOuterGitignore(root, files, readGitignore);
+        if (found) return { found };
+      }
+      return { found: null };
+    },
+    preview_archive: async ({ group_id }) => {
+      await folders.active();
+      return modes.requireReceiver(group_id).engine.view.archiveTotals();
+    },
+    count_matches: async ({ group_id, patterns, ...rest }, { signal }) => {
+      const matchers = patterns.map((pattern) => patternMatcher(pattern.replace(/^!/, '')));
+      const counts = patterns.map(() => 0);
+      /** Counts for the patterns that match nothing so far. @returns whether it saw every entry. */
+      const count = async (entries: AsyncIterable<Entry>): Promise<boolean> => {
+        const open = [...counts.keys()].filter((at) => counts[at] === 0);
+        let triesLeft = ENTRIES_MAX;
+        if (open.length === 0) return true;
+        for await (const { path, isDirectory } of entries) {
+          for (const at of open) if (matchers[at]!(path.normalize(), isDirectory)) counts[at]!++;
+          triesLeft -= open.length;
+          if (triesLeft <= 0) return false;
+        }
+        return true;
+      };
+      let isComplete = true;
+      const records = await recordsOf(group_id);
+      for (const { path } of records) {
+        if (!(await count(diskEntries(path, (entry) => fixedRuleOf(entry.path) === null, signal)))) isComplete = false;
+      }
+      // A folder lacks what is deselected. Without a tracker, the folder's answer stands.
+      const canAsk = records.length === 0 || client.tracker !== null;
+      if (canAsk && !(await count(groupEntries(group_id, callOptions(rest, signal))))) isComplete = false;
+      return { counts: counts.map((found) => (found > 0 || isComplete ? found : null)) };
+    },
+  };
+}

@@ -1,0 +1,97 @@
+// Control methods of `mt top_folder`, and the state of the server's store.
+import { existsSync } from 'node:fs';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import {
+  ASK_ABOVE_DEFAULT,
+  LOOSE_LISTED_MAX,
+  type StoreStatus,
+  type TopFolderStatus,
+  type topFolderApi,
+} from '../../../codec/control/top-folder-api.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
+import { describeOtherSync, otherSyncAt } from '../../../codec/system/files/other-syncs.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { pathWithin } from '../../folder/disk/root.ts';
+import { rowOf } from '../../folder/engine/engine.ts';
+import { bytesAt } from '../../folder/selective-sync/fit.ts';
+import { looseNames } from '../../folder/top-folder/directories.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+import { currentStatus } from './folders.ts';
+
+type TopFolderHandlers = Pick<Handlers<ControlApi>, keyof typeof topFolderApi>;
+
+export function topFolderHandlers({ client, folders, top }: ControlContext): TopFolderHandlers {
+  /** Nothing writes to a leftover, so it is measured once. */
+  const leftoverSizes = new WeakMap<object, Promise<number>>();
+
+  const status = async (): Promise<TopFolderStatus> => {
+    const records = (await folders.active()).map(({ record }) => record);
+    const { setting, state, outcome } = top;
+    const roots = records.map(({ path }) => path);
+    const loose = state === 'ok' ? await looseNames(setting!.path, roots) : [];
+    const otherSync = state === 'ok' ? otherSyncAt(setting!.path) : null;
+    return {
+      path: setting?.path ?? null,
+      ask_above: setting ? setting.askAboveBytes : ASK_ABOVE_DEFAULT,
+      state,
+      waiting: outcome?.waiting.filter(({ group_id }) => !hasFolder(group_id)) ?? [],
+      arrived: records.filter(({ isArrived }) => isArrived).map(({ groupId, path }) => ({ group_id: groupId, path })),
+      folders: records
+        .filter(({ isArrived, path }) => isArrived || (setting !== null && pathWithin(setting.path, path) !== null))
+        .map(({ groupId, path }) => ({ group_id: groupId, path })),
+      loose: loose.slice(0, LOOSE_LISTED_MAX),
+      notes: otherSync === null ? [] : [describeOtherSync(otherSync)],
+    };
+  };
+
+  /** Of the group that has this id now. */
+  const hasFolder = (groupId: string): boolean => {
+    const group = top.outcome?.account.groups.find(({ group_id }) => group_id === groupId);
+    return group !== undefined && folders.of(groupId).some((folder) => !folder.predates(group));
+  };
+
+  const storedGroup = async (group_id: string, signal: AbortSignal): Promise<StoreStatus['groups'][number]> => {
+    const folder = folders.receiver(group_id);
+    const error = top.outcome?.waiting.find((row) => row.group_id === group_id)?.error ?? null;
+    if (!folder) return { group_id, size: 0, folder: null, error };
+    const { status: found } = await currentStatus(client, folder, signal);
+    return { group_id, size: folder.view.rows.totals().bytes, folder: rowOf(found), error };
+  };
+
+  return {
+    show_top_folder: async ({ is_current, ...rest }, { signal }) => {
+      if (is_current) await top.check(callOptions(rest, signal));
+      return await status();
+    },
+    set_top_folder: async ({ path, ask_above, unless_set, ...rest }) => {
+      await top.change({ path, askAboveBytes: ask_above, isUnlessSet: unless_set }, callOptions(rest));
+      return await status();
+    },
+    accept_group: async ({ group_id, ...rest }) => {
+      await top.check(callOptions(rest), group_id);
+      const folder = hasFolder(group_id) && folders.receiver(group_id);
+      if (folder) return { group_id, path: folder.record.path };
+      const error = top.outcome?.waiting.find((row) => row.group_id === group_id)?.error;
+      if (error) throw MtError.fromWire(error);
+      if (top.state !== 'missing') throw new MtError('NO_SUCH_GROUP', `${group_id} does not wait for this computer`);
+      const { path } = top.setting!;
+      const advice = withCommand('Mount it, or name it again: ', `mt top_folder ${shellWord(path)}`);
+      throw new MtError('PATH_NOT_FOUND', `The top folder ${path} is missing`, advice);
+    },
+    show_store: async (_params, { signal }) => {
+      const running = (await folders.active()).map(({ record }) => record.groupId);
+      const { setting, state, outcome } = top;
+      const ids = outcome?.account.groups.map(({ group_id }) => group_id) ?? running;
+      const groups = await Promise.all(ids.map((id) => storedGroup(id, signal)));
+      const leftovers = (outcome?.leftovers ?? [])
+        .filter(({ path }) => existsSync(path))
+        .map(async (leftover) => {
+          if (!leftoverSizes.has(leftover)) leftoverSizes.set(leftover, bytesAt(leftover.path, {}));
+          return { ...leftover, size: await leftoverSizes.get(leftover)! };
+        });
+      const size = groups.reduce((sum, group) => sum + group.size, 0);
+      return { path: setting?.path ?? null, state, size, groups, leftovers: await Promise.all(leftovers) };
+    },
+  };
+}

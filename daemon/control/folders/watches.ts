@@ -1,0 +1,40 @@
+// Control methods of `mt watch`: send-only folders.
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { sentenceOf } from '../../folder/rules/failures.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+import { currentStatus } from './folders.ts';
+
+type Methods = 'watch' | 'unwatch' | 'list_watches';
+
+export function watchHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  return {
+    watch: async ({ path, group_id, subdirectories: isDeep = null, ...rest }, { signal }) => {
+      const { folder, isNew, subdirectories } = await modes.watch(group_id, path, isDeep, callOptions(rest, signal));
+      return { path: folder.record.path, group_id, new_watch: isNew, subdirectories };
+    },
+    unwatch: async ({ path, group_id }) => ({
+      path,
+      group_ids: (await modes.unwatch(path, group_id)).map(({ record }) => record.groupId),
+    }),
+    list_watches: async (_params, { signal }) => {
+      const senders = (await folders.active()).filter(({ record }) => record.mode !== 'receive');
+      const rows = senders.map(async (folder) => {
+        const { pending, missing, problems, failure, notes } = (await currentStatus(client, folder, signal)).status;
+        const { groupId, path, isDeep } = folder.record;
+        const own = problems.filter(({ local }) => local !== null);
+        return {
+          path,
+          group_id: groupId,
+          subdirectories: isDeep,
+          shared: folder.view.rows.totals().files,
+          waiting: Math.max(0, pending - missing),
+          failed: own.map(({ path: file, problem }) => ({ file, code: problem!.code, message: problem!.message })),
+          problem: failure && sentenceOf(failure),
+          ...(notes.length > 0 && { notes }),
+        };
+      });
+      return { watches: await Promise.all(rows) };
+    },
+  };
+}

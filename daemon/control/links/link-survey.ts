@@ -1,0 +1,186 @@
+// Reads what links show and what has arrived, for the answers of `mt link`, and has this computer's folder keep the files of a fixed link.
+
+import { type FileTree, pagesIn } from '../../../codec/content/file-tree.ts';
+import { type Disclosure, IGNORED_UPLOADS_MAX, type IgnoredUpload } from '../../../codec/control/link-control.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { parentOf } from '../../../codec/group-path.ts';
+import type { Version } from '../../../codec/http/version-address.ts';
+import { LINK_KEPT_BYTES_MAX } from '../../../codec/limits.ts';
+import type { LinkedFile, LinkRow } from '../../../codec/tracker/link-api.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import { IgnoreRules, type Rules } from '../../folder/rules/ignore.ts';
+import { type CallSettings, COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
+import type { ControlContext } from '../base/context.ts';
+
+/** A list of paths in the answer ends after this many characters, so that the answer fits a frame. */
+const NAMED_LENGTH_MAX = 50_000;
+
+/** Of the trackers' answers, for one listing: about 100,000 files. */
+const PAGES_MAX = 100;
+
+/** A gateway has only the client. */
+export type LinkParts = Pick<ControlContext, 'client'> & Partial<Pick<ControlContext, 'folders' | 'reads'>>;
+
+interface Surveyed {
+  readonly group_id: string;
+  readonly link_id: string;
+  readonly path: string;
+  readonly isFixed: boolean;
+}
+
+/** @throws MtError; PROTOCOL_VERSION from trackers of 0.4.0. */
+export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSettings) {
+  const { client, folders } = parts;
+  const { group_id, link_id } = link;
+  const read = (from: string | null) => client.read('list_linked_files', { group_id, link_id, from }, wait);
+  const first = await read(null);
+  const isHidden = await hiddenTest(parts, link, wait);
+  const engine = link.isFixed ? folders?.receiver(group_id)?.engine : undefined;
+  const hidden = new NamedPaths();
+  const unkept = new NamedPaths();
+  const unhosted = new NamedPaths();
+  const keeping = engine?.keepForLink(link_id, LINK_KEPT_BYTES_MAX);
+  let files = 0;
+  let size = 0;
+  for (let page = first; ; page = await read(page.next)) {
+    const wanting = link.isFixed ? page.files.filter(({ held }) => held !== 'kept') : [];
+    const kept = await keeping?.keep(wanting.map(({ hash }) => hexOf(hash)));
+    for (const { path, hash } of wanting) if (!kept?.has(hexOf(hash))) unkept.add(path);
+    for (const file of page.files) {
+      if (file.stays_on === false && file.size > 0) unhosted.add(file.path);
+      for (const member of await membersOf(parts, { groupId: group_id, revision: page.revision }, file, wait)) {
+        files++;
+        size += member.size;
+        if (isHidden(member.path)) hidden.add(member.path);
+      }
+    }
+    if (page.next === null) break;
+  }
+  const disclosure: Disclosure = {
+    files,
+    size,
+    hidden: hidden.paths,
+    hidden_count: hidden.count,
+    unkept: unkept.paths,
+    unkept_count: unkept.count,
+    ...(unhosted.count > 0 && { unhosted: unhosted.paths, unhosted_count: unhosted.count }),
+  };
+  const file = first.entry?.is_directory === false ? first.files[0] : undefined;
+  const version: Version = file ? { hash: hexOf(file.hash) } : { revision: first.revision };
+  return { entry: first.entry, disclosure, version };
+}
+
+/** Finishes the checks that the trackers have cut short, as far as PAGES_MAX allows. */
+export async function checkWhole(
+  client: LinkParts['client'],
+  group_id: string,
+  links: readonly LinkRow[],
+  wait: CallSettings,
+): Promise<LinkRow[]> {
+  let pageCount = 0;
+  const finish = async (link: LinkRow): Promise<LinkRow> => {
+    const { partly_checked: _partly, ...row } = link;
+    let goneCount = 0;
+    let fileCount = 0;
+    let from = null as string | null;
+    while (pageCount++ < PAGES_MAX) {
+      const { files, next } = await client.read('list_linked_files', { group_id, link_id: link.link_id, from }, wait);
+      goneCount += files.filter(({ held }) => held === 'gone').length;
+      fileCount += files.length;
+      const isGone = goneCount === fileCount && (goneCount > 0 || link.incomplete);
+      if (next === null) return { ...row, state: isGone ? 'gone' : 'active', gone_files: goneCount };
+      from = next;
+    }
+    return { ...link, gone_files: Math.max(goneCount, link.gone_files ?? 0) };
+  };
+  const checked: LinkRow[] = [];
+  for (const link of links) {
+    try {
+      checked.push(link.partly_checked ? await finish(link) : link);
+    } catch (error) {
+      if (!isMtError(error, 'NO_SUCH_LINK')) throw error;
+    }
+  }
+  return checked;
+}
+
+/** No folder fetches a file that it ignores, so such an upload stays in the gateway's spool. */
+export async function ignoredUploadsOf(
+  parts: LinkParts,
+  group_id: string,
+  wait: CallSettings,
+): Promise<IgnoredUpload[]> {
+  if ((parts.client.connection?.version ?? 0) < PROTOCOL_SINCE.liveLinks) return [];
+  const read = (from: string | null) => parts.client.read('list_spooled', { group_id, from }, wait);
+  let page = await read(null);
+  if (page.paths.length === 0) return [];
+  const rules = parts.folders?.receiver(group_id)?.view.rules() ?? (await groupRulesOf(parts, group_id, wait));
+  const uploads: IgnoredUpload[] = [];
+  for (let pageCount = 1; ; pageCount++, page = await read(page.next)) {
+    for (const path of page.paths) {
+      const rule = rules.ignoredBy(path, false);
+      if (rule !== null && uploads.push({ path, rule }) === IGNORED_UPLOADS_MAX) return uploads;
+    }
+    if (page.next === null || pageCount === PAGES_MAX) return uploads;
+  }
+}
+
+/** Those of a member's folder without rules of its own. */
+async function groupRulesOf({ client }: LinkParts, group_id: string, wait: CallSettings): Promise<Rules> {
+  const { settings } = await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait);
+  const { team: isTeam, rules: group } = settings!;
+  return new IgnoreRules({ mode: 'two-way', isTeam, group, local: [], nested: [], isDeep: true });
+}
+
+class NamedPaths {
+  readonly paths: string[] = [];
+  count = 0;
+  #length = 0;
+
+  add(path: string): void {
+    this.count++;
+    this.#length += path.length + 4;
+    if (this.#length <= NAMED_LENGTH_MAX) this.paths.push(path);
+  }
+}
+
+/** Whether a file manager or a folder would not show the path. The names above the link's own do not count, since visitors see none. */
+async function hiddenTest(parts: LinkParts, link: Surveyed, wait: CallSettings) {
+  const folder = parts.folders?.receiver(link.group_id);
+  const rules =
+    folder?.record.mode === 'two-way' ? folder.view.rules() : await groupRulesOf(parts, link.group_id, wait);
+  const start = parentOf(link.path).length;
+  return (path: string): boolean => /(^|\/)\./.test(path.slice(start)) || rules.ignoredBy(path, false) !== null;
+}
+
+/** Only its holders know the files of a bundle. While none can be asked, it counts as one file. */
+async function membersOf(
+  { reads }: LinkParts,
+  at: { groupId: string; revision: number },
+  file: LinkedFile,
+  { timeoutMs = COMMAND_MS_DEFAULT, signal = new AbortController().signal }: CallSettings,
+): Promise<readonly Pick<LinkedFile, 'path' | 'size'>[]> {
+  if (!file.is_bundle || !reads) return [file];
+  try {
+    const members: Pick<LinkedFile, 'path' | 'size'>[] = [];
+    for await (const member of filesBelow(reads.tree({ ...at, timeoutMs }), file.path, signal)) members.push(member);
+    return members;
+  } catch (error) {
+    if (isMtError(error) && !signal.aborted) return [file];
+    throw error;
+  }
+}
+
+async function* filesBelow(
+  tree: FileTree,
+  path: string,
+  signal: AbortSignal,
+): AsyncGenerator<Pick<LinkedFile, 'path' | 'size'>> {
+  for await (const page of pagesIn(tree, path, signal)) {
+    for (const node of page.nodes) {
+      if (node.kind === 'file') yield node;
+      else yield* filesBelow(tree, node.path, signal);
+    }
+  }
+}

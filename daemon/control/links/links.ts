@@ -1,0 +1,116 @@
+// Control methods about links. The secret is drawn here, and the trackers get only its hash until the link is opened.
+
+import { fingerprintOf } from '../../../codec/auth/identity.ts';
+import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf, reachOf } from '../../../codec/auth/link-secret.ts';
+import type { SuspendedLink } from '../../../codec/control/computer-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { linkControl, MadeLink } from '../../../codec/control/link-control.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
+import { lastName } from '../../../codec/group-path.ts';
+import { versionUrlOf } from '../../../codec/http/version-address.ts';
+import type { SuspendedLinks } from '../../../codec/tracker/link-api.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+import { callOptions } from '../base/context.ts';
+import { publishChangesAt } from './link-changes.ts';
+import { checkWhole, ignoredUploadsOf, type LinkParts, surveyLink } from './link-survey.ts';
+
+export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
+  const { client, folders } = parts;
+  return {
+    create_link: async ({ timeout_ms, ...terms }, { signal }) => {
+      const { group_id, path, mode } = terms;
+      const engines = folders?.of(group_id).map(({ engine }) => engine) ?? [];
+      const unpublished = await publishChangesAt(engines, path, signal);
+      if (signal.aborted) throw new MtError('CANCELLED', 'No link was made');
+      const secret = generateLinkSecret();
+      const derived = { secret_hash: hashLinkSecret(secret), fingerprint: fingerprintOf(linkKeyOf(secret)) };
+      const request = { ...terms, ...derived };
+      const { link_id, expires_at, gateway_url } = await client.command(
+        'create_link',
+        request,
+        callOptions({ timeout_ms }),
+      );
+      const made: MadeLink = { link_id, ...linkUrlsOf(gateway_url, secret), expires_at, reach: reachOf(gateway_url) };
+      if (unpublished.length > 0 && mode !== 'upload') made.unpublished = unpublished;
+      try {
+        const link = { group_id, link_id, path, isFixed: mode === 'fixed' };
+        const { disclosure, version } = await surveyLink(parts, link, callOptions({ timeout_ms }, signal));
+        const file_url =
+          mode === 'upload' ? null : versionUrlOf(made.download_url, lastName(path) || group_id, version);
+        return { ...made, file_url, ...disclosure };
+      } catch (error) {
+        // The link exists, and nothing else can tell its address.
+        if (isMtError(error)) return made;
+        throw error;
+      }
+    },
+    list_links: async ({ group_id, check, ...rest }, { signal }) => {
+      const wait = callOptions(rest, signal);
+      const listed = await listLinks(client, { group_id, check: check && true }, wait);
+      return check === 'thorough'
+        ? { ...listed, links: await checkWhole(client, group_id, listed.links, wait) }
+        : listed;
+    },
+    list_ignored_uploads: async ({ group_id, ...rest }, { signal }) => ({
+      uploads: await ignoredUploadsOf(parts, group_id, callOptions(rest, signal)),
+    }),
+    preview_link: async ({ group_id, link_id, ...rest }, { signal }) => {
+      const wait = callOptions(rest, signal);
+      const row = (await listLinks(client, { group_id }, wait)).links.find((link) => link.link_id === link_id);
+      if (!row)
+        throw new MtError(
+          'NO_SUCH_LINK',
+          `${group_id} has no link ${link_id}`,
+          withCommand('List its links: ', `mt link ${group_id}`),
+        );
+      const { entry, disclosure } = await surveyLink(
+        parts,
+        { group_id, link_id, path: row.path, isFixed: false },
+        wait,
+      );
+      return { entry: entry?.id ?? null, is_directory: entry?.is_directory ?? false, ...disclosure };
+    },
+    revoke_link: async ({ timeout_ms, ...link }) => {
+      await client.command('revoke_link', link, callOptions({ timeout_ms }));
+      folders?.receiver(link.group_id)?.engine.onLinkEnded();
+      return {};
+    },
+  };
+}
+
+/** Adds their paths to the links that a retirement has suspended. The retirement stands, so a failure here is no error. */
+export async function withLinkPaths(
+  client: TrackerClient,
+  { suspended_links: suspended }: { suspended_links?: SuspendedLinks | undefined },
+  wait: CallSettings,
+): Promise<{ suspended_links?: SuspendedLink[] }> {
+  if (!suspended) return {};
+  const paths = new Map<string, string>();
+  for (const group_id of new Set(suspended.map((link) => link.group_id))) {
+    const listed = await listLinks(client, { group_id }, wait).catch(() => null);
+    for (const { link_id, path } of listed?.links ?? []) paths.set(link_id, path);
+  }
+  const withPath = (link: SuspendedLink) =>
+    paths.has(link.link_id) ? { ...link, path: paths.get(link.link_id) } : link;
+  return { suspended_links: suspended.map(withPath) };
+}
+
+async function listLinks(
+  client: TrackerClient,
+  { group_id, check }: { group_id: string; check?: true | undefined },
+  wait: CallSettings,
+) {
+  const isChecked =
+    check === true && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
+  const read = (from: string | null) =>
+    client.read('list_links', { group_id, from, ...(isChecked && { check }) }, wait);
+  let { next, ...all } = await read(null);
+  while (next !== null) {
+    const page = await read(next);
+    all.links.push(...page.links);
+    next = page.next;
+  }
+  return { ...all, links: all.links.sort((a, b) => a.expires_at - b.expires_at) };
+}

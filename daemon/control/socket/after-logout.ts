@@ -1,0 +1,58 @@
+// Keeps the control socket available after the operating system's logout removes XDG_RUNTIME_DIR. The socket is
+// recreated when that directory returns. Meanwhile, the default daemon has a second socket in its data directory.
+import { existsSync } from 'node:fs';
+import type { Server } from 'node:net';
+import { sep } from 'node:path';
+import type { Logger } from 'pino';
+import { toMtError } from '../../../codec/errors.ts';
+import {
+  defaultPeerDir,
+  lastingSocket,
+  requireSocketPath,
+  runtimeDir,
+  runtimeSocket,
+} from '../../../codec/system/base/places.ts';
+import { HAS_PIPES } from '../../../codec/system/network/pipes.ts';
+import { listenInPrivateDirectory } from './listen.ts';
+
+const CHECK_MS = 1_000;
+
+interface Sockets {
+  /** The server for `socket`. It listens already, unless the user is logged out. */
+  readonly main: Server;
+  readonly second: Server;
+  readonly socket: string;
+  readonly dataDir: string;
+}
+
+/** Whether the socket belongs in a runtime directory that a logout has removed. Only the system can make that again. */
+export function isLoggedOut(socket: string, env: NodeJS.ProcessEnv): boolean {
+  const runtime = runtimeDir(env);
+  return !HAS_PIPES && runtime !== null && socket.startsWith(`${runtime}${sep}`) && !existsSync(runtime);
+}
+
+/** @returns a function that stops the checks. The caller closes the servers. */
+export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, log: Logger): Promise<() => void> {
+  const { main, second, socket, dataDir } = sockets;
+  const runtime = runtimeDir(env);
+  if (HAS_PIPES || runtime === null || !socket.startsWith(`${runtime}${sep}`)) return () => {};
+  let lastProblem = '';
+  const listen = async (server: Server, path: string): Promise<void> => {
+    try {
+      await listenInPrivateDirectory(server, requireSocketPath(path));
+    } catch (error) {
+      const { message } = toMtError(error);
+      if (message !== lastProblem) log.warn({ socket: path, why: message }, 'cannot listen on a control socket');
+      lastProblem = message;
+    }
+  };
+  if (socket === runtimeSocket(env) && dataDir === defaultPeerDir(env)) await listen(second, lastingSocket(env));
+
+  const check = async (): Promise<void> => {
+    // Closing unlinks the path, so it must happen before a new socket is bound there.
+    if (main.listening && !existsSync(socket)) main.close();
+    if (!main.listening && existsSync(runtime)) await listen(main, socket);
+  };
+  const timer = setTimeout(() => check().then(() => timer.refresh()), CHECK_MS).unref();
+  return () => clearTimeout(timer);
+}

@@ -1,0 +1,26 @@
+// Control methods about the HTTP proxy. They need no login, since a login may need the proxy.
+import { unescape as percentDecode } from 'node:querystring';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { ProxyState, proxyApi } from '../../../codec/control/proxy-api.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { parseProxy } from '../../network/trackers/proxy.ts';
+import type { ControlContext } from '../base/context.ts';
+
+export function proxyHandlers({ client }: ControlContext): Pick<Handlers<ControlApi>, keyof typeof proxyApi> {
+  const stored = client.tunnels.proxy;
+  const show = (): ProxyState => {
+    const proxy = parseProxy(stored.variables.HTTPS_PROXY);
+    if (proxy === null || 'why' in proxy)
+      return { proxy: null, user: null, problem: proxy && `The proxy setting ${proxy.why}, so it cannot be used` };
+    return { proxy: proxy.origin, user: percentDecode(proxy.username) || null, problem: null };
+  };
+  return {
+    show_proxy: show,
+    set_proxy: ({ address, login }) => {
+      stored.set(address, login);
+      client.redial();
+      return show();
+    },
+    proxy_variables: () => stored.variables,
+  };
+}

@@ -1,0 +1,171 @@
+// Control methods about the state of this daemon, its tracker and the cluster.
+
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { formatAddress } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { MAY_CONFINE } from '../../../codec/system/process/confine.ts';
+import type { TrackerStatus } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { type CallSettings, COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
+import { readGatewayUrl } from '../../network/trackers/gateway-url.ts';
+import { checkTunnel } from '../../network/trackers/tunnel-check.ts';
+import { whyUnconfined } from '../../transfers/reader/confinement.ts';
+import { findHeicDecoder } from '../../transfers/reader/heic.ts';
+import { OnlyHere } from '../../transfers/shares/copies.ts';
+import { type ControlContext, callOptions } from '../base/context.ts';
+
+/** `status` is about this daemon, so it waits only briefly for the leader and the join requests. */
+const LEADER_MS_MAX = 500;
+/** A running tracker answers in milliseconds, even without a quorum. */
+const TRACKERS_MS_MAX = 3_000;
+
+type StatusMethod = 'status' | 'tracker_status' | 'check_clocks' | 'check_decoder' | 'check_port' | 'gateway_address';
+
+export function statusHandlers(context: ControlContext): Pick<Handlers<ControlApi>, StatusMethod> {
+  const { client, session, outbox, dataPlane, about } = context;
+  const onlyHere = new OnlyHere(client);
+  return {
+    status: async (_params, { signal }) => {
+      const tracker = client.tracker;
+      const rates = dataPlane.rates();
+      const leader = tracker === null ? null : await leaderOf(context, signal);
+      const timeoutMs = leader === null ? LEADER_MS_MAX : TRACKERS_MS_MAX;
+      const counts = countShares(context);
+      const overview = await onlyHere.ask(session.userId, counts.shared, tracker && { timeoutMs, signal });
+      const downloads = { downloading: 0, complete: 0, failed: 0, paused: 0 };
+      for (const { state } of dataPlane.list()) downloads[state] += 1;
+      return {
+        version: about.version,
+        pid: process.pid,
+        uptime_ms: Math.round(performance.now() - about.startedAtMs),
+        data_dir: about.dataDir,
+        socket: about.socket,
+        address: formatAddress(about.localAddresses.main),
+        other_addresses: about.localAddresses.others.map(formatAddress),
+        listening: about.listenPort.address && formatAddress(about.listenPort.address),
+        ...(about.mapping && { router: sayMapping(about.mapping) }),
+        fingerprint: client.identity.fingerprint,
+        cluster_keys: [...context.trust.pins],
+        user_id: session.userId,
+        can_move: session.userId === null && about.canMove(),
+        tracker: {
+          address: tracker && formatAddress(tracker.address),
+          connected: tracker !== null,
+          ...(tracker?.address.tunnel && { tunnelled: true as const }),
+          leader,
+          outbox: outbox.size,
+          error: client.connectionError?.toWire() ?? null,
+        },
+        requests: overview.requests,
+        singles: countSingles(context),
+        shares: counts.shared,
+        only_here: overview.only_here,
+        only_here_files: overview.files,
+        outdated: counts.outdated,
+        downloads,
+        upload_rate: rates.upload,
+        download_rate: rates.download,
+        bytes_uploaded: rates.bytesUploaded,
+        bytes_downloaded: rates.bytesDownloaded,
+      };
+    },
+    tracker_status: async ({ timeout_ms = COMMAND_MS_DEFAULT }, { signal }) => {
+      const timeoutMs = Math.min(timeout_ms, TRACKERS_MS_MAX);
+      return client.read('tracker_status', {}, { timeoutMs, signal }).catch((error: unknown) => {
+        if (isMtError(error, 'TRACKER_UNREACHABLE', 'NO_QUORUM')) return allUnreachable(client);
+        throw error;
+      });
+    },
+    check_decoder: async () => {
+      const program = findHeicDecoder();
+      const reason = program && (await whyUnconfined(program));
+      return { unconfined: program && reason ? { program, reason, has_remedy: MAY_CONFINE } : null };
+    },
+    check_clocks: async (params, { signal }) => {
+      await client.read('read_clocks', {}, callOptions(params, signal)); // connects first, so that the handshake is not measured
+      const askedAtMs = performance.now();
+      const { now, others } = await client.read('read_clocks', {}, callOptions(params, signal));
+      const ahead_ms = now - Date.now();
+      const number = client.tracker?.number ?? 0;
+      return {
+        within_ms: Math.ceil(performance.now() - askedAtMs),
+        trackers: [
+          { number, ahead_ms },
+          ...others.map((other) => ({ number: other.number, ahead_ms: other.ahead_ms + ahead_ms })),
+        ],
+      };
+    },
+    gateway_address: async ({ timeout_ms = TRACKERS_MS_MAX }, { signal }) => ({
+      url: await gatewayUrlOf(context, { timeoutMs: Math.min(timeout_ms, TRACKERS_MS_MAX), signal }),
+    }),
+    check_port: async (params, { signal }) => {
+      const [{ address, ...found }, tunnel] = await Promise.all([
+        about.portCheck.ask(callOptions(params, signal)),
+        checkTunnel(client),
+      ]);
+      const tracker = client.tracker;
+      return {
+        address: formatAddress(address),
+        tracker: tracker ? formatAddress(tracker.address) : '',
+        ...found,
+        ...(tunnel && { tunnel }),
+      };
+    },
+  };
+}
+
+/** The trackers' answer, or without one the last that this cluster gave. */
+async function gatewayUrlOf({ client, settings, trust }: ControlContext, wait: CallSettings): Promise<string | null> {
+  const answer = client.tracker && (await readGatewayUrl(client, wait));
+  const stored = settings.get('gateway');
+  const known = stored && trust.pins.includes(stored.cluster_key) ? stored.url : null;
+  if (answer === null) return known;
+  // The answer is good also if this disk is full.
+  if (answer.url !== known) orNull(() => settings.set('gateway', { url: answer.url, cluster_key: trust.pins[0]! }));
+  return answer.url;
+}
+
+/** Single shares and the files of folders, each name once. */
+export function countShares({ shares, folders }: ControlContext): { shared: number; outdated: number } {
+  const { shared, outdated } = folders.files.counts();
+  const singles = shares.records().filter((record) => shared === 0 || folders.files.named(record).length === 0);
+  return {
+    shared: shared + singles.length,
+    outdated: outdated + singles.filter((record) => shares.newerVersion(record) !== null).length,
+  };
+}
+
+function countSingles({ shares }: ControlContext): { shares: number; outdated: number } {
+  const records = shares.records();
+  return { shares: records.length, outdated: records.filter((record) => shares.newerVersion(record) !== null).length };
+}
+
+function sayMapping({ address, problem }: NonNullable<ControlContext['about']['mapping']>) {
+  return { address: address && formatAddress(address), problem };
+}
+
+/** The result when no tracker can be reached. */
+function allUnreachable(client: ControlContext['client']): TrackerStatus {
+  const nothing = { term: null, last_index: null, commit_index: null, applied_index: null, lag: null };
+  const byNumber = Map.groupBy(client.members(), ({ number }) => number);
+  const trackers = [...byNumber].map(([number, [first]]) => ({
+    number,
+    address: formatAddress(first!.address),
+    role: 'unreachable' as const,
+    ...nothing,
+    reachable: false,
+  }));
+  return { trackers, leader: null };
+}
+
+/** The number of join requests that wait for this user; 0 if no tracker answers in time. */
+export async function requestsFor({ client, session }: ControlContext, signal: AbortSignal): Promise<number> {
+  if (session.userId === null) return 0;
+  return (await client.read('overview', {}, { timeoutMs: LEADER_MS_MAX, signal }).catch(() => null))?.requests ?? 0;
+}
+
+async function leaderOf({ client }: ControlContext, signal: AbortSignal): Promise<number | null> {
+  const status = await client.read('tracker_status', {}, { timeoutMs: LEADER_MS_MAX, signal }).catch(() => null);
+  return status?.leader ?? null;
+}

@@ -1,0 +1,113 @@
+// One page of a directory or a search. The trackers supply the group's entries, and the synced folder adds what is only on this computer
+// and the state of each row. Without trackers the folder supplies everything.
+
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { type EntryQuery, matcherOf, PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+import { mtimeMsOf, type Row } from '../core/entries.ts';
+import { isTemporary } from '../rules/failures.ts';
+import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
+import type { Folder } from '../service/folder.ts';
+import { type Stores, stateOf } from './entry-state.ts';
+
+/** A folder can answer alone, so it does not wait out an election. */
+const TRACKER_MS_MAX = 2_000;
+
+type Page = Result<ControlApi, 'list_entries'>;
+type Range = Result<TrackerApi, 'browse'>;
+
+export async function listEntries(
+  parts: Stores & { readonly client: TrackerClient },
+  groupId: string,
+  query: EntryQuery,
+  wait: CallSettings,
+): Promise<Page> {
+  await parts.folders.active();
+  const folder = parts.folders.receiver(groupId);
+  const ranges = await askTrackers(parts.client, folder, groupId, query, wait);
+  const selector = new PageSelector<ListedEntry>(query);
+  const offer = (entry: ListedEntry): void => selector.add(sortKeyOf(entry, query.order), entry);
+  const listed = new Map(ranges?.flatMap(({ entries }) => entries.map((entry) => [entry.path, entry])));
+  for (const entry of listed.values()) offer(entry);
+  let total = ranges?.reduce((sum, range) => sum + range.total, 0) ?? 0;
+  const deleted = new Set<string>();
+  const rows = folder ? await folder.view.findRows(query, matcherOf(query), ranges ? 'unsynced' : 'all') : [];
+  for (const row of rows) {
+    if (isDeletedHere(folder!, row)) deleted.add(row.path);
+    if (row.path === PRIVATE_DIRECTORY || listed.has(row.path) || (ranges && row.remote)) continue;
+    const entry = entryOf(folder!, row);
+    if (entry) offer(entry);
+    if (entry) total++;
+  }
+  const { items, lastKey, hasMore } = selector.page();
+  const entries = items
+    .filter(({ path }) => !deleted.has(path))
+    .map(({ revision, ...entry }): EntryRow => ({ ...entry, ...stateOf(parts, groupId, { ...entry, revision }) }));
+  const next = hasMore || ranges?.some(({ has_more }) => has_more) ? lastKey : null;
+  return { entries, total: Math.max(entries.length, total - deleted.size), next, is_offline: ranges === null };
+}
+
+/** @returns null if the folder has to answer alone. */
+async function askTrackers(
+  client: TrackerClient,
+  folder: Folder | undefined,
+  group_id: string,
+  query: EntryQuery,
+  wait: CallSettings,
+): Promise<Range[] | null> {
+  if (folder && !client.tracker && client.connectionError) return null;
+  const settings = folder ? { ...wait, timeoutMs: TRACKER_MS_MAX } : wait;
+  const ranges: Range[] = [];
+  try {
+    do {
+      const from = ranges.at(-1)?.resume ?? null;
+      ranges.push(await client.read('browse', { group_id, from, ...query }, settings));
+    } while (ranges.at(-1)!.resume !== null);
+    return ranges;
+  } catch (error) {
+    if (folder && isMtError(error) && isTemporary(error) && !wait.signal?.aborted) return null;
+    if (!isMtError(error, 'PROTOCOL_VERSION')) throw error;
+    throw new MtError(
+      error.code,
+      'The trackers are of an older release, which cannot list directories',
+      'Upgrade every tracker.',
+    );
+  }
+}
+
+/** The user deleted or renamed it, and the group does not know yet. */
+function isDeletedHere({ record }: Folder, { base, local, remote, problem }: Row): boolean {
+  const isGone = local === null || (local.kind === 'unsettled' && local.inode === '');
+  return record.mode === 'two-way' && isGone && !problem && base !== null && remote?.revision === base.remote.revision;
+}
+
+function entryOf({ view }: Folder, row: Row): ListedEntry | null {
+  const { path, local, remote } = row;
+  const unknown = { path, editor: null, file: null };
+  if (remote)
+    return {
+      ...unknown,
+      kind: remote.kind,
+      size: remote.size,
+      changed_at: remote.mtimeMs && Math.max(0, remote.mtimeMs),
+      revision: remote.revision,
+    };
+  if (!local) return null;
+  if (local.kind === 'directory' || local.kind === 'link')
+    return { ...unknown, kind: local.kind, size: 0, changed_at: null, revision: 0 };
+  try {
+    // The trees have no kind, size or time for an entry that is ignored or not hashed yet.
+    const stat = local.kind === 'file' ? local : view.stat(path);
+    if (!stat) return null;
+    if (stat.kind === 'directory') return { ...unknown, kind: 'directory', size: 0, changed_at: null, revision: 0 };
+    const changed_at = Math.max(0, mtimeMsOf(stat));
+    return { ...unknown, kind: stat.kind === 'link' ? 'link' : 'file', size: stat.size, changed_at, revision: 0 };
+  } catch {
+    return { ...unknown, kind: 'file', size: 0, changed_at: null, revision: 0 };
+  }
+}

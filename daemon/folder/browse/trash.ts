@@ -1,0 +1,45 @@
+// The trash view: what was deleted in a group. The entries of a deleted directory are merged into one row.
+
+import { prefixed } from '../../../codec/causes/causes.ts';
+import type { TrashRow } from '../../../codec/control/browse-api.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { type Deleted, listDeleted, type RestoreTrackers, restore } from '../rewind/restore.ts';
+
+/** Deletions in one directory that are further apart are separate rows, so a restore does not bring back what went long before. */
+const BURST_GAP_MS = 60_000;
+
+/** Newest first. */
+export function groupDeletions(deleted: readonly Deleted[]): TrashRow[] {
+  const rows: TrashRow[] = [];
+  for (const [path, members] of Map.groupBy(deleted, ({ top }) => top)) {
+    let row: TrashRow | undefined;
+    for (const entry of members.sort((a, b) => a.at - b.at)) {
+      const { at, user_id, kind } = entry;
+      const isOtherUser = user_id !== null && row?.user_id !== null && user_id !== row?.user_id;
+      if (!row || isOtherUser || at - row.at > BURST_GAP_MS) {
+        row = { path, since: at, at, is_directory: false, files: 0, size: 0, user_id };
+        rows.push(row);
+      }
+      Object.assign(row, { at, user_id: user_id ?? row.user_id });
+      row.files += Number(kind !== 'directory');
+      row.size += kind === 'file' ? entry.size : 0;
+      row.is_directory ||= kind === 'directory' || entry.path !== path;
+    }
+  }
+  return rows.sort((a, b) => b.at - a.at || (a.path < b.path ? -1 : 1));
+}
+
+/** @returns how many files and symlinks came back. @throws MtError with the code of the first refusal, after the others were restored. */
+export async function restoreRow(
+  trackers: RestoreTrackers,
+  { path, since, at }: Pick<TrashRow, 'path' | 'since' | 'at'>,
+): Promise<number> {
+  const deleted = (await listDeleted(trackers, path)).filter((entry) => entry.at >= since && entry.at <= at);
+  if (deleted.length === 0)
+    throw new MtError('NO_SUCH_FILE', `${path} is no longer in the trash`, 'Somebody may have restored it.');
+  const { restored, refusals } = await restore(trackers, deleted);
+  const [first] = refusals;
+  if (!first) return restored.filter(({ kind }) => kind !== 'directory').length;
+  const count = deleted.length === 1 ? '' : `${refusals.length} of ${deleted.length} files could not be restored. `;
+  throw new MtError(first.code, prefixed(count, first.reason), first.advice);
+}

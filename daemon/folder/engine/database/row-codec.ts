@@ -1,0 +1,241 @@
+// How a row of the three trees is stored. A synced row stores its local and remote entries once, in the base.
+
+import { isAscii, join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { originalOf } from '../../../base/system/conflict-name.ts';
+import { heldBy, wantedBy, withheldBy } from '../../core/copies.ts';
+import {
+  type Base,
+  hasContent,
+  isIdentical,
+  isSame,
+  type Local,
+  type Marks,
+  needsPerson,
+  type Problem,
+  type Remote,
+  type Row,
+} from '../../core/entries.ts';
+import type { RowState } from '../../core/states.ts';
+import type { Stat } from '../../ports/disk.ts';
+
+export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem, woken';
+type Json = string | null;
+export type Stored = [string, string, RowState, Json, Json, Json, Json, Json, 1 | null];
+type Value = string | number | null;
+
+interface Column {
+  readonly encode: (row: Row) => Value;
+  /** Compares two rows without encoding them. */
+  readonly isEqual?: (a: Row, b: Row) => boolean;
+}
+
+const AS_IN_BASE = '=';
+const INACTIVE: ReadonlySet<RowState> = new Set(['synced', 'ignored', 'unselected', 'lingering']);
+
+type LocalTuple = [Local['kind'], string, string, number, string, string, number, string, string?];
+type RemoteTuple = [
+  Remote['kind'],
+  string,
+  number,
+  number,
+  number,
+  number,
+  number,
+  number | null,
+  number,
+  string,
+  number?,
+];
+
+/** The JSON path of the remote entry's revision in the column `base`. */
+export const BASE_REVISION = '$[1][2]';
+
+export function packLocal(l: Local): LocalTuple {
+  return [l.kind, l.content, l.inode, l.size, l.mtime, l.ctime, Number(l.executable), l.note, l.birth];
+}
+
+/** Where the text of a file's base goes on after its hash. SQL counts from 1. */
+const STAMP_POSITION = `[["file","${'0'.repeat(64)}",`.length + 1;
+/** In SQL, the rest of a file's `LocalTuple` in the column `base`. Cutting the text is much cheaper than parsing it. */
+export const STORED_STAMP = `substr(base, ${STAMP_POSITION}, max(0, instr(base, ']') - ${STAMP_POSITION}))`;
+
+/** As `hasStamp`, for a value of STORED_STAMP. */
+export function hasStoredStamp(stored: string, { kind, inode, size, mtime, ctime, executable }: Stat): boolean {
+  return kind === 'file' && stored.startsWith(`"${inode}",${size},"${mtime}","${ctime}",${Number(executable)},`);
+}
+
+export function unpackLocal([
+  kind,
+  content,
+  inode,
+  size,
+  mtime,
+  ctime,
+  executable,
+  note,
+  birth = '',
+]: LocalTuple): Local {
+  return { kind, content, inode, size, mtime, ctime, executable: executable === 1, note, birth };
+}
+
+function packRemote(r: Remote): RemoteTuple {
+  const tuple: RemoteTuple = [
+    r.kind,
+    r.content,
+    r.revision,
+    r.id,
+    r.began,
+    r.version,
+    r.size,
+    r.mtimeMs,
+    Number(r.executable),
+    r.publisher,
+  ];
+  if (r.fallbackTo) tuple.push(r.fallbackTo);
+  return tuple;
+}
+
+function unpackRemote(tuple: RemoteTuple): Remote {
+  const [kind, content, revision, id, began, version, size, mtimeMs, executable, publisher, fallbackTo] = tuple;
+  const remote = {
+    kind,
+    content,
+    revision,
+    id,
+    began,
+    version,
+    size,
+    mtimeMs,
+    executable: executable === 1,
+    publisher,
+  };
+  return fallbackTo ? { ...remote, fallbackTo } : remote;
+}
+
+export function keyOf(path: string): [parent: string, name: string] {
+  return [parentOf(path), lastName(path)];
+}
+
+/** Sorts paths as `ORDER BY parent, name` does, which compares UTF-8. */
+export function inTableOrder(paths: readonly string[]): string[] {
+  const keyed = paths.map((path) => {
+    const key = `${parentOf(path)}\0${lastName(path)}`;
+    return { path, key: isAscii(path) ? key : Buffer.from(key).toString('latin1') };
+  });
+  return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ path }) => path);
+}
+
+export function decodeRow([parent, name, state, baseText, local, remote, marks, problem]: Stored): Row {
+  let base: Base | null = null;
+  if (baseText) {
+    const pair = JSON.parse(baseText) as [LocalTuple, RemoteTuple];
+    base = { local: unpackLocal(pair[0]), remote: unpackRemote(pair[1]) };
+  }
+  return {
+    path: join(parent, name),
+    base,
+    local: local === AS_IN_BASE ? base!.local : local ? unpackLocal(JSON.parse(local)) : null,
+    remote: remote === AS_IN_BASE ? base!.remote : remote ? unpackRemote(JSON.parse(remote)) : null,
+    state,
+    problem: problem ? (JSON.parse(problem) as Problem) : null,
+    marks: marks ? (JSON.parse(marks) as Marks) : {},
+  };
+}
+
+/** All columns but the key. */
+const COLUMNS: Readonly<Record<string, Column>> = {
+  state: { encode: ({ state }) => state },
+  base: {
+    encode: ({ base }) => base && JSON.stringify([packLocal(base.local), packRemote(base.remote)]),
+    isEqual: (a, b) => a.base === b.base,
+  },
+  local: {
+    encode: ({ base, local }) =>
+      local && (base && isIdentical(base.local, local) ? AS_IN_BASE : JSON.stringify(packLocal(local))),
+    isEqual: (a, b) => a.local === b.local && a.base === b.base,
+  },
+  remote: {
+    encode: ({ base, remote }) =>
+      remote && (base && isIdentical(base.remote, remote) ? AS_IN_BASE : JSON.stringify(packRemote(remote))),
+    isEqual: (a, b) => a.remote === b.remote && a.base === b.base,
+  },
+  marks: {
+    encode: ({ marks }) => (Object.values(marks).every((mark) => mark === undefined) ? null : JSON.stringify(marks)),
+    isEqual: (a, b) => a.marks === b.marks,
+  },
+  problem: { encode: ({ problem }) => problem && JSON.stringify(problem) },
+  woken: { encode: () => null },
+  inode: {
+    encode: ({ base, local }) => {
+      const inode = (base?.local ?? local)?.inode;
+      return inode ? inodeKey(inode) : null;
+    },
+  },
+  base_id: { encode: ({ base }) => base?.remote.id || null },
+  new_inode: {
+    encode: ({ base, local }) =>
+      base && local?.inode && local.inode !== base.local.inode ? inodeKey(local.inode) : null,
+  },
+  held: { encode: (row) => keyOrNull(heldBy(row)) },
+  withheld: { encode: (row) => keyOrNull(withheldBy(row)) },
+  wanted: { encode: (row) => keyOrNull(wantedBy(row)) },
+  blocked: { encode: ({ problem }) => (problem && needsPerson(problem) ? 1 : null) },
+  size: { encode: ({ remote }) => (hasContent(remote) ? remote!.size : null) },
+  behind: { encode: (row) => Number(isBehind(row)) },
+  conflict: {
+    encode: ({ path, local, remote, state }) =>
+      local && state !== 'ignored' && originalOf(path, remote?.publisher) !== null ? 1 : null,
+  },
+};
+export const VALUE_COLUMNS: readonly string[] = Object.keys(COLUMNS);
+const ENCODERS = Object.values(COLUMNS);
+
+/** The columns in which `row` differs from `stored`, as a bit mask over VALUE_COLUMNS, and their values. All of them if `stored` is null. */
+export function encodeChanges(stored: Row | null, row: Row): { mask: number; values: Value[] } {
+  const values: Value[] = [];
+  let mask = 0;
+  for (let index = 0; index < ENCODERS.length; index++) {
+    const { encode, isEqual } = ENCODERS[index]!;
+    if (stored && isEqual?.(stored, row)) continue;
+    const value = encode(row);
+    if (stored && !isEqual && value === encode(stored)) continue;
+    mask |= 1 << index;
+    values.push(value);
+  }
+  return { mask, values };
+}
+
+/** A row without any of the three entries is deleted. */
+export function isStored({ base, local, remote, marks }: Row): boolean {
+  return Boolean(base || local || remote || marks.incoming || marks.formerIncoming);
+}
+
+/** Whether the disk lacks the group's state of this path. */
+export function isBehind({ base, local, remote, state }: Row): boolean {
+  return !INACTIVE.has(state) && (!isSame(remote, base?.remote) || (remote !== null && local === null));
+}
+
+/** Index keys are shortened, so a match is compared in full. */
+export function contentKey(hash: string): number {
+  return Number.parseInt(hash.slice(0, 12), 16);
+}
+
+function keyOrNull(hash: string | null): number | null {
+  return hash === null ? null : contentKey(hash);
+}
+
+export function inodeKey(inode: string): number {
+  return Number(inode.slice(-15));
+}
+
+/** The values of the columns `inode` and `new_inode`. */
+export function inodeKeysOf({ base, local }: Row): number[] {
+  const keys = base?.local.inode ? [inodeKey(base.local.inode)] : [];
+  if (local?.inode && local.inode !== base?.local.inode) keys.push(inodeKey(local.inode));
+  return keys;
+}
+
+/** The value of the column `base_id`, if it has one. */
+export function baseIdsOf({ base }: Row): number[] {
+  return base?.remote.id ? [base.remote.id] : [];
+}

@@ -1,0 +1,108 @@
+// Restores what was deleted at or below a path, for `mt restore_file` of a directory and for the page's Trash. The trackers know by entry id
+// what was deleted and what only moved, and each entry comes back through the same reverts as in a rewind.
+
+import { withCause } from '../../../codec/causes/causes.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
+import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import { type Reverter, sendReverts } from './reverts.ts';
+
+/** The trackers commit concurrent commands together. */
+const RESTORES_AT_ONCE = 32;
+
+export type Deleted = (DeletedFile & { readonly kind: 'file' }) | DeletedEntry;
+
+interface Restored {
+  readonly restored: readonly Deleted[];
+  readonly refusals: readonly MtError[];
+  /** There was nothing to restore, because it has moved with its directory to this path. */
+  readonly movedTo?: string | undefined;
+}
+
+/** For one group. All calls throw MtError. */
+export interface RestoreTrackers extends Reverter {
+  deleted(
+    path: string,
+    from: string | null,
+  ): Promise<{
+    files: DeletedFile[];
+    others?: DeletedEntry[] | undefined;
+    moved_to?: string | undefined;
+    resume: string | null;
+  }>;
+  restoreVersion(path: string, version: number): Promise<unknown>;
+}
+
+/** @param path '' for the whole group. */
+export async function listDeleted(trackers: Pick<RestoreTrackers, 'deleted'>, path: string): Promise<Deleted[]> {
+  const deleted: Deleted[] = [];
+  let from: string | null = null;
+  do {
+    const { files, others = [], resume } = await trackers.deleted(path, from);
+    deleted.push(...files.map((file) => ({ ...file, kind: 'file' as const })), ...others);
+    from = resume;
+  } while (from !== null);
+  return deleted;
+}
+
+/** Everything that was deleted in a directory; if there is nothing, the entry that had its name. */
+export async function restoreDirectory(trackers: RestoreTrackers, path: string): Promise<Restored> {
+  const deleted = await listDeleted(trackers, path);
+  if (deleted.length === 0)
+    return { restored: [], refusals: [], movedTo: (await trackers.deleted(path, null)).moved_to };
+  const below = deleted.filter((one) => one.path !== path);
+  return restore(trackers, below.length > 0 ? below : deleted);
+}
+
+/** A refusal does not keep the other entries from coming back. */
+export async function restore(trackers: RestoreTrackers, deleted: readonly Deleted[]): Promise<Restored> {
+  const refusals = new Map<Deleted, MtError>();
+  // Where one name was a file and at another time a directory, the later one comes back.
+  const byEntry = deleted.filter(({ entry }) => entry !== undefined).sort((a, b) => b.at - a.at);
+  const revertOf = ({ path, entry, revision }: Deleted) => ({
+    path,
+    expect: 0,
+    entry,
+    revision: revision!,
+    from: null,
+  });
+  for await (const { item, reason } of sendReverts(trackers, byEntry, revertOf))
+    refusals.set(item, refusalOf(reason, item.path));
+
+  // Trackers before rules 4 name no entry, and neither do later ones for a file that has outlived the group's history.
+  const byVersion = deleted.filter((one) => one.kind === 'file').filter(({ entry }) => entry === undefined);
+  await forEachConcurrently(byVersion, RESTORES_AT_ONCE, async (file) => {
+    try {
+      await trackers.restoreVersion(file.path, file.version);
+    } catch (error) {
+      if (!isMtError(error, 'FORBIDDEN', 'LOCKED', 'NO_SUCH_FILE', 'FILE_EXISTS', 'NO_SEEDERS')) throw error;
+      refusals.set(file, error);
+    }
+  });
+  return { restored: deleted.filter((one) => !refusals.has(one)), refusals: [...refusals.values()] };
+}
+
+export function refusalOf(reason: string, path: string): MtError {
+  switch (reason) {
+    case 'forbidden':
+      return new MtError(
+        'FORBIDDEN',
+        `Only the publisher of "${path}" and the owner and admins of the group can bring it back`,
+        'Ask one of them to restore it.',
+      );
+    case 'unavailable':
+      return new MtError('NO_SEEDERS', `No computer has the content of "${path}" any more`);
+    case 'limit':
+      return new MtError(
+        'FORBIDDEN',
+        withCause(`Restoring "${path}" would exceed a limit of the trackers`, 'server_limit'),
+        withCommand('Their operator can raise it with: ', 'mt trackerd limits'),
+      );
+    default:
+      return new MtError(
+        'FILE_EXISTS',
+        `Something else has the name of "${path}" now, or of one of its directories`,
+        'Rename that, and restore again.',
+      );
+  }
+}

@@ -1,0 +1,34 @@
+// Sends reverts to the trackers in batches. A rewind and a restore from the trash both change the group's tree this way.
+import { REVERTS_MAX, type Revert } from '../../../codec/tracker/rewind-rpc.ts';
+import { COMMIT_BYTES_MAX } from '../../../codec/tracker/tree-rpc.ts';
+
+/** A revert costs a tracker twice as much as a commit's step, and a command is applied in one turn. */
+const REVERTS_AT_ONCE = REVERTS_MAX / 2;
+/** A revert without its paths. */
+const REVERT_BYTES_MAX = 112;
+
+export interface Reverter {
+  /** For one group. @throws MtError */
+  revert(reverts: Revert[]): Promise<{ refused: readonly { index: number; reason: string }[] }>;
+}
+
+/** Yields the items that the trackers refuse. A caller that stops reading sends no further batch. */
+export async function* sendReverts<T>(
+  trackers: Reverter,
+  items: readonly T[],
+  revertOf: (item: T) => Revert,
+): AsyncGenerator<{ readonly item: T; readonly reason: string }> {
+  for (let first = 0; first < items.length; ) {
+    const batch: Revert[] = [];
+    let bytes = 0;
+    for (const item of items.slice(first, first + REVERTS_AT_ONCE)) {
+      const revert = revertOf(item);
+      bytes += REVERT_BYTES_MAX + 3 * (revert.path.length + (revert.from?.path.length ?? 0));
+      if (bytes > COMMIT_BYTES_MAX) break;
+      batch.push(revert);
+    }
+    const { refused } = await trackers.revert(batch);
+    for (const { index, reason } of refused) yield { item: items[first + index]!, reason };
+    first += batch.length;
+  }
+}

@@ -1,0 +1,104 @@
+// Runs a rewind: reads the differences, plans, and sends the reverts in batches. It touches no disk, since folders follow the group's tree.
+// It keeps no state either: a second run finds the differences that are left.
+
+import type { Rewound } from '../../../codec/control/rewind-api.ts';
+import { MtError, withCommand } from '../../../codec/errors.ts';
+import { pagesOf } from '../../../codec/pages.ts';
+import type { Difference, Moment } from '../../../codec/tracker/rewind-rpc.ts';
+import { directoryMovesOf, type PlannedRevert, planRewind, type RewindPlan, revertOf } from '../core/rewind-plan.ts';
+import { type Reverter, sendReverts } from './reverts.ts';
+
+const EXAMPLES_MAX = 1_000;
+/** Each round moves one level of nested directories back, and lists the differences again. What is left moves file by file. */
+const MOVE_ROUNDS_MAX = 4;
+
+export interface RewindRequest {
+  readonly path: string | null;
+  readonly to: Moment;
+  readonly by: string | null;
+  readonly until: number | null;
+  readonly dry_run: boolean;
+}
+
+type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: number; by_entry?: true };
+
+/** For one group. All calls throw MtError. */
+export interface RewindTrackers extends Reverter {
+  resolve(
+    moment: Moment,
+  ): Promise<Pick<Rewound, 'revision' | 'history_since'> & { current: number; by_entry?: true | undefined }>;
+  differences(
+    scope: Scope & { after: string | null },
+  ): Promise<{ differences: readonly Difference[]; next: string | null }>;
+}
+
+export async function rewind(trackers: RewindTrackers, request: RewindRequest): Promise<Rewound> {
+  const { revision, current, by_entry, history_since = null } = await trackers.resolve(request.to);
+  const { path, by, until } = request;
+  const scope = { path, by, revision, until: until ?? current, ...(by_entry && { by_entry }) };
+  const about = { revision, undo: current, history_since };
+  const preview = await planOf(trackers, scope);
+  if (request.dry_run) return { ...about, ...summaryOf(preview.reverts), ...leftBy(preview) };
+
+  let plan = preview;
+  for (let round = 0; by_entry && by === null && round < MOVE_ROUNDS_MAX; round++) {
+    const moves = directoryMovesOf(plan);
+    let movedCount = moves.length;
+    for await (const _ of sendReverts(trackers, moves, (move) => revertOf(move, true))) movedCount--;
+    if (movedCount === 0) break;
+    plan = await planOf(trackers, scope);
+  }
+
+  const { unavailable, skipped } = leftBy(plan);
+  const undone = new Set(plan.differences.map(keyOf));
+  for (const { difference } of plan.reverts) undone.delete(keyOf(difference));
+  for await (const { item, reason } of sendReverts(trackers, plan.reverts, (one) => revertOf(one, by_entry === true))) {
+    const { path, now, before } = item.difference;
+    if (reason !== 'stale' && reason !== 'unavailable') throw refusedBy(reason, path, current);
+    undone.add(keyOf(item.difference));
+    const isUsedDirectory = before === null && now!.kind === 'directory';
+    if (!isUsedDirectory) (reason === 'stale' ? skipped : unavailable).push(path);
+  }
+  const done = preview.reverts.filter(({ difference }) => !undone.has(keyOf(difference)));
+  return { ...about, ...summaryOf(done), unavailable, skipped };
+}
+
+async function planOf(trackers: RewindTrackers, scope: Scope): Promise<RewindPlan & { differences: Difference[] }> {
+  const differences: Difference[] = [];
+  for await (const page of pagesOf((after) => trackers.differences({ ...scope, after })))
+    differences.push(...page.differences);
+  return { ...planRewind(differences), differences };
+}
+
+function leftBy({ unavailable, skipped }: RewindPlan) {
+  return { unavailable: [...unavailable], skipped: [...skipped] };
+}
+
+/** The same before and after directories have moved back: the path that is restored, or the id of what is removed. */
+function keyOf({ path, now, before }: Difference): string | number {
+  return before === null ? now!.id : path;
+}
+
+function summaryOf(reverts: readonly PlannedRevert[]) {
+  const files = reverts.filter(({ difference: { now, before } }) => (before ?? now)!.kind !== 'directory');
+  const restored = files.filter(({ difference }) => difference.before !== null).length;
+  const examples = files.slice(0, EXAMPLES_MAX).map(({ difference: { path, before }, from }) => {
+    return { action: before ? ('restore' as const) : ('remove' as const), path, from: from?.path ?? null };
+  });
+  const thinned = reverts.flatMap(({ difference }) => (difference.verdict === 'thinned' ? difference.path : []));
+  return { restored, removed: files.length - restored, directories: reverts.length - files.length, examples, thinned };
+}
+
+function refusedBy(reason: string, path: string, undo: number): MtError {
+  const why =
+    reason === 'limit'
+      ? 'exceeds a limit of the trackers'
+      : reason === 'locked'
+        ? 'is locked'
+        : 'is not yours to change';
+  return new MtError(
+    reason === 'locked' ? 'LOCKED' : 'FORBIDDEN',
+    `The rewind stopped part of the way: "${path}" ${why}`,
+    withCommand('Run it again once that is resolved, or undo it with ', `--to r${undo}`),
+  );
+}

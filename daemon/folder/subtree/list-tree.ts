@@ -1,0 +1,74 @@
+// Lists some paths of a group's tree at one revision, and reads only those from the trackers.
+
+import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { parentOf } from '../../../codec/group-path.ts';
+import { pagesOf } from '../../../codec/pages.ts';
+import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
+import type { Params, Result } from '../../../codec/wire/rpc.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+
+type Query = Params<ControlApi, 'list_tree'>;
+type Entry = Result<ControlApi, 'list_tree'>['entries'][number];
+
+/** Each directory costs a round trip. */
+const READS_AT_ONCE = 8;
+
+/** Sorted by path. */
+export async function listTree(client: TrackerClient, query: Query, wait: CallSettings): Promise<Entry[]> {
+  const entries = await walk(client, query, wait).catch((error: unknown) => {
+    if (isMtError(error, 'PROTOCOL_VERSION')) return readFeed(client, query, wait);
+    throw error;
+  });
+  return [...entries.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
+}
+
+async function walk(
+  client: TrackerClient,
+  { group_id, paths, descendants }: Query,
+  wait: CallSettings,
+): Promise<Map<string, Entry>> {
+  const entries = new Map<string, Entry>();
+  const directories: string[] = [];
+  const add = ({ path, kind, size, executable, target = '' }: PathRow): void => {
+    if (descendants && kind === 'directory' && !entries.has(path)) directories.push(path);
+    entries.set(path, { path, kind, size, executable: executable ?? false, target });
+  };
+  let revision: number | null = null;
+  for (const path of paths) {
+    const found: { revision: number; entry: PathRow | null } = await client.read(
+      'find_entry',
+      { group_id, path, revision },
+      wait,
+    );
+    revision = found.revision;
+    if (found.entry?.path === path) add(found.entry);
+  }
+  while (directories.length > 0) {
+    await forEachConcurrently(directories.splice(0), READS_AT_ONCE, async (path) => {
+      const read = (from: string | null) => client.read('list_directory', { group_id, path, revision, from }, wait);
+      for await (const page of pagesOf(read)) page.entries.forEach(add);
+    });
+  }
+  return entries;
+}
+
+/** Trackers before protocol 5 offer only the change feed of the whole group. */
+async function readFeed(
+  client: TrackerClient,
+  { group_id, paths, descendants }: Query,
+  wait: CallSettings,
+): Promise<Map<string, Entry>> {
+  const wanted = new Set(paths);
+  const isWanted = (path: string): boolean =>
+    wanted.has(path) || (descendants && path !== '' && isWanted(parentOf(path)));
+  const entries = new Map<string, Entry>();
+  for await (const page of pagesOf((after) => client.read('changes', { group_id, since: 0, after }, wait))) {
+    for (const { path, kind, size, executable, target } of page.changes) {
+      if (kind === 'removed') entries.delete(path);
+      else if (isWanted(path)) entries.set(path, { path, kind, size, executable, target });
+    }
+  }
+  return entries;
+}

@@ -1,0 +1,101 @@
+// Writes a part of a group's tree into a directory that does not sync. Other members chose its names and symlinks, so this file decides what
+// may be written, and in which order. Its callers only supply the files' contents.
+
+import { chmod, lstat, mkdir, readlink, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import { isInsideSymlink, parentOf } from '../../../codec/group-path.ts';
+import { isRefusedName } from '../../../codec/system/files/names.ts';
+import { portableTarget } from '../../../codec/system/files/symlinks.ts';
+import { fixedRuleOf } from '../rules/ignore.ts';
+
+export interface SubtreeEntry {
+  /** Below the directory that is written. */
+  readonly path: string;
+  readonly kind: 'file' | 'bundle' | 'directory' | 'link';
+  readonly executable: boolean;
+  readonly target: string;
+}
+
+export interface Refusal {
+  readonly path: string;
+  readonly code: 'FORBIDDEN' | 'INVALID_NAME';
+  readonly reason: string;
+}
+
+/** Separates the entries that may be written from the others. @param entries sorted by path. */
+export function screen<T extends SubtreeEntry>(entries: readonly T[]): { allowed: T[]; refusals: Refusal[] } {
+  const directories = new Set(['']);
+  const [allowed, refusals]: [T[], Refusal[]] = [[], []];
+  for (const entry of entries) {
+    const refusal = refusalOf(entry, directories);
+    if (refusal) refusals.push({ path: entry.path, ...refusal });
+    else allowed.push(entry);
+    if (!refusal && entry.kind === 'directory') directories.add(entry.path);
+  }
+  return { allowed, refusals };
+}
+
+function refusalOf(
+  { path, kind, target }: SubtreeEntry,
+  directories: ReadonlySet<string>,
+): Omit<Refusal, 'path'> | null {
+  // Git runs the commands that `.git` names.
+  const rule = fixedRuleOf(path);
+  if (rule !== null) return { code: 'FORBIDDEN', reason: `${rule} is never written from a group` };
+  const invalid = (reason: string): Omit<Refusal, 'path'> => ({ code: 'INVALID_NAME', reason });
+  if (path.split('/').some((name) => isRefusedName(name))) return invalid('Windows does not allow its name');
+  if (!directories.has(parentOf(path))) return invalid('the group has a file with the name of one of its directories');
+  return kind === 'link' && !isInsideSymlink(path, target) ? invalid('the link leaves the directory') : null;
+}
+
+export interface SubtreeWriter<T> {
+  readonly root: string;
+  /** The root was empty, so a name that exists is a twin on a disk that ignores case. Otherwise it is left from an earlier run. */
+  readonly isNew: boolean;
+  /** Puts the files and bundles at their paths, and follows no symlink there. @returns those that it has written. */
+  fetch(files: readonly T[]): Promise<readonly T[]>;
+}
+
+/** Symlinks come last, so nothing is written through one. @param entries that `screen` has allowed. @throws MtError, NodeJS.ErrnoException */
+export async function writeSubtree<T extends SubtreeEntry>(
+  entries: readonly T[],
+  { root, isNew, fetch }: SubtreeWriter<T>,
+): Promise<void> {
+  for (const { path, kind } of entries) if (kind === 'directory') await makeDirectory(join(root, path), isNew);
+  for (const { path, kind, executable } of await fetch(
+    entries.filter(({ kind }) => kind === 'file' || kind === 'bundle'),
+  ))
+    if (kind === 'file' && executable) await makeExecutable(join(root, path));
+  for (const { path, kind, target } of entries) {
+    // The group's names are NFC, and a target is as its author's disk spelled it.
+    if (kind === 'link') await makeSymlink(join(root, path), target.normalize());
+  }
+}
+
+export async function makeDirectory(path: string, isNew = false): Promise<void> {
+  const found = await lstat(path).catch(() => null);
+  if (!found) await mkdir(path);
+  else if (isNew || !found.isDirectory()) throw inTheWay(path);
+}
+
+export async function hasTarget(link: string, target: string): Promise<boolean> {
+  const found = await readlink(link).catch(() => null);
+  return found !== null && portableTarget(found).normalize() === target.normalize();
+}
+
+export function inTheWay(path: string): MtError {
+  return new MtError('DESTINATION_EXISTS', `"${path}" already exists`, 'Move it away, or choose another destination.');
+}
+
+async function makeSymlink(path: string, target: string): Promise<void> {
+  if (await hasTarget(path, target)) return;
+  if (await lstat(path).catch(() => null)) throw inTheWay(path);
+  await symlink(target, path);
+}
+
+/** Adds an execute bit for each read bit. */
+async function makeExecutable(path: string): Promise<void> {
+  const { mode } = await lstat(path);
+  if ((mode & 0o100) === 0) await chmod(path, mode | ((mode & 0o444) >> 2));
+}

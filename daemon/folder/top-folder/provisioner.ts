@@ -1,0 +1,191 @@
+// Compares an account's groups with this computer's folders once, and carries out what folder/core/arrival.ts decides about each.
+
+import { existsSync, lstatSync, rmdirSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
+import { type MtError, toMtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { CAN_HOLD } from '../../../codec/system/files/open-files.ts';
+import { hasTopMarker, tagStoredDirectory, untagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
+import type { OwnGroup } from '../../../codec/tracker/people-api.ts';
+import { fileError } from '../../base/system/disk-error.ts';
+import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+import { isAnother } from '../../network/trackers/group-identity.ts';
+import { decideProvisioning, type ProvisioningFacts } from '../core/arrival.ts';
+import { hasMarker } from '../disk/root.ts';
+import { roomAt } from '../selective-sync/fit.ts';
+import type { Folder } from '../service/folder.ts';
+import type { Folders } from '../service/folders.ts';
+import type { Modes } from '../service/modes.ts';
+import { makeGroupDirectory, type TaggedDirectory, taggedDirectories } from './directories.ts';
+
+/** Other users of the server must not read what it stores. */
+const STORED_MODE = 0o700;
+/** As for a directory that `mt sync` creates. */
+const SYNCED_MODE = CAN_HOLD ? 0o777 : 0o700;
+
+export interface ProvisionerParts {
+  readonly client: TrackerClient;
+  readonly folders: Folders;
+  readonly modes: Modes;
+}
+
+export interface Account {
+  readonly userId: string;
+  readonly isStore: boolean;
+  readonly groups: readonly OwnGroup[];
+}
+
+export interface TopSetting {
+  /** Absolute, without symlinks. */
+  readonly path: string;
+  /** As the user has named it. */
+  readonly namedPath: string;
+  readonly askAboveBytes: number | null;
+}
+
+export interface Outcome {
+  readonly account: Account;
+  readonly waiting: readonly WaitingGroup[];
+  /** The store's directories that belong to none of its groups. */
+  readonly leftovers: readonly Pick<TaggedDirectory, 'group_id' | 'path'>[];
+}
+
+export class Provisioner {
+  readonly #parts: ProvisionerParts;
+  readonly #account: Account;
+  readonly #top: TopSetting;
+  readonly #wait: CallSettings;
+  /** What the groups that have just arrived are going to fetch. */
+  #claimedBytes = 0;
+
+  constructor(parts: ProvisionerParts, account: Account, top: TopSetting, wait: CallSettings) {
+    this.#parts = parts;
+    this.#account = account;
+    this.#top = top;
+    this.#wait = wait;
+  }
+
+  /** A group that fails waits with its error, and does not hold the others up. @param acceptedId the group that the user asks for. */
+  async run(acceptedId: string | null): Promise<Outcome> {
+    const account = this.#account;
+    const waiting: WaitingGroup[] = [];
+    if (account.isStore) await this.#serialized(() => this.#runOnlyStored());
+    for (const group of hasTopMarker(this.#top.path) ? account.groups : []) {
+      const waits = await this.#serialized(() => this.#consider(group, group.group_id === acceptedId)).catch(
+        (error: unknown) => waitingRow(group, 'error', 0, toMtError(error)),
+      );
+      if (waits) waiting.push(waits);
+    }
+    return { account, waiting, leftovers: account.isStore ? this.#leftovers() : [] };
+  }
+
+  /** Between the user's commands, and only while the user is the same. */
+  #serialized<T>(work: () => Promise<T>): Promise<T | null> {
+    const { folders } = this.#parts;
+    return folders.serialized(async () => (folders.userId === this.#account.userId ? await work() : null));
+  }
+
+  /** The folder of a group without a seat would ask the trackers for ever. It keeps its base, for the day when the seat returns. */
+  async #runOnlyStored(): Promise<void> {
+    await this.#parts.folders.runOnly(({ groupId, groupMadeAt }) =>
+      this.#account.groups.some(
+        ({ group_id, created_at }) => group_id === groupId && !isAnother(groupMadeAt, created_at),
+      ),
+    );
+  }
+
+  async #consider(group: OwnGroup, isAccepted: boolean): Promise<WaitingGroup | null> {
+    const { client, folders, modes } = this.#parts;
+    const { isStore } = this.#account;
+    const own = folders.of(group.group_id).filter((folder) => !folder.predates(group));
+    const receiver = own.find(({ record }) => record.isActive && record.mode !== 'send');
+    const folder = receiver ? this.#placeOf(receiver) : own.length > 0 ? 'own' : 'none';
+    const isMeasured = folder === 'none' && group.team && !isStore;
+    const totals =
+      isMeasured && (await client.read('directory_totals', { group_id: group.group_id, path: '' }, this.#wait));
+    const sizeBytes = totals ? totals.size : 0;
+    const room = isMeasured ? await roomAt(this.#top.path) : null;
+    const arrival = decideProvisioning({
+      isStore,
+      isTeam: group.team,
+      folder,
+      isUnasked: group.arrives_unasked,
+      isAccepted,
+      sizeBytes,
+      askAboveBytes: this.#top.askAboveBytes,
+      roomBytes: room === null ? null : Math.max(0, room - this.#claimedBytes),
+    });
+    if (arrival === 'leave') return null;
+    if (arrival === 'follow') await modes.follow(receiver!, this.#pathInTop(receiver!), this.#wait);
+    else if (arrival !== 'place') return waitingRow(group, arrival, sizeBytes, null);
+    else if (isStore) await this.#store(group, receiver);
+    else await this.#sync(group);
+    this.#claimedBytes += sizeBytes;
+    return null;
+  }
+
+  #placeOf(folder: Folder): ProvisioningFacts['folder'] {
+    const { record } = folder;
+    if (!hasMarker(record.path, record) && hasMarker(this.#pathInTop(folder), record)) return 'moved';
+    if (!record.isArrived) return 'own';
+    const isInTop = dirname(record.path) === this.#top.path && lstatSync(record.path, { throwIfNoEntry: false });
+    return isInTop ? 'arrived' : 'elsewhere';
+  }
+
+  #pathInTop({ record }: Folder): string {
+    return join(this.#top.path, basename(record.path));
+  }
+
+  async #sync(group: OwnGroup): Promise<void> {
+    const { folders, modes } = this.#parts;
+    const roots = folders.records.map(({ path }) => path);
+    const path = await makeGroupDirectory(this.#top.path, group.display_name ?? group.group_id, roots, SYNCED_MODE);
+    try {
+      await modes.arrive(group, path, 'two-way', this.#wait);
+    } catch (error) {
+      orNull(() => rmdirSync(path));
+      throw error;
+    }
+  }
+
+  /** The tag comes before the folder, so that a crash or a failure leaves a directory that the next attempt adopts. */
+  async #store(group: OwnGroup, before: Folder | undefined): Promise<void> {
+    const { folders, modes } = this.#parts;
+    const top = this.#top.path;
+    const from = before?.record.path;
+    const roots = folders.records.map(({ path }) => path).filter((path) => path !== from);
+    const tagged = taggedDirectories(top).filter((one) => isOf(group, one) && !roots.includes(one.path));
+    const adopted = tagged.find(({ created_at }) => created_at !== null) ?? tagged[0];
+    const path = adopted?.path ?? (await makeGroupDirectory(top, group.group_id, roots, STORED_MODE));
+    try {
+      tagStoredDirectory(path, group);
+    } catch (error) {
+      if (!adopted) untagStoredDirectory(path);
+      if (!adopted) orNull(() => rmdirSync(path));
+      throw fileError(error, path);
+    }
+    await modes.arrive(group, path, 'receive', this.#wait);
+    if (from !== undefined && from !== path) untagStoredDirectory(from);
+  }
+
+  #leftovers(): Outcome['leftovers'] {
+    const { folders } = this.#parts;
+    const running = folders.all.map(({ record }) => record.path);
+    const isAwaited = (one: TaggedDirectory): boolean =>
+      this.#account.groups.some((group) => isOf(group, one) && !folders.receiver(group.group_id));
+    const stopped = folders.records.map(({ groupId, path }) => ({ group_id: groupId, path }));
+    const all = [...stopped, ...taggedDirectories(this.#top.path).filter((one) => !isAwaited(one))];
+    const byPath = new Map(all.map(({ group_id, path }) => [path, { group_id, path }]));
+    return [...byPath.values()].filter(({ path }) => !running.includes(path) && existsSync(path));
+  }
+}
+
+function isOf({ group_id, created_at }: OwnGroup, tag: TaggedDirectory): boolean {
+  return tag.group_id === group_id && !isAnother(tag.created_at, created_at);
+}
+
+function waitingRow(group: OwnGroup, cause: WaitingGroup['cause'], size: number, error: MtError | null): WaitingGroup {
+  const { group_id, display_name, added } = group;
+  return { group_id, size, display_name, cause, added_by: added?.user_id ?? null, error: error?.toWire() ?? null };
+}

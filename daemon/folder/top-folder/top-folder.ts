@@ -1,0 +1,184 @@
+// The top folder of the user who is logged in: stores where it is, and checks for arrivals whenever the user's groups change. The server's
+// store is a daemon with a top folder.
+
+import * as fastq from 'fastq';
+import type { Logger } from 'pino';
+import { withCause } from '../../../codec/causes/causes.ts';
+import { ASK_ABOVE_DEFAULT, type TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
+import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
+import { homeDir } from '../../../codec/system/base/places.ts';
+import { hasTopMarker, markTopFolder, requireTopPlace } from '../../../codec/system/files/top-folder.ts';
+import { fileError } from '../../base/system/disk-error.ts';
+import { every, type Ticker } from '../../base/system/ticks.ts';
+import type { CallSettings } from '../../network/trackers/client.ts';
+import type { SettingsStore } from '../../storage/database/settings-store.ts';
+import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
+import { type Account, type Outcome, Provisioner, type ProvisionerParts, type TopSetting } from './provisioner.ts';
+
+/** Nothing reports that a disk was mounted again, or that space was freed. */
+const RETRY_MS = 10_000;
+
+interface TopFolderParts extends ProvisionerParts {
+  readonly settings: SettingsStore;
+  readonly isStore: () => boolean;
+  readonly log: Logger;
+}
+
+export interface TopChange {
+  /** null: none any more. */
+  readonly path?: string | null | undefined;
+  readonly askAboveBytes?: number | null | undefined;
+  /** Naming the present top folder does not make it again. */
+  readonly isUnlessSet?: boolean | undefined;
+}
+
+export class TopFolder {
+  readonly #parts: TopFolderParts;
+  /** Checks and changes run one at a time. */
+  readonly #tasks = fastq.promise((work: () => Promise<unknown>) => work(), 1);
+  readonly #closing = new AbortController();
+  readonly #tick: Ticker;
+  #outcome: Outcome | null = null;
+  #isQueued = false;
+  /** The last check has left something undone that may work later. */
+  #isPending = false;
+
+  constructor(parts: TopFolderParts) {
+    this.#parts = parts;
+    this.#tick = every(RETRY_MS, () => this.#isPending && this.onMemberships());
+  }
+
+  get setting(): TopSetting | null {
+    return this.#all().find(({ userId }) => userId === this.#parts.folders.userId) ?? null;
+  }
+
+  get state(): TopFolderStatus['state'] {
+    const { setting } = this;
+    return setting === null ? 'off' : hasTopMarker(setting.path) ? 'ok' : 'missing';
+  }
+
+  /** Of the last check; null if there was none for this user and this top folder. */
+  get outcome(): Outcome | null {
+    return this.#outcome?.account.userId === this.#parts.folders.userId ? this.#outcome : null;
+  }
+
+  /** The user may have gained or lost a group. */
+  onMemberships(): void {
+    if (this.#isQueued) return;
+    this.#isQueued = true;
+    this.#serialized(() => {
+      this.#isQueued = false;
+      return this.#check({ signal: this.#closing.signal }, null);
+    }).catch((error: unknown) => {
+      const { code } = toMtError(error);
+      if (code === 'NOT_LOGGED_IN') this.#isPending = false;
+      if (code === 'INTERNAL') this.#parts.log.error({ err: error }, 'the top folder could not be checked');
+    });
+  }
+
+  /** @param acceptedId a waiting group that is to arrive. @throws MtError */
+  check(wait: CallSettings, acceptedId: string | null = null): Promise<void> {
+    return this.#serialized(() => this.#check(wait, acceptedId));
+  }
+
+  /** @throws MtError */
+  change({ path, askAboveBytes, isUnlessSet }: TopChange, wait: CallSettings): Promise<void> {
+    return this.#serialized(async () => {
+      await this.#parts.folders.active();
+      const before = this.setting;
+      if (path === null) return this.#store(null);
+      if (isUnlessSet && path !== undefined && (await this.#isSet(path))) return;
+      if (path === undefined && before === null)
+        throw new MtError(
+          'INVALID_ARGUMENT',
+          'This computer has no top folder',
+          withCommand('Name one: ', 'mt top_folder <directory>'),
+        );
+      // Trackers of an older release refuse this, before anything is created.
+      const account = await this.#readAccount(wait);
+      const limit = askAboveBytes === undefined ? before?.askAboveBytes : askAboveBytes;
+      this.#store({
+        ...(path === undefined ? before! : { path: await this.#make(path), namedPath: path }),
+        askAboveBytes: limit === undefined ? ASK_ABOVE_DEFAULT : limit,
+      });
+      await this.#arrive(account, wait, null);
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#tick.stop();
+    await this.#tasks.drained();
+  }
+
+  #serialized(work: () => Promise<void>): Promise<void> {
+    return this.#tasks.push(work) as Promise<void>;
+  }
+
+  async #check(wait: CallSettings, acceptedId: string | null): Promise<void> {
+    await this.#parts.folders.active();
+    this.#isPending = this.setting !== null;
+    if (this.#isPending) await this.#arrive(await this.#readAccount(wait), wait, acceptedId);
+  }
+
+  async #arrive(account: Account, wait: CallSettings, acceptedId: string | null): Promise<void> {
+    const { setting } = this;
+    if (setting === null) return;
+    this.#isPending = true;
+    const wasThere = hasTopMarker(setting.path);
+    const before = this.outcome?.waiting ?? [];
+    const outcome = await new Provisioner(this.#parts, account, setting, wait).run(acceptedId);
+    for (const { group_id, error } of outcome.waiting) {
+      if (error && !before.some((was) => was.group_id === group_id && was.error?.code === error.code))
+        this.#parts.log.warn({ group: group_id, code: error.code }, error.message);
+    }
+    this.#outcome = outcome;
+    this.#isPending = !wasThere || outcome.waiting.some(({ cause }) => cause === 'error' || cause === 'room');
+  }
+
+  async #readAccount(wait: CallSettings): Promise<Account> {
+    const { client, folders, isStore } = this.#parts;
+    return { userId: folders.userId!, isStore: isStore(), groups: await client.listAll('list_own_groups', {}, wait) };
+  }
+
+  /** A symlink on the way may dangle while its disk is not mounted, so the path as it was named counts too. */
+  async #isSet(path: string): Promise<boolean> {
+    const { setting } = this;
+    if (setting === null) return false;
+    if (path === setting.path || path === setting.namedPath) return true;
+    return (await requireDirectory(path).catch(() => null))?.path === setting.path;
+  }
+
+  /** @returns its path without symlinks. @throws MtError */
+  async #make(typed: string): Promise<string> {
+    const { folders } = this.#parts;
+    const roots = folders.all.flatMap(({ record }) => (record.isActive ? record.path : []));
+    requireTopPlace(typed, roots, homeDir(process.env));
+    const { path } = await requireWritableDirectory(typed);
+    if (folders.dataIn(path).includes(''))
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        withCause(`${path} holds the daemon's private data`, 'own_data', { path }),
+        'Name another directory.',
+      );
+    try {
+      markTopFolder(path);
+    } catch (error) {
+      throw fileError(error, path);
+    }
+    return path;
+  }
+
+  /** A former top folder keeps its marker, or a folder around it would publish its loose files. */
+  #store(setting: TopSetting | null): void {
+    const userId = this.#parts.folders.userId!;
+    const others = this.#all().filter((one) => one.userId !== userId);
+    const all = setting === null ? others : [...others, { ...setting, userId }];
+    this.#parts.settings.set('top_folders', all);
+    this.#outcome = null;
+  }
+
+  #all(): (TopSetting & { userId: string })[] {
+    return this.#parts.settings.get('top_folders') ?? [];
+  }
+}

@@ -1,0 +1,85 @@
+// The interfaces between synced folders and the data plane. A folder asks for content and serves content; the data plane never changes a
+// folder's files or rows, and registers no share for them.
+
+import type { MtError } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
+import type { FileAttributes } from '../../base/system/attributes.ts';
+import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { Claim } from '../../storage/local-content/holder.ts';
+
+/** One version of a group's file. */
+export interface WantedContent {
+  readonly fileName: string;
+  /** Manifest hash, in hex. */
+  readonly hash: string;
+  readonly sizeBytes: number;
+  /** The manifest hash of a similar content on this computer, for a delta transfer. */
+  readonly basis: string | null;
+}
+
+export interface FetchedContent {
+  /** Encoded, and checked against the wanted hash. */
+  readonly manifest: Uint8Array;
+  /** As the source reported them. Used only for versions whose entry has none. */
+  readonly attributes: FileAttributes | null;
+}
+
+export interface BatchRequest {
+  readonly groupId: string;
+  /** At most BATCH_ITEMS_MAX files of 1 to SMALL_FILE_BYTES_MAX bytes, each content once. */
+  readonly items: readonly WantedContent[];
+  /** The root of the folder that asks, and the hashes that it has just failed to find among its own files. */
+  readonly searched?: { readonly root: string; readonly absent: ReadonlySet<string> };
+  readonly signal: AbortSignal;
+  /** Receives each verified file. `bytes` is valid only during the call. If it throws, the batch ends with that error. */
+  readonly onContent: (index: number, bytes: Uint8Array, content: FetchedContent) => void;
+}
+
+export interface StagingRequest extends WantedContent {
+  readonly groupId: string;
+  /** Absolute, in the folder's staging area. The same request after an abort or a restart resumes the transfer. */
+  readonly destination: string;
+  /** The destinations of unfinished transfers of the file's earlier versions, which are not running. The first that exists is continued. */
+  readonly predecessors?: readonly string[];
+  /** Told how many more bytes of disk space the transfer needs, before it writes any. It may throw, which ends the transfer. */
+  readonly claimSpace?: (bytes: number) => void;
+  /** Aborting stops the transfer and keeps its verified pieces. */
+  readonly signal: AbortSignal;
+}
+
+export interface StagedContent extends FetchedContent {
+  /** The tree index, if the content is a directory. */
+  readonly tree: Uint8Array | null;
+}
+
+export interface FolderTransfers {
+  /** Copies on this computer are used first. @returns the error of each item that did not arrive, by index. @throws MtError if the trackers cannot be asked. */
+  fetchBatch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>>;
+  /** Resolves when the verified content is durable at `destination`. @throws MtError NO_SEEDERS, DISK_FULL, CANCELLED, INTEGRITY … */
+  fetchToStaging(request: StagingRequest): Promise<StagedContent>;
+  /** Deletes the unfinished transfers into a staging area, except those to `wanted` destinations. */
+  discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void>;
+}
+
+/** Another daemon that the trackers list for a content. */
+export type RemoteHolder = Result<TrackerApi, 'locate_holders'>['holders'][number];
+
+export interface ProofTransfers {
+  /** Never fails: a daemon that cannot be reached confirms nothing. @returns `older` for a daemon of an older release. */
+  askForProof(
+    groupId: string,
+    holder: RemoteHolder,
+    copies: readonly Claim[],
+    signal: AbortSignal,
+  ): Promise<readonly boolean[] | 'older'>;
+}
+
+/** The files of the logged-in user's folders by name, for downloads. */
+export interface NamedFolderFiles {
+  /** The versions that folders have under this name, the best first. `all` includes files that have changed since. */
+  copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[];
+  /** Whether a folder that receives files has bytes at this absolute path that its group does not have. */
+  isUnpublished(path: string): boolean;
+}

@@ -1,0 +1,100 @@
+// A token bucket rate limiter for content; control messages bypass it. Tokens of a late tick carry over, so the average
+// is exact. Callers are served round-robin.
+import assert from 'node:assert';
+import { TokenBucket } from '../../../codec/service/token-bucket.ts';
+
+/** The bucket size, as time at the full rate. A timer may be this late without losing tokens. */
+const BURST_MS = 100;
+/** A limited sender releases this much time's worth at once, which leaves gaps for control frames. */
+const RELEASE_MS = 50;
+const RELEASE_BYTES_MIN = 4 * 1024;
+
+interface Request {
+  readonly bytes: number;
+  readonly grant: () => void;
+}
+
+export class Limiter {
+  #bytesPerS = 0;
+  #bucket = new TokenBucket({ perSecond: 0, burst: 0 }, performance.now());
+  #timer: NodeJS.Timeout | null = null;
+  /** The waiting requests of each key, in round-robin order. */
+  readonly #queues = new Map<string, Request[]>();
+
+  constructor(bytesPerS = 0) {
+    this.setRate(bytesPerS);
+  }
+
+  /** Bytes a second; 0 = no limit. */
+  get rate(): number {
+    return this.#bytesPerS;
+  }
+
+  /** Takes effect at once, also for waiting requests. */
+  setRate(bytesPerS: number): void {
+    assert(bytesPerS >= 0);
+    const nowMs = performance.now();
+    let tokens = this.#bucket.tokensAt(nowMs);
+    // A debt is time: bytes sent at the old rate are not charged at the new one.
+    if (tokens < 0) tokens *= this.#bytesPerS > 0 ? bytesPerS / this.#bytesPerS : 0;
+    this.#bytesPerS = bytesPerS;
+    this.#bucket = new TokenBucket({ perSecond: bytesPerS, burst: (bytesPerS * BURST_MS) / 1000 }, nowMs, tokens);
+    this.#serve();
+  }
+
+  /** How much content to release at a time. */
+  releaseSize(max: number): number {
+    if (this.#bytesPerS === 0) return max;
+    return Math.min(max, Math.max(RELEASE_BYTES_MIN, Math.floor((this.#bytesPerS * RELEASE_MS) / 1000)));
+  }
+
+  /**
+   * Requests `bytes` for `key` (a user or a file): before sending them, or after receiving them and before reading
+   * more.
+   * @param grant called once they are granted, unless that happens at once.
+   * @returns true if they are granted at once.
+   */
+  take(bytes: number, key: string, grant: () => void): boolean {
+    if (this.#bytesPerS === 0) return true;
+    if (this.#queues.size === 0 && this.#bucket.tokensAt(performance.now()) > 0) {
+      this.#bucket.take(bytes);
+      return true;
+    }
+    const queue = this.#queues.get(key);
+    if (queue) queue.push({ bytes, grant });
+    else this.#queues.set(key, [{ bytes, grant }]);
+    this.#schedule();
+    return false;
+  }
+
+  /** Returns granted bytes that were not used. */
+  refund(bytes: number): void {
+    this.#bucket.refund(bytes);
+  }
+
+  close(): void {
+    if (this.#timer) clearTimeout(this.#timer);
+    this.#queues.clear();
+  }
+
+  #serve(): void {
+    while (this.#queues.size > 0 && (this.#bytesPerS === 0 || this.#bucket.tokensAt(performance.now()) > 0)) {
+      const [key, queue] = this.#queues.entries().next().value!;
+      const request = queue.shift()!;
+      // Round-robin: to the end of the queue, if it wants more.
+      this.#queues.delete(key);
+      if (queue.length > 0) this.#queues.set(key, queue);
+      this.#bucket.take(request.bytes);
+      request.grant();
+    }
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#timer) clearTimeout(this.#timer);
+    this.#timer = null;
+    if (this.#queues.size === 0) return;
+    const waitMs = this.#bytesPerS === 0 ? 0 : Math.max(1, Math.ceil(this.#bucket.waitMs(0, performance.now())));
+    this.#timer = setTimeout(() => this.#serve(), waitMs);
+  }
+}

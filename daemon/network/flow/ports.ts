@@ -1,0 +1,237 @@
+// The interfaces between the data plane and the rest of the daemon. `Downloads` is for the control server, `DataPlaneEvents` for the session.
+// `DataPlanePorts` lists everything that the data plane needs; daemon.ts provides it.
+
+import type { KeyObject } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+import type { Manifest } from '../../../codec/content/manifest.ts';
+import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
+import type { Address, FileRef } from '../../../codec/ids.ts';
+import type { PeerCall } from '../../../codec/tracker/reach.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
+import type { BanReason } from '../../pieces/types.ts';
+import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { PieceFile } from '../../storage/disk/piece-file.ts';
+import type { Copies } from '../../storage/local-content/copies.ts';
+import type { FolderTransfers, NamedFolderFiles, ProofTransfers } from './folder-ports.ts';
+
+export type DownloadRequest = Params<ControlApi, 'download_file'>;
+export type DownloadAnswer = Result<ControlApi, 'download_file'>;
+export type LocatedFile = Result<TrackerApi, 'locate_file'>;
+export type LocatedBatch = Result<TrackerApi, 'locate_batch'>;
+
+export interface DownloadCallOptions {
+  /** Aborted when the caller cancels (Ctrl-C). The call ends with CANCELLED, but the download continues. */
+  readonly signal: AbortSignal;
+  /** Called at once, and then a few times a second. */
+  readonly onProgress: (row: DownloadRow) => void;
+}
+
+/** Transfer limits in bytes a second; 0 = none. */
+export interface TransferLimits {
+  readonly up: number;
+  readonly down: number;
+}
+
+/** The interface for the control server. Everything except the limits concerns the logged-in user. */
+export interface Downloads {
+  /**
+   * Implements download_file. Resolves when the file has its final name, or at once with `detach`.
+   * @throws MtError of many kinds (codec/errors.ts). After NO_SEEDERS and DISK_FULL the download continues in the
+   * daemon.
+   */
+  download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer>;
+  /** Every download this daemon remembers, oldest first. */
+  list(): DownloadRow[];
+  /** Which pieces of a running download are present, and who sent them. @throws MtError NO_SUCH_DOWNLOAD */
+  pieces(file: FileRef): Result<ControlApi, 'show_pieces'>;
+  /** @throws MtError NO_SUCH_DOWNLOAD; pausing a paused download is no error. */
+  pause(file: FileRef): Promise<void>;
+  resume(file: FileRef): Promise<void>;
+  /** Deletes the `.part` file and tells the trackers. A finished download is only removed from the list. */
+  cancel(file: FileRef): Promise<void>;
+  /** Applies the values that are not null, also to running transfers. Returns the resulting limits. */
+  limits(change: { readonly up: number | null; readonly down: number | null }): TransferLimits;
+  /** The current content rates over all transfers in bytes per second, and the totals since the daemon started. */
+  rates(): {
+    readonly upload: number;
+    readonly download: number;
+    readonly bytesUploaded: number;
+    readonly bytesDownloaded: number;
+  };
+  /** For the heartbeat: verified pieces of each running download, in its wire form. */
+  partials(): Params<TrackerApi, 'heartbeat'>['downloads'];
+}
+
+/** Session events from the control plane. They take effect at once. */
+export interface DataPlaneEvents {
+  /**
+   * After a login or resume, this user's interrupted downloads continue. null (logout) stops everything and deletes
+   * nothing.
+   */
+  onSession(userId: string | null): void;
+  /** Disconnects this user: only one daemon if a fingerprint is given, and in all groups if `groupId` is null. */
+  onRevoked(revoked: { userId: string; fingerprint: string | null; groupId: string | null }): void;
+  /**
+   * Our tickets of an older epoch are renewed, and those of peers are soon refused.
+   * @param isGap the epoch comes from a snapshot, so it is unknown who left meanwhile.
+   */
+  onEpoch(groupId: string, epoch: number, isGap: boolean): void;
+  /** The event stream restarted, so earlier events may have been missed. */
+  onGap(): void;
+  /**
+   * Ends the uploads of this share or file, except those of the content whose manifest hash is `but`. A download of a
+   * removed file pauses, and continues if the file is restored.
+   */
+  onShareStopped(file: FileRef, but?: Uint8Array): void;
+  onFileRemoved(file: FileRef): void;
+  onGroupLeft(groupId: string): void;
+  /** A peer that cannot reach this daemon requests connection reversal. */
+  onCalled(call: PeerCall): void;
+}
+
+/** A request to fetch the corrupt pieces of a share from other peers. */
+export interface FetchRequest {
+  readonly file: VersionRef;
+  readonly manifest: Manifest;
+  readonly manifestHash: Uint8Array;
+  readonly pieces: readonly number[];
+  /** The sparse file that receives them. Its map is stored beside it. */
+  readonly partPath: string;
+  readonly mapPath: string;
+  readonly signal: AbortSignal;
+  /** Only from this user's daemons; null or absent: from all. */
+  readonly peer?: string | null;
+  /** Reports why the fetch is stalled; null when it is not. */
+  readonly onStall: (why: string | null) => void;
+}
+
+export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers, ProofTransfers {
+  /** Fetches pieces to repair a share (piece-fetch.ts). */
+  fetchPieces(request: FetchRequest): Promise<PieceFile>;
+  /** Stops listening, ends all transfers and persists their state. */
+  close(): Promise<void>;
+}
+
+/** Names a version of a file. */
+export interface VersionRef extends FileRef {
+  readonly version?: number;
+  /** Identifies a content, even that of a removed file. It overrides `version`. */
+  readonly manifestHash?: Uint8Array;
+}
+
+/** How a downloaded version relates to the file's other versions. */
+export interface VersionStanding {
+  /** The version was requested by number while a newer one existed. */
+  readonly isEarlier: boolean;
+  /** The file had been removed, and its owner or publisher fetched a remaining version. */
+  readonly isRemoved: boolean;
+  /** When it was seen to be the newest, by performance.now(). Anything published from here since is newer. */
+  readonly seenAtMs?: number;
+}
+
+/** What the data plane needs of the trackers. Calls use the session of the logged-in user; without one: NOT_LOGGED_IN. */
+export interface TrackerPort {
+  /** This method and the next two use `file.version`, or the newest version without it. */
+  locateFile(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<LocatedFile>;
+  locateBatch(
+    groupId: string,
+    items: readonly { readonly fileName: string; readonly manifestHash: Uint8Array }[],
+    options: { signal: AbortSignal; timeoutMs?: number },
+  ): Promise<LocatedBatch>;
+  /** The encoded manifest, not yet checked against its hash. */
+  getManifest(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<Uint8Array>;
+  /** Whether this content is the listed file's, or was one of its earlier versions. */
+  hasVersion(
+    file: FileRef,
+    content: Pick<Manifest, 'size' | 'sha1'>,
+    options?: { signal?: AbortSignal; timeoutMs?: number },
+  ): Promise<boolean>;
+  beginDownload(
+    file: FileRef,
+    manifestHash: Uint8Array,
+    options?: { signal?: AbortSignal; timeoutMs?: number },
+  ): Promise<void>;
+  /** Takes back `beginDownload`, at once and not through the outbox: delivered late, it could end a complete copy. */
+  dropCopy(file: FileRef, manifestHash: Uint8Array, options: { timeoutMs: number }): Promise<void>;
+  /** For each ticket bearer, in order: whether it is still logged in on that daemon and a member of the group. */
+  checkBearers(
+    bearers: readonly { readonly userId: string; readonly fingerprint: string; readonly groupId: string }[],
+    options: { signal: AbortSignal; timeoutMs: number },
+  ): Promise<readonly ('valid' | 'logged_out' | 'left')[]>;
+  /**
+   * Asks an unreachable peer to dial this daemon. It will identify itself with `call`.
+   * @returns where the sharer's tracker sees it, and `from`, the local end to punch from until `signal` aborts (absent: `localEnd`).
+   */
+  callPeer(
+    file: VersionRef,
+    peer: { readonly fingerprint: string; readonly ticket: Uint8Array; readonly call: string },
+    options: { signal: AbortSignal; timeoutMs: number },
+  ): Promise<Result<TrackerApi, 'call_peer'> & { readonly from?: Address }>;
+  /** The local address of the tracker connection, or null without a direct one. */
+  localEnd(): Address | null;
+  /** A new stream to the port of the tracker with this number, before TLS. @throws if it cannot be reached. */
+  connectTo(tracker: number, signal: AbortSignal): Promise<Duplex>;
+  /** Tells the trackers that a source was banned; in the background, and once. */
+  reportPeer(file: FileRef, peer: { userId: string; fingerprint: string }, reason: BanReason): void;
+  /**
+   * Watches until `signal` aborts, across failovers. The first event after each reconnect has `reset`. If the trackers
+   * do not know the file, an event has `removed`.
+   */
+  watchFile(file: VersionRef, onEvent: (event: WatchFileEvent) => void, signal: AbortSignal): void;
+  /** null while a tracker is reachable, otherwise the error. */
+  connectionError(): { readonly code: string; readonly message: string } | null;
+}
+export type WatchFileEvent = EventOf<TrackerApi, 'watch_file'>;
+
+/** What downloads need of the share registry: its shares by name. */
+export interface SharePort {
+  /** @param manifestHash selects a version. Without it, the one that is shared under that name. */
+  find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null;
+  /** The last share under this name, even if its file has changed. It may still serve as a basis. */
+  copyOf(file: FileRef): ServableShare | null;
+  /** Versions that were recorded at this path. The file there may be one of them, or none. */
+  copiesAt(file: FileRef, path: string): readonly ServableShare[];
+  /** The group's newest version, when what is shared from here is an earlier one; else null. */
+  newerVersion(file: FileRef): number | null;
+  /** Marks a share as missing or changed, and stops serving it. */
+  reportChanged(file: FileRef, state: 'missing' | 'changed', manifestHash?: Uint8Array): void;
+  /** Prepares the tracker state that finishing a download will need. */
+  prepare(): void;
+  /**
+   * Turns a finished download into a share: stored first, then recorded at the trackers (through the outbox if they
+   * have no quorum). An earlier version does not displace the share of that name. A removed file becomes no share, but
+   * can be restored from this copy.
+   * @returns null, or a warning if the trackers do not know of it yet.
+   */
+  addDownloaded(share: ServableShare, standing?: VersionStanding): Promise<string | null>;
+  /** Tells the trackers, through the outbox, that a download of this content was cancelled. */
+  giveUp(file: FileRef, manifestHash: Uint8Array): void;
+}
+
+/** This daemon's current identity and trusted keys. */
+export interface IdentityPort {
+  readonly keyPem: string;
+  readonly certPem: string;
+  readonly fingerprint: string;
+  /** null: nobody is logged in, and every ticket is refused. */
+  userId(): string | null;
+  /** The cluster's public keys, which verify tickets. Empty before the first contact with a tracker. */
+  clusterKeys(): readonly KeyObject[];
+  /** Unix ms by the trackers' clock, against which tickets are checked. */
+  nowMs(): number;
+  /** A group's latest known epoch. With null (offline), tickets stay valid until they expire. */
+  groupEpoch(groupId: string): number | null;
+}
+
+/** What serving and fetching need. */
+export interface PeerPorts {
+  readonly trackers: TrackerPort;
+  readonly copies: Copies;
+  readonly identity: IdentityPort;
+}
+
+export interface DataPlanePorts extends PeerPorts {
+  readonly shares: SharePort;
+  readonly folders: NamedFolderFiles;
+}

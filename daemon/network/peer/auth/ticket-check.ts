@@ -1,0 +1,110 @@
+// Validates a ticket: the cluster's signature, the content and daemon that it names, and that it is not revoked.
+
+import type { KeyObject } from 'node:crypto';
+import { type Grant, openBatchTicket, openTicket, type Ticket } from '../../../../codec/auth/ticket.ts';
+import { MtError } from '../../../../codec/errors.ts';
+import type { FileRef } from '../../../../codec/ids.ts';
+import { contentsDigest } from '../../../../codec/tracker/batch.ts';
+import { sameBytes } from '../../../base/system/same-bytes.ts';
+import type { IdentityPort } from '../../flow/ports.ts';
+import type { PeerLink } from '../connection/peer-link.ts';
+import { type Revocation, Revocations } from './revocations.ts';
+
+/** Without a hash: any version; without a name: any file. */
+interface Expected extends Partial<FileRef> {
+  readonly groupId: string;
+  readonly fingerprint: string;
+  readonly manifestHash?: Uint8Array;
+}
+
+export class TicketCheck {
+  readonly revocations = new Revocations();
+  readonly #identity: IdentityPort;
+
+  constructor(identity: IdentityPort) {
+    this.#identity = identity;
+  }
+
+  /** @throws MtError FORBIDDEN, saying which check failed. */
+  read(bytes: Uint8Array, expected: Expected): Ticket {
+    const ticket = this.#open(openTicket, bytes);
+    const isMeant =
+      ticket.file_name === (expected.fileName ?? ticket.file_name) &&
+      sameBytes(ticket.manifest_hash, expected.manifestHash ?? ticket.manifest_hash);
+    requireMatch(ticket, expected, isMeant);
+    return ticket;
+  }
+
+  /** As `read`. @param expected `hashes`: all manifest hashes of the batch, concatenated. */
+  readBatch(bytes: Uint8Array, expected: { groupId: string; fingerprint: string; hashes: Uint8Array }): Grant {
+    const ticket = this.#open(openBatchTicket, bytes);
+    requireMatch(ticket, expected, sameBytes(ticket.contents, contentsDigest(expected.hashes)));
+    return ticket;
+  }
+
+  /** Lets an open link live on under this ticket. @throws MtError FORBIDDEN */
+  extend(link: PeerLink, ticket: Grant): void {
+    this.requireValid(ticket);
+    if (ticket.user_id !== link.userId) throw new MtError('FORBIDDEN', 'The ticket is of another user');
+    link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
+  }
+
+  /** @throws MtError FORBIDDEN */
+  requireValid(ticket: Grant): void {
+    if (this.isVoid(ticket)) throw new MtError('FORBIDDEN', 'The ticket is no longer valid');
+  }
+
+  isVoid(ticket: Grant): boolean {
+    const { user_id: userId, fingerprint, group_id: groupId, epoch, not_before: madeAtMs } = ticket;
+    return (
+      this.revocations.isRevoked({ userId, fingerprint, groupId }, { epoch, madeAtMs }) ||
+      this.#isOutdated(groupId, epoch)
+    );
+  }
+
+  /** Validates a renewed ticket, and closes the link if it is invalid. */
+  renew(link: PeerLink, bytes: Uint8Array, expected: Omit<Expected, 'fingerprint'>): void {
+    try {
+      this.extend(link, this.read(bytes, { ...expected, fingerprint: link.fingerprint }));
+    } catch (error) {
+      link.fail(error);
+    }
+  }
+
+  /** Closes the link if its latest ticket is no longer valid. */
+  watch(link: PeerLink, groupId: string): void {
+    const { ticket } = link;
+    if (!ticket) return;
+    if (this.#identity.nowMs() > ticket.expiresAtMs) link.close(new MtError('FORBIDDEN', 'The ticket has expired'));
+    else if (this.#isOutdated(groupId, ticket.epoch))
+      link.close(new MtError('FORBIDDEN', 'The ticket is of an older epoch of the group'));
+  }
+
+  revoke(revocation: Revocation): void {
+    const { groupId } = revocation;
+    if (groupId !== null) this.#noteSessionEpoch(groupId);
+    const epoch = groupId === null ? null : this.revocations.epochOf(groupId);
+    this.revocations.revoke(revocation, epoch, this.#identity.nowMs());
+  }
+
+  #open<T>(open: (bytes: Uint8Array, keys: readonly KeyObject[], nowMs: number) => T, bytes: Uint8Array): T {
+    if (this.#identity.userId() === null) throw new MtError('FORBIDDEN', 'Nobody is logged in here');
+    return open(bytes, this.#identity.clusterKeys(), this.#identity.nowMs());
+  }
+
+  #isOutdated(groupId: string, epoch: number): boolean {
+    this.#noteSessionEpoch(groupId);
+    return this.revocations.isOutdated(groupId, epoch, this.#identity.nowMs());
+  }
+
+  /** The session may know a newer epoch than the last one reported here. */
+  #noteSessionEpoch(groupId: string): void {
+    const known = this.#identity.groupEpoch(groupId);
+    if (known !== null) this.revocations.noteEpoch(groupId, known, this.#identity.nowMs(), true);
+  }
+}
+
+function requireMatch(ticket: Grant, { groupId, fingerprint }: Expected, isForContent: boolean): void {
+  if (ticket.group_id !== groupId || !isForContent) throw new MtError('FORBIDDEN', 'The ticket is for another file');
+  if (ticket.fingerprint !== fingerprint) throw new MtError('FORBIDDEN', 'The ticket was given to another daemon');
+}

@@ -1,0 +1,29 @@
+// Applies the download rate limit. A link is not read again until its last bytes are charged to its download, so
+// downloads share the limit equally, however many sources each has.
+import type { Limiter } from '../../flow/limiter.ts';
+import type { PeerLink } from './peer-link.ts';
+
+let budgetCount = 0;
+
+export class DownloadBudget {
+  readonly #limiter: Pick<Limiter, 'take'>;
+  readonly #key = `download ${budgetCount++}`;
+  /** Received chunks that are not charged yet. One socket read may bring several. */
+  readonly #unpaid = new WeakMap<PeerLink, number>();
+
+  constructor(limiter: Pick<Limiter, 'take'>) {
+    this.#limiter = limiter;
+  }
+
+  /** Pauses the link until the limiter has granted all of its bytes. */
+  pay(link: PeerLink, bytes: number): void {
+    const onPaid = (): void => {
+      const unpaid = this.#unpaid.get(link)! - 1;
+      this.#unpaid.set(link, unpaid);
+      if (unpaid === 0) link.resume('limit');
+    };
+    if (this.#limiter.take(bytes, this.#key, onPaid)) return;
+    this.#unpaid.set(link, (this.#unpaid.get(link) ?? 0) + 1);
+    link.pause('limit');
+  }
+}

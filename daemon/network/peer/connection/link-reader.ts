@@ -1,0 +1,158 @@
+// The reading side of one download connection. It reports received bytes to the link's owner, and pauses the socket for
+// lack of memory or for the rate limit.
+//
+// The callback for a TLS record only counts bytes, since it runs 65,000 times for each GiB.
+import type { OnReadOpts, Socket } from 'node:net';
+import { type ConnectionOptions, type SecureContext, type TLSSocket, connect as tlsConnect } from 'node:tls';
+import { isMtError, type MtError } from '../../../../codec/errors.ts';
+import type { Address } from '../../../../codec/ids.ts';
+import { FrameReader, readByCopying } from './frame-reader.ts';
+import type { PeerLink } from './peer-link.ts';
+
+/**
+ * Each TLS record (at most 16 KiB) is one callback, which only counts its bytes. They are reported at the end of a block, or after this
+ * long on a slow link.
+ */
+const CONTENT_TOLD_MS = 20;
+
+/** No buffer for incoming content, or no tokens left in the download limit. */
+export type PauseReason = 'memory' | 'limit';
+
+export interface LinkReaderHandlers {
+  /** Handles frames during the handshake, before there is a link. */
+  payloadMax(type: string): number | undefined;
+  onFrame(type: string, payload: Buffer): void;
+  /** The other side broke the protocol. */
+  onBroken(error: MtError): void;
+}
+
+export class LinkReader {
+  readonly #reader: FrameReader;
+  link: PeerLink | null = null;
+  /** False until a request was sent. Any earlier byte is a protocol error. */
+  isHeard = false;
+  readonly #handlers: LinkReaderHandlers;
+  #socket: Socket | null = null;
+  /** Why the socket is paused; empty while it reads. */
+  readonly #pauses = new Set<PauseReason>();
+  /** Bytes not yet reported to the link's owner. */
+  #untoldBytes = 0;
+  #timer: NodeJS.Timeout | null = null;
+  /** The owner's `isContentLimited` at the last report or block header. */
+  #isLimited = true;
+
+  constructor(handlers: LinkReaderHandlers) {
+    this.#handlers = handlers;
+    this.#reader = new FrameReader({
+      payloadMax: (type) => (this.link ? this.link.payloadMax(type) : handlers.payloadMax(type)),
+      onFrame: (type, payload) => (this.link ? this.link.onFrame(type, payload) : handlers.onFrame(type, payload)),
+      onBlock: (header) => {
+        // A limit that was set while the link was idle applies to this frame already.
+        this.#isLimited = this.link?.owner?.isContentLimited === true;
+        return (this.link?.isOpen && this.link.owner?.onBlock?.(this.link, header, this)) || null;
+      },
+      onBlockEnd: (header, kept) => {
+        if (this.link?.isOpen) this.link.owner?.onBlockEnd?.(this.link, header, kept, this);
+      },
+    });
+  }
+
+  /** Dials with `onread`, which writes data directly to its destination and works only on outgoing connections. */
+  connect({ host, port }: Address, secureContext: SecureContext): TLSSocket {
+    const options: ConnectionOptions & { onread: OnReadOpts } = {
+      host,
+      port,
+      secureContext,
+      // Certificates are self-signed: the key's fingerprint is compared instead.
+      rejectUnauthorized: false,
+      checkServerIdentity: () => undefined,
+      onread: { buffer: () => this.#reader.buffer(), callback: (count) => this.#onRead(count) },
+    };
+    const socket = tlsConnect(options);
+    socket.setNoDelay(true);
+    this.#socket = socket;
+    return socket;
+  }
+
+  /** Reads an incoming connection. */
+  readFrom(socket: Socket): void {
+    this.#socket = socket;
+    readByCopying(socket, this.#reader, (count) => this.#onRead(count));
+  }
+
+  get isPaused(): boolean {
+    return this.#pauses.size > 0;
+  }
+
+  /** `count` bytes are in the reader's buffer. Returns whether the socket should continue reading. */
+  #onRead(count: number): boolean {
+    try {
+      return this.isHeard && this.#onBytes(count);
+    } catch (error) {
+      this.#fail(error);
+      return false;
+    }
+  }
+
+  pause(reason: PauseReason): void {
+    this.#pauses.add(reason);
+    this.#socket?.pause();
+  }
+
+  resume(reason: PauseReason): void {
+    if (!this.#pauses.delete(reason) || this.isPaused || !this.link?.isOpen) return;
+    this.link.excuse();
+    this.#socket?.resume();
+  }
+
+  /** See FrameReader. */
+  place(body: Buffer | null): void {
+    try {
+      this.#reader.place(body);
+      if (!this.#reader.isWaiting) this.resume('memory');
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** See FrameReader. */
+  drop(released: () => void): void {
+    this.#reader.drop(released);
+  }
+
+  end(): void {
+    if (this.#timer) clearTimeout(this.#timer);
+    this.#reader.end();
+  }
+
+  #onBytes(count: number): boolean {
+    const reader = this.#reader;
+    this.#untoldBytes += reader.taken(count);
+    if (reader.block === null || this.#isLimited) this.#report();
+    else this.#timer ??= setTimeout(() => this.#onTimer(), CONTENT_TOLD_MS);
+    if (reader.isWaiting && this.link?.isOpen) this.pause('memory');
+    return !this.isPaused;
+  }
+
+  #onTimer(): void {
+    this.#timer = null;
+    if (this.#untoldBytes > 0) this.#report();
+  }
+
+  #report(): void {
+    const { link } = this;
+    if (!link?.isOpen) return;
+    link.heard();
+    const bytes = this.#untoldBytes;
+    if (bytes === 0) return;
+    this.#untoldBytes = 0;
+    this.#isLimited = link.owner?.isContentLimited === true;
+    link.owner?.onContent?.(link, bytes);
+  }
+
+  /** A peer's error closes the link. Our own error crashes the process. */
+  #fail(error: unknown): void {
+    if (!isMtError(error)) throw error;
+    this.#handlers.onBroken(error);
+  }
+}

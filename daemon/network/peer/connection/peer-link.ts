@@ -1,0 +1,365 @@
+// An authenticated link to one peer for one file. It owns the write order (control frames before content), keepalives
+// and shutdown. The swarm interprets the messages.
+import type { TLSSocket } from 'node:tls';
+import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
+import { RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
+import {
+  BLOCK_HEADER_SIZE,
+  decodePeerFrame,
+  encodePeerFrame,
+  isPeerFrameType,
+  type PeerFrameType,
+  peerPayloadMax,
+  type Welcome,
+} from '../../../../codec/peer/peer-messages.ts';
+import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
+import type { PieceMessage } from '../../../pieces/messages.ts';
+import type { LinkRole } from '../../../pieces/types.ts';
+import type { BlockHeader } from './frame-reader.ts';
+import { type Detail, notificationFrame, toDetail, toMessage } from './link-messages.ts';
+import type { LinkReader, PauseReason } from './link-reader.ts';
+import { LinkWriter } from './link-writer.ts';
+import { StripedWriter } from './striped-writer.ts';
+
+/** A keepalive is sent after this much idle time, to tell a dead host from an idle peer. */
+const ALIVE_INTERVAL_MS = 1_000;
+/** How often the timeout is checked. */
+const ALIVE_CHECK_MS = 500;
+/** Three missed keepalives. With the check interval, a dead host is dropped within 5 s. */
+const SILENT_MS_MAX = 4_400;
+/**
+ * On a slow link, keepalives queue behind content or are retransmitted seconds later. Silences longer than this extend
+ * the timeout.
+ */
+const USUAL_SILENCE_MS = 1_600;
+const PATIENCE = 4;
+const PATIENCE_MS_MAX = 30_000;
+/** The timeout while slow content is in flight. */
+const SLOW_SILENT_MS_MAX = 15_000;
+/**
+ * Every nth check sends an echo request to measure the round trip. The accepting side also sends one at once, before
+ * content queues up, and with its first checks, since new connections answer slowly.
+ */
+const ECHO_EVERY = 12;
+const FIRST_ECHOES = 3;
+/**
+ * Blocks written to the socket but not yet taken by the kernel: enough to keep it busy, few enough for control frames
+ * to overtake the rest.
+ */
+export const UNSENT_BLOCKS_MAX = 2;
+/** How long a closing link stays open to deliver its error. */
+const LINGER_MS = 1_000;
+
+/** The link's callbacks. Content events occur on download links only. */
+export interface LinkOwner {
+  onMessage?(link: PeerLink, message: PieceMessage): void;
+  onBlock?(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait';
+  onBlockEnd?(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void;
+  /** A delta or batch message. */
+  onDetail?(link: PeerLink, detail: Detail): void;
+  onTicket?(link: PeerLink, ticket: Uint8Array): void;
+  /** Content bytes arrived: possibly part of a block, or the sum of several reads. */
+  onContent?(link: PeerLink, bytes: number): void;
+  /** Under a rate limit, every read is reported. */
+  readonly isContentLimited?: boolean;
+  onRtt?(link: PeerLink, rttMs: number): void;
+  /** Whether keepalives may be queued behind content on a slow link. Default: false. */
+  isSlow?(link: PeerLink): boolean;
+  onClose(link: PeerLink, error: MtError): void;
+}
+
+type WelcomeFields = Omit<Welcome, 'versions'>;
+
+export interface LinkOptions {
+  readonly role: LinkRole;
+  readonly socket: TLSSocket;
+  /** The peer's authenticated key fingerprint. */
+  readonly fingerprint: string;
+  readonly userId: string;
+  /** null: not measured yet. */
+  readonly rttMs: number | null;
+  /** The reader of a download link. */
+  readonly input: LinkReader | null;
+  /** Its bytes go through a relay. */
+  readonly isRelayed?: boolean;
+  /** The dialler's hello has `runs`. */
+  readonly takesRuns?: boolean;
+  /** The dialler's hello has `ranges`. */
+  readonly isForRanges?: boolean;
+  /** From the peer's welcome: its optional protocol features, and the file's attributes. */
+  readonly welcome?: WelcomeFields;
+}
+
+export class PeerLink {
+  readonly role: LinkRole;
+  readonly fingerprint: string;
+  readonly userId: string;
+  readonly isRelayed: boolean;
+  readonly takesRuns: boolean;
+  /** A requested range may be sent in one frame if it begins its piece. Delta downloads expect blocks. */
+  readonly takesWholeRanges: boolean;
+  readonly welcome: WelcomeFields;
+  /** The smallest round trip seen, which excludes queueing delay. */
+  rttMs: number | null;
+  /** Links with the same key are one neighbour of a swarm. A daemon that reads ranges of a file while it downloads it is two. */
+  neighbourKey: string;
+  owner: LinkOwner | null = null;
+  /** Called when a parallel stream joins, so that queued content can use it. */
+  onJoined: (() => void) | null = null;
+  /** For an upload link: the expiry (Unix ms) and group epoch of the dialler's ticket. */
+  ticket: { expiresAtMs: number; epoch: number } | null = null;
+  readonly #sockets: TLSSocket[];
+  readonly #main: LinkWriter;
+  readonly #stripedWriter: StripedWriter;
+  /** One reader for each connection that receives content. */
+  readonly #linkReaders: LinkReader[];
+  #over: MtError | null = null;
+  #heardAtMs = performance.now();
+  /** The longest observed gap between messages, or the slowest ping reply. */
+  #waitMsMax = 0;
+  #aliveCount = 0;
+  #echoes = new Map<number, number>();
+  readonly #timer: NodeJS.Timeout;
+
+  constructor(options: LinkOptions) {
+    this.role = options.role;
+    this.fingerprint = options.fingerprint;
+    this.neighbourKey = options.fingerprint;
+    this.userId = options.userId;
+    this.rttMs = options.rttMs;
+    this.isRelayed = options.isRelayed ?? false;
+    this.takesRuns = options.takesRuns ?? false;
+    this.takesWholeRanges = this.takesRuns && options.isForRanges === true;
+    this.welcome = options.welcome ?? {};
+    this.#sockets = [options.socket];
+    this.#linkReaders = options.input ? [options.input] : [];
+    this.#main = new LinkWriter(options.socket, () => this.fail(new MtError('CLOSED', 'The peer does not read')));
+    this.#stripedWriter = new StripedWriter(this.#main);
+    this.#timer = setInterval(() => this.#checkAlive(), ALIVE_CHECK_MS);
+    this.#timer.unref();
+    if (this.rttMs === null) this.#checkAlive();
+  }
+
+  get isOpen(): boolean {
+    return this.#over === null;
+  }
+
+  /** Largest payload that the other side may send now. */
+  payloadMax(type: string): number | undefined {
+    if (type === 'block' && this.takesRuns && this.role === 'download') return BLOCK_HEADER_SIZE + RUN_PIECE_SIZE_MAX;
+    return peerPayloadMax(type, this.role === 'upload' ? 'dialler' : 'acceptor', true);
+  }
+
+  /** Records that bytes arrived. */
+  heard(nowMs = performance.now()): void {
+    this.#waitMsMax = Math.max(this.#waitMsMax, nowMs - this.#heardAtMs);
+    this.#heardAtMs = nowMs;
+  }
+
+  /** @throws MtError PROTOCOL if the payload does not match its type. */
+  onFrame(type: string, payload: Buffer): void {
+    if (this.#over) return;
+    if (!isPeerFrameType(type)) throw new MtError('PROTOCOL', `unexpected frame type "${type}"`);
+    switch (type) {
+      case 'ping': {
+        const [id] = decodePeerFrame(type, payload);
+        if (id > 0) this.#say('pong', [id]);
+        return;
+      }
+      case 'pong':
+        return this.#onPong(decodePeerFrame(type, payload)[0]);
+      case 'refused':
+        return this.close(MtError.fromWire(decodePeerFrame(type, payload)));
+      case 'ticket': {
+        // Copied, because the payload is valid only during this call.
+        const ticket = Uint8Array.from(decodePeerFrame(type, payload)[0]);
+        return this.owner?.onTicket?.(this, ticket);
+      }
+      case 'describe':
+      case 'outline':
+      case 'parts':
+      case 'batch':
+      case 'confirm':
+      case 'confirmed': {
+        const detail = toDetail(type, payload);
+        return this.owner?.onDetail?.(this, detail);
+      }
+      default: {
+        const message = toMessage(type, payload);
+        if (message.type === 'got')
+          for (let i = 0; i < (message.count ?? 1); i++) this.#stripedWriter.onArrived(message.piece + i, true);
+        else if (message.type === 'cancel' || message.type === 'decline')
+          this.#stripedWriter.onArrived(message.piece, false);
+        this.owner?.onMessage?.(this, message);
+      }
+    }
+  }
+
+  send(message: PieceMessage): void {
+    switch (message.type) {
+      case 'bitfield':
+        return this.#say('bitfield', [message.bytes]);
+      case 'have':
+      case 'getting':
+      case 'want':
+        return this.#put(notificationFrame(message));
+      case 'offer':
+        return this.#say('offer', [message.piece, message.endgame, message.count]);
+      case 'accept': {
+        const ranges = message.ranges.map(({ first, count }): [number, number] => [first, count]);
+        return this.#say('accept', [message.offered, message.piece, ranges, message.reverse, message.count]);
+      }
+      case 'got':
+        return this.#say('got', [message.piece, message.count]);
+      case 'load':
+        // Earlier releases would close the link.
+        if (this.welcome.load) this.#say('load', [message.isCpuBound]);
+        return;
+      case 'alive':
+        return this.#say('alive', []);
+      default:
+        return this.#say(message.type, [message.piece]);
+    }
+  }
+
+  tell(detail: Detail): void {
+    const { type, piece } = detail;
+    if (type === 'describe') this.#say(type, [piece]);
+    else if (type === 'outline') this.#say(type, [piece, detail.bytes]);
+    else if (type === 'confirm') this.#say(type, [piece, detail.copies]);
+    else if (type === 'confirmed') this.#say(type, [piece, detail.answers]);
+    else if (type === 'batch') this.#say(type, [piece, detail.ticket, detail.hashes, detail.wanted]);
+    else this.#say(type, [piece, detail.parts.map(([offset, size]): [number, number] => [offset, size])]);
+  }
+
+  /** Presents a renewed ticket before the old one expires. */
+  sendTicket(ticket: Uint8Array): void {
+    this.#say('ticket', [ticket]);
+  }
+
+  /** Another connection of this link, for content only. @param linkReader of a download link. */
+  join(socket: TLSSocket, linkReader: LinkReader | null): void {
+    if (this.#over) return void socket.destroy();
+    this.#sockets.push(socket);
+    if (linkReader) this.#linkReaders.push(linkReader);
+    else
+      this.#stripedWriter.add(new LinkWriter(socket, () => this.fail(new MtError('CLOSED', 'The peer does not read'))));
+    this.onJoined?.();
+  }
+
+  /**
+   * Stops using parallel streams once other peers fetch too. One connection each fills the uplink, and more would only
+   * compete.
+   */
+  narrow(): void {
+    this.#stripedWriter.narrow();
+  }
+
+  get connectionCount(): number {
+    return this.#sockets.length;
+  }
+
+  /** The blocks queued on the connection that the next block would use. */
+  get unsentBlocks(): number {
+    return this.#stripedWriter.unsentBlocks;
+  }
+
+  /**
+   * Sends content (a block frame, or the rest of one) after the pending control frames.
+   * @param done called when the kernel has accepted the bytes or the link has ended. The buffer is then free.
+   * @param piece the piece that the peer will acknowledge, or null if it will not.
+   * @param isRest it continues the block that was sent last.
+   */
+  sendContent(bytes: Buffer, done: () => void, piece: number | null = null, isRest = false): void {
+    this.#stripedWriter.send(bytes, done, { piece, isRest });
+  }
+
+  get isPaused(): boolean {
+    return this.#linkReaders.some(({ isPaused }) => isPaused);
+  }
+
+  pause(reason: PauseReason): void {
+    for (const linkReader of this.#linkReaders) linkReader.pause(reason);
+  }
+
+  resume(reason: PauseReason): void {
+    for (const linkReader of this.#linkReaders) linkReader.resume(reason);
+  }
+
+  /** Resets the silence timer, because this side was not reading. */
+  excuse(): void {
+    this.#heardAtMs = performance.now();
+  }
+
+  /** Closes the link, and sends the reason if it is a refusal. Idempotent. */
+  close(error: MtError = new MtError('CLOSED', 'The link was closed')): void {
+    if (this.#over) return;
+    if (isMtError(error, 'FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED'))
+      this.#say('refused', error.toWire(PROTOCOL_VERSION_MIN));
+    this.#over = error;
+    clearInterval(this.#timer);
+    for (const linkWriter of this.#stripedWriter) linkWriter.end();
+    // Destroyed at once, because a paused socket would never notice the end of the stream.
+    if (this.role === 'download') this.#destroy();
+    for (const linkReader of this.#linkReaders) linkReader.end();
+    if (this.role === 'upload') setTimeout(() => this.#destroy(), LINGER_MS).unref();
+    this.owner?.onClose(this, error);
+  }
+
+  /** Closes the link after a framing or socket error. */
+  fail(error: unknown): void {
+    this.close(
+      isMtError(error) ? error : new MtError('CLOSED', 'The link ended', undefined, { cause: toMtError(error) }),
+    );
+  }
+
+  #say<T extends PeerFrameType>(type: T, payload: Parameters<typeof encodePeerFrame<T>>[1]): void {
+    this.#put(encodePeerFrame(type, payload));
+  }
+
+  #put(frame: Buffer): void {
+    if (!this.#over) this.#main.put(frame);
+  }
+
+  #destroy(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  get #patienceMs(): number {
+    const unusualMs = Math.max(0, this.#waitMsMax - USUAL_SILENCE_MS);
+    const usualMs = this.owner?.isSlow?.(this) ? SLOW_SILENT_MS_MAX : SILENT_MS_MAX;
+    return Math.min(PATIENCE_MS_MAX, usualMs + PATIENCE * unusualMs);
+  }
+
+  #checkAlive(): void {
+    const nowMs = performance.now();
+    if (!this.isPaused && nowMs - this.#heardAtMs > this.#patienceMs) {
+      this.#destroy();
+      return this.fail(new MtError('CLOSED', 'The peer went silent'));
+    }
+    if ([...this.#stripedWriter].some((linkWriter) => linkWriter.isStuck(nowMs))) {
+      this.#destroy();
+      return this.fail(new MtError('CLOSED', 'The peer does not read what it asked for'));
+    }
+    this.#aliveCount++;
+    if ((this.role === 'upload' && this.#aliveCount <= FIRST_ECHOES) || this.#aliveCount % ECHO_EVERY === 0)
+      this.#askEcho();
+    else if (nowMs - this.#main.saidAtMs >= ALIVE_INTERVAL_MS) this.#say('ping', [0]);
+  }
+
+  #askEcho(): void {
+    this.#echoes.set(this.#aliveCount, performance.now());
+    this.#say('ping', [this.#aliveCount]);
+  }
+
+  #onPong(id: number): void {
+    const sentAtMs = this.#echoes.get(id);
+    if (sentAtMs === undefined) return;
+    this.#echoes.clear();
+    const rttMs = performance.now() - sentAtMs;
+    this.#waitMsMax = Math.max(this.#waitMsMax, rttMs + ALIVE_INTERVAL_MS);
+    if (this.rttMs !== null && rttMs >= this.rttMs) return;
+    this.rttMs = rttMs;
+    this.owner?.onRtt?.(this, rttMs);
+  }
+}

@@ -1,0 +1,102 @@
+// Stripes a link's blocks over its connections: one, or several on a high-latency path. Each block takes the connection
+// with the earliest expected arrival, so that the slowest one does not finish last on its own.
+//
+// One TCP connection starts too slowly over a long round trip. Several distant receivers get one connection each and are paced, because
+// together they would overflow the router's queue.
+import { BLOCK_SIZE } from '../../../../codec/limits.ts';
+import type { LinkWriter } from './link-writer.ts';
+
+/** The half-life of the moving average of each connection's throughput. */
+const HALF_LIFE_MS = 1_000;
+/** A prior, so that all connections start with the same speed. */
+const ARRIVED_BYTES_MIN = 4 * BLOCK_SIZE;
+
+interface Lane {
+  readonly linkWriter: LinkWriter;
+  /** Written, and not yet acknowledged. */
+  bytesUnderWay: number;
+  /** Decays exponentially. */
+  bytesArrived: number;
+}
+
+export class StripedWriter {
+  readonly #main: LinkWriter;
+  readonly #lanes: Lane[] = [];
+  #last: Lane;
+  /** For each piece in flight, the bytes on each lane. */
+  readonly #sent = new Map<number, [Lane, number][]>();
+  #agedAtMs = 0;
+  #isNarrow = false;
+
+  /** @param main the connection for control frames, which carries an offer before its content. */
+  constructor(main: LinkWriter) {
+    this.#main = main;
+    this.#last = this.add(main);
+  }
+
+  *[Symbol.iterator](): Generator<LinkWriter> {
+    for (const { linkWriter } of this.#lanes) yield linkWriter;
+  }
+
+  add(linkWriter: LinkWriter): Lane {
+    const lane = { linkWriter, bytesUnderWay: 0, bytesArrived: 0 };
+    this.#lanes.push(lane);
+    return lane;
+  }
+
+  /** Uses only the first connection from now on, unless several have already delivered. */
+  narrow(): void {
+    this.#isNarrow ||= this.#lanes.every(({ bytesArrived }) => bytesArrived === 0);
+  }
+
+  /** The blocks queued on the connection that the next block would use. */
+  get unsentBlocks(): number {
+    return this.#next.linkWriter.unsentBlocks;
+  }
+
+  /**
+   * @param piece null if its arrival will not be acknowledged. @param isRest it continues the block that was sent last.
+   */
+  send(bytes: Buffer, done: () => void, { piece, isRest }: { piece: number | null; isRest: boolean }): void {
+    if (!isRest) this.#last = this.#next;
+    const lane = this.#last;
+    const { length } = bytes;
+    lane.bytesUnderWay += length;
+    if (piece !== null) this.#note(piece, lane, length);
+    if (lane.linkWriter !== this.#main) this.#main.flush();
+    lane.linkWriter.sendContent(bytes, () => {
+      if (piece === null) lane.bytesUnderWay -= length;
+      done();
+    });
+  }
+
+  /** The peer has received the piece or, with `isWhole` false, has cancelled it. */
+  onArrived(piece: number, isWhole: boolean, nowMs = performance.now()): void {
+    const age = 2 ** ((this.#agedAtMs - nowMs) / HALF_LIFE_MS);
+    this.#agedAtMs = nowMs;
+    for (const lane of this.#lanes) lane.bytesArrived *= age;
+    for (const [lane, bytes] of this.#sent.get(piece) ?? []) {
+      lane.bytesUnderWay -= bytes;
+      if (isWhole) lane.bytesArrived += bytes;
+    }
+    this.#sent.delete(piece);
+  }
+
+  #note(piece: number, lane: Lane, bytes: number): void {
+    const sent = this.#sent.get(piece);
+    if (sent) sent.push([lane, bytes]);
+    else this.#sent.set(piece, [[lane, bytes]]);
+  }
+
+  get #next(): Lane {
+    let [best] = this.#lanes as [Lane];
+    if (this.#isNarrow) return best;
+    for (const lane of this.#lanes) if (callOptions(lane) < callOptions(best)) best = lane;
+    return best;
+  }
+}
+
+/** The relative wait for the next block on this lane. */
+function callOptions({ bytesUnderWay, bytesArrived }: Lane): number {
+  return (bytesUnderWay + BLOCK_SIZE) / (bytesArrived + ARRIVED_BYTES_MIN);
+}

@@ -1,0 +1,320 @@
+// Dials a peer, verifies its key, presents the ticket, and returns a download link. The socket reads directly into the
+// frame reader's buffers (`onread`), which Node allows only on outgoing connections.
+import type { SecureContext, TLSSocket } from 'node:tls';
+import { hasCause } from '../../../codec/causes/causes.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { type Address, formatAddress } from '../../../codec/ids.ts';
+import {
+  decodePeerFrame,
+  decodePeerHello,
+  encodePeerHello,
+  peerPayloadMax,
+  welcomeSchema,
+} from '../../../codec/peer/peer-messages.ts';
+import { explainSilence } from '../../../codec/service/large-packets.ts';
+import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
+import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
+import { fingerprintOfPeer } from './auth/tls.ts';
+import { LinkReader } from './connection/link-reader.ts';
+import { PeerLink } from './connection/peer-link.ts';
+import type { ReversalRequester } from './nat/reversal-requester.ts';
+import { FAR_MS, ParallelStreams } from './parallel-streams.ts';
+
+/**
+ * The timeout for TCP and TLS, and again for the welcome. A call has its own, which starts when it leaves the queue.
+ */
+const DIAL_MS_MAX = 5_000;
+/** The delay before the next address is dialled: seven start within a second. RFC 8305 §5 requires at least 100 ms. */
+const NEXT_ADDRESS_MS = 150;
+/** A reachable peer has answered by then, unless it is very distant. */
+const CALL_AFTER_MS = 700;
+/** The dependencies of dialling, shared by all files. */
+export interface Dialler {
+  readonly context: SecureContext;
+  /** null disables connection reversal. */
+  readonly reversalRequester: Pick<ReversalRequester, 'call' | 'wasRelayed'> | null;
+}
+
+export interface DialOptions {
+  readonly peer: PeerInfo;
+  readonly dialler: Dialler;
+  /** Whether a relay may be used. Default: true. */
+  readonly mayRelay?: boolean;
+  /** A large transfer from this peer alone: use parallel streams if the latency is high. */
+  readonly isBulk?: boolean;
+  readonly groupId: string;
+  readonly fileName: string;
+  /** Absent: the newest. */
+  readonly version?: number;
+  readonly manifestHash: Uint8Array;
+  /** The trackers know the file by this hash: it may be an earlier version, or a removed file. */
+  readonly isByContent?: boolean;
+  readonly ticket: Uint8Array;
+  /** The bitfield of local pieces. */
+  readonly have?: () => Uint8Array;
+  /** The link's owner takes runs of pieces. */
+  readonly takesRuns?: boolean;
+  /** The link is for the group's small files in general, not for this file (group-links.ts). */
+  readonly isForGroup?: boolean;
+  /** The link only requests byte ranges (daemon/transfers/reader/). */
+  readonly isForRanges?: boolean;
+}
+
+/**
+ * @param onLink called once, synchronously with the peer's welcome. Set the link's owner there, so that no message is
+ * lost.
+ * @param onFailed called once instead, with MtError FORBIDDEN if refused, PROTOCOL, or CLOSED or TIMEOUT if
+ * unreachable.
+ * @returns a function that cancels the attempt.
+ */
+export function dial(
+  options: DialOptions,
+  onLink: (link: PeerLink) => void,
+  onFailed: (error: MtError) => void,
+): () => void {
+  const attempt = new Dial(options, onLink, onFailed);
+  return () => attempt.fail(new MtError('CANCELLED', 'The dial was given up'));
+}
+
+/** A connection attempt to one of the peer's addresses. */
+interface Attempt {
+  readonly address: Address;
+  readonly socket: TLSSocket;
+  readonly linkReader: LinkReader;
+  readonly isRelayed: boolean;
+  streams: ParallelStreams | null;
+}
+
+class Dial {
+  readonly #options: DialOptions;
+  readonly #onLink: (link: PeerLink) => void;
+  readonly #onFailed: (error: MtError) => void;
+  #timer: NodeJS.Timeout;
+  /** Addresses that were not tried yet. */
+  readonly #left: Address[];
+  readonly #attempts = new Set<Attempt>();
+  #nextTimer: NodeJS.Timeout | undefined;
+  #callTimer: NodeJS.Timeout | undefined;
+  /** Cancels the connection reversal; null if none is pending. */
+  #cancelReversal: (() => void) | null = null;
+  /** The errors of the failed addresses. */
+  readonly #errors: MtError[] = [];
+  /** The first attempt that authenticated as the peer. */
+  #chosen: Attempt | null = null;
+  /** An address that accepted the connection and closed it without a byte. */
+  #silent: Address | undefined;
+  #link: PeerLink | null = null;
+  #isOver = false;
+  #helloSentAtMs = 0;
+
+  constructor(options: DialOptions, onLink: (link: PeerLink) => void, onFailed: (error: MtError) => void) {
+    this.#options = options;
+    this.#onLink = onLink;
+    this.#onFailed = onFailed;
+    this.#timer = this.#failIn(DIAL_MS_MAX);
+    this.#left = addressesOf(options.peer);
+    this.#tryNext();
+    const { peer, dialler } = options;
+    const isClosed = peer.reach?.open === false || dialler.reversalRequester?.wasRelayed(peer.fingerprint);
+    this.#callTimer = setTimeout(() => this.#call(), isClosed ? 0 : CALL_AFTER_MS);
+  }
+
+  fail(error: MtError): void {
+    if (this.#link) return this.#link.fail(error);
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#endTries(null);
+    this.#onFailed(error);
+  }
+
+  #failIn(ms: number): NodeJS.Timeout {
+    return setTimeout(() => this.#giveUp(new MtError('TIMEOUT', `No answer from the peer at ${this.#where()}`)), ms);
+  }
+
+  #giveUp(error: MtError): void {
+    const silent = [...this.#attempts].find(({ socket }) => !socket.connecting)?.address ?? this.#silent;
+    if (this.#chosen || !silent) return this.fail(error);
+    void explainSilence(silent, error).then((why) => {
+      if (!this.#chosen) this.fail(why); // unless an address answered meanwhile
+    });
+  }
+
+  #endTries(chosen: Attempt | null): void {
+    clearTimeout(this.#timer);
+    clearTimeout(this.#nextTimer);
+    clearTimeout(this.#callTimer);
+    this.#cancelReversal?.();
+    for (const attempt of this.#attempts) {
+      if (attempt === chosen) continue;
+      attempt.socket.destroy();
+      attempt.streams?.close();
+    }
+  }
+
+  #where(): string {
+    return formatAddress(this.#chosen?.address ?? this.#options.peer.address);
+  }
+
+  /**
+   * Happy Eyeballs (RFC 8305 §5): the next address does not wait for the previous one to fail, and the first to
+   * authenticate wins.
+   */
+  #tryNext(): void {
+    clearTimeout(this.#nextTimer);
+    const address = this.#left.shift();
+    if (!address) return;
+    this.#attempts.add(this.#connect(address));
+    if (this.#left.length > 0) this.#nextTimer = setTimeout(() => this.#tryNext(), NEXT_ADDRESS_MS);
+  }
+
+  /** Starts connection reversal while the direct attempts continue. Daemons of release 0.1.0 do not support it. */
+  #call(): void {
+    const { peer, groupId, fileName, version, ticket, dialler, mayRelay = true } = this.#options;
+    if (this.#isOver || this.#chosen || this.#cancelReversal || !peer.reach || !dialler.reversalRequester) return;
+    clearTimeout(this.#callTimer);
+    clearTimeout(this.#timer);
+    const { manifestHash, isByContent } = this.#options;
+    this.#cancelReversal = dialler.reversalRequester.call(
+      { groupId, fileName, ...(version !== undefined && { version }), ...(isByContent && { manifestHash }) },
+      { fingerprint: peer.fingerprint, ticket, mayRelay },
+      (socket, isRelayed) => this.#onCalled(socket, isRelayed),
+      (error) => {
+        this.#cancelReversal = null;
+        // The direct attempts began before the call, and have had more than their time.
+        if (hasCause(error.reason, 'no_relay')) return this.#giveUp(error);
+        this.#errors.push(error);
+        this.#timer = this.#failIn(DIAL_MS_MAX); // for the attempts that are still running
+        this.#failIfNoneIsLeft();
+      },
+    );
+  }
+
+  #onCalled(socket: TLSSocket, isRelayed: boolean): void {
+    if (this.#isOver || this.#chosen) return void socket.destroy();
+    const linkReader = this.#makeLinkReader();
+    const attempt: Attempt = { address: this.#options.peer.address, socket, linkReader, isRelayed, streams: null };
+    this.#attempts.add(attempt);
+    linkReader.readFrom(socket);
+    this.#watchEnd(attempt);
+    this.#choose(attempt);
+  }
+
+  #makeLinkReader(): LinkReader {
+    return new LinkReader({
+      payloadMax: (type) => peerPayloadMax(type, 'acceptor', false),
+      onFrame: (type, payload) => this.#onWelcome(type, payload),
+      onBroken: (error) => this.fail(error),
+    });
+  }
+
+  #connect(address: Address): Attempt {
+    const linkReader = this.#makeLinkReader();
+    const socket = linkReader.connect(address, this.#options.dialler.context);
+    const attempt: Attempt = { address, socket, linkReader, isRelayed: false, streams: null };
+    if (this.#options.isBulk) this.#addStreamsIfFar(attempt);
+    socket.on('secureConnect', () => this.#onSecure(attempt));
+    this.#watchEnd(attempt);
+    return attempt;
+  }
+
+  /** A slow answer from a reachable peer's main address means high latency. Its other addresses may simply be dead. */
+  #addStreamsIfFar(attempt: Attempt): void {
+    const { dialler, peer } = this.#options;
+    const { socket, address } = attempt;
+    const add = (): void => {
+      if (!socket.destroyed) attempt.streams = new ParallelStreams(address, dialler.context, peer.fingerprint);
+    };
+    const isLikely = peer.reach?.open !== false && formatAddress(address) === formatAddress(peer.address);
+    const timer = setTimeout(() => (isLikely ? add() : socket.once('connect', add)), FAR_MS);
+    socket.once('connect', () => clearTimeout(timer));
+    socket.once('close', () => attempt.streams?.close());
+  }
+
+  #watchEnd(attempt: Attempt): void {
+    const { socket, address } = attempt;
+    const where = formatAddress(address);
+    socket.on('error', (cause) => {
+      this.#lost(attempt, new MtError('CLOSED', `The peer at ${where} cannot be reached`, undefined, { cause }));
+    });
+    const onEnd = (): void => {
+      if (!this.#chosen && this.#attempts.has(attempt)) this.#silent = address;
+      this.#lost(attempt, new MtError('CLOSED', `The peer at ${where} ended the connection`));
+    };
+    socket.on('close', onEnd);
+    socket.on('end', onEnd);
+  }
+
+  /** This address failed. The dial fails only when no address is left to try. */
+  #lost(attempt: Attempt, error: MtError): void {
+    if (attempt === this.#chosen) return this.fail(error);
+    if (this.#isOver || this.#chosen || !this.#attempts.delete(attempt)) return;
+    attempt.socket.destroy();
+    attempt.streams?.close();
+    this.#errors.push(error);
+    this.#tryNext();
+    if (this.#attempts.size === 0 && !this.#cancelReversal) this.#call();
+    this.#failIfNoneIsLeft();
+  }
+
+  #failIfNoneIsLeft(): void {
+    if (this.#attempts.size > 0 || this.#cancelReversal) return;
+    // A wrong key at one of several addresses is expected: every home network has a 192.168.1.2.
+    this.#giveUp(this.#errors.find(({ code }) => code !== 'FORBIDDEN') ?? this.#errors[0]!);
+  }
+
+  #onSecure(attempt: Attempt): void {
+    if (this.#isOver || this.#chosen) return;
+    if (fingerprintOfPeer(attempt.socket) !== this.#options.peer.fingerprint) {
+      const where = formatAddress(attempt.address);
+      return this.#lost(attempt, new MtError('FORBIDDEN', `Another program answers at ${where}`));
+    }
+    this.#choose(attempt);
+  }
+
+  /** The peer is authenticated: sends the hello. */
+  #choose(attempt: Attempt): void {
+    const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup, isForRanges, takesRuns } = this.#options;
+    this.#chosen = attempt;
+    attempt.linkReader.isHeard = true;
+    this.#endTries(attempt);
+    this.#timer = this.#failIn(DIAL_MS_MAX);
+    this.#helloSentAtMs = performance.now();
+    const wanted = { group_id: groupId, file_name: fileName, manifest_hash: manifestHash, ticket };
+    // Daemons of release 0.1.0 report no `reach`.
+    const { streams } = attempt;
+    const told = peer.reach && {
+      ...(have && { have: have() }),
+      ...(streams && { link: streams.number }),
+      ...(takesRuns && { runs: true }),
+      ...(isForGroup && { small_files: true }),
+      ...(isForRanges && { ranges: true }),
+    };
+    attempt.socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...wanted, ...told }));
+    streams?.announce();
+  }
+
+  /** The first frame: a welcome, or a refusal. */
+  #onWelcome(type: string, payload: Buffer): void {
+    if (type === 'refused') return this.fail(MtError.fromWire(decodePeerFrame('refused', payload)));
+    const { versions, link: number, ...welcome } = decodePeerHello(payload, welcomeSchema);
+    agreeOnVersion(OWN_VERSIONS, versions);
+    clearTimeout(this.#timer);
+    const { peer, takesRuns = false } = this.#options;
+    this.#link = new PeerLink({
+      role: 'download',
+      socket: this.#chosen!.socket,
+      fingerprint: peer.fingerprint,
+      userId: peer.user_id,
+      rttMs: performance.now() - this.#helloSentAtMs,
+      input: this.#chosen!.linkReader,
+      isRelayed: this.#chosen!.isRelayed,
+      takesRuns,
+      welcome,
+    });
+    const { linkReader, streams } = this.#chosen!;
+    linkReader.link = this.#link;
+    if (number !== undefined && number === streams?.number) streams.open(this.#link);
+    else streams?.close();
+    this.#onLink(this.#link);
+  }
+}

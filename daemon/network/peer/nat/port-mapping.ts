@@ -1,0 +1,217 @@
+// A NAT-PMP client (RFC 6886) that maps the peer port on the router (--map-port). Its socket is connected to the
+// default gateway, so other senders are ignored. The mapping is renewed at half its lifetime and when the router
+// announces a restart, and is released on shutdown.
+//
+//   request: 0 ‖ 0 (which address?)                                         answer: 0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
+//            0 ‖ 2 (map TCP) ‖ 0 0 ‖ port 2 ‖ port outside 2 ‖ seconds 4            0 ‖ 130 ‖ result 2 ‖ epoch 4 ‖ port 2 ‖ outside 2 ‖ seconds 4
+import { createSocket, type Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { closing } from '../../../../codec/closing.ts';
+import { type Address, formatAddress } from '../../../../codec/ids.ts';
+import { onRouterAnnouncement } from './router-announcements.ts';
+
+const ROUTER_PORT = 5351;
+const ADDRESS = 0;
+const MAP_TCP = 2;
+const ANSWER = 128;
+const ADDRESS_ANSWER_SIZE = 12;
+const MAP_ANSWER_SIZE = 16;
+/** The RFC's recommendation: two hours. */
+const TTL_S = 7_200;
+/** The first retransmission timeout. It doubles each time. */
+const WAIT_FIRST_MS = 250;
+const TRIES = 5;
+const GIVE_BACK_TRIES = 2;
+const AGAIN_MS = 60_000;
+/** The minimum renewal interval, for routers that grant very short lifetimes. */
+const AGAIN_MS_MIN = 1_000;
+/** After an announcement, each client waits a random time up to this, so that the router is not asked by all at once (RFC 6886 §3.7). */
+const RENEW_SPREAD_MS = 5_000;
+/** Indexed by result code. */
+const REFUSALS = [
+  '',
+  'it knows only another version of NAT-PMP',
+  'port mapping is switched off there',
+  'it has no address itself',
+  'it has no room for one more',
+  'it cannot do that',
+];
+
+export interface PortMappingOptions {
+  /** The bound port, or null while not listening. */
+  readonly listenPort: () => Address | null;
+  readonly gateway: () => Promise<string | null>;
+}
+
+export class PortMapping {
+  readonly #options: PortMappingOptions;
+  readonly #closing = new AbortController();
+  readonly #running: Promise<void>;
+  /** Ends the pause before the router is asked again. */
+  #wake = new AbortController();
+  /** The network has changed, so the mapping may belong to another router. */
+  #isElsewhere = false;
+  #granted: { readonly address: Address; readonly port: number; readonly endsAtMs: number } | null = null;
+  #problem: string | null = null;
+  /** The router that was asked last. */
+  #gateway: string | null = null;
+  #renewTimer: NodeJS.Timeout | null = null;
+
+  constructor(options: PortMappingOptions) {
+    this.#options = options;
+    this.#running = this.#run();
+    const stopListening = onRouterAnnouncement((from) => this.#onAnnounced(from));
+    this.#closing.signal.addEventListener('abort', stopListening);
+  }
+
+  /** The mapped external address, or null. */
+  get address(): Address | null {
+    return this.#granted && this.#granted.endsAtMs > performance.now() ? this.#granted.address : null;
+  }
+
+  /** Why there is no mapping, or why it could not be renewed. */
+  get problem(): string | null {
+    return this.#problem;
+  }
+
+  onNetwork(): void {
+    this.#isElsewhere = true;
+    this.#wake.abort();
+  }
+
+  /** Releases the mapping, if the router answers soon. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#wake.abort();
+    await this.#running;
+    const granted = this.#granted;
+    if (granted === null) return;
+    const giveBack = mapRequest(granted.port, 0, 0);
+    await this.#withRouter((socket) => request(socket, giveBack, { tries: GIVE_BACK_TRIES })).catch(() => {});
+  }
+
+  /**
+   * The router may have lost the mapping. It repeats its announcement ten times; renewing an existing mapping is
+   * harmless.
+   */
+  #onAnnounced(from: string): void {
+    if (from !== this.#gateway) return;
+    this.#renewTimer ??= setTimeout(() => {
+      this.#renewTimer = null;
+      this.#wake.abort();
+    }, Math.random() * RENEW_SPREAD_MS).unref();
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#closing.signal.aborted) {
+      const { signal } = this.#wake;
+      let againMs = AGAIN_MS;
+      try {
+        againMs = Math.max(AGAIN_MS_MIN, (await this.#withRouter((socket) => this.#map(socket, signal))) / 2);
+        this.#problem = null;
+      } catch (error) {
+        if (!signal.aborted) this.#problem = (error as Error).message;
+        if (this.#isElsewhere && !signal.aborted) this.#granted = null;
+      }
+      if (!signal.aborted) this.#isElsewhere = false;
+      await sleep(againMs, null, { signal, ref: false }).catch(() => {});
+      this.#wake = new AbortController();
+    }
+  }
+
+  /** @returns the mapping's lifetime in ms. */
+  async #map(socket: Socket, signal: AbortSignal): Promise<number> {
+    const listenPort = this.#options.listenPort();
+    if (listenPort === null) throw new Error('the daemon listens nowhere now');
+    const { port } = listenPort;
+    const patience = { tries: TRIES, signal };
+    const host = (await request(socket, Buffer.of(0, ADDRESS), patience)).subarray(8, ADDRESS_ANSWER_SIZE);
+    if (!isOutside(host)) throw new Error(`the router says that its own address is ${host.join('.')}`);
+    const wanted = this.#granted?.address.port ?? port;
+    const answer = await request(socket, mapRequest(port, wanted, TTL_S), patience);
+    const outside = answer.readUInt16BE(10);
+    const lifeMs = Math.min(answer.readUInt32BE(12), TTL_S) * 1_000;
+    if (outside === 0 || lifeMs === 0) throw new Error('the router granted nothing');
+    this.#granted = { address: { host: host.join('.'), port: outside }, port, endsAtMs: performance.now() + lifeMs };
+    return lifeMs;
+  }
+
+  async #withRouter<T>(work: (socket: Socket) => Promise<T>): Promise<T> {
+    const gateway = await this.#options.gateway();
+    this.#gateway = gateway;
+    if (gateway === null) throw new Error('this computer has no router that it sends everything to');
+    using socket = closing(createSocket('udp4'));
+    try {
+      socket.connect(ROUTER_PORT, gateway);
+      await once(socket, 'connect');
+      return await work(socket);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      throw code === undefined ? error : silent(formatAddress({ host: gateway, port: ROUTER_PORT }));
+    }
+  }
+}
+
+function mapRequest(port: number, outside: number, seconds: number): Buffer {
+  const bytes = Buffer.alloc(12);
+  bytes[1] = MAP_TCP;
+  bytes.writeUInt16BE(port, 4);
+  bytes.writeUInt16BE(outside, 6);
+  bytes.writeUInt32BE(seconds, 8);
+  return bytes;
+}
+
+/** @throws Error when the router refuses, or does not answer. */
+async function request(
+  socket: Socket,
+  question: Buffer,
+  { tries, signal }: { tries: number; signal?: AbortSignal },
+): Promise<Buffer> {
+  const answered = Promise.withResolvers<Buffer>();
+  const onMessage = (answer: Buffer) => {
+    if (isAnswer(answer, question)) answered.resolve(answer);
+  };
+  socket.on('message', onMessage).once('error', answered.reject);
+  answered.promise.catch(() => {});
+  try {
+    for (let n = 0; n < tries; n++) {
+      socket.send(question);
+      const answer = await Promise.race([
+        answered.promise,
+        sleep(WAIT_FIRST_MS * 2 ** n, null, { ref: false, ...(signal && { signal }) }),
+      ]);
+      if (answer) return accepted(answer);
+    }
+  } finally {
+    socket
+      .off('message', onMessage)
+      .off('error', answered.reject)
+      .on('error', () => {});
+  }
+  throw silent(socket.remoteAddress().address);
+}
+
+/** Whether it answers this request, and not an earlier one for another port. A refusal may be shorter than a result. */
+function isAnswer(answer: Buffer, question: Buffer): boolean {
+  if (answer.length < 8 || answer[0] !== 0 || answer[1] !== question[1]! + ANSWER) return false;
+  if (answer.readUInt16BE(2) !== 0) return true;
+  if (question[1] === ADDRESS) return answer.length >= ADDRESS_ANSWER_SIZE;
+  return answer.length >= MAP_ANSWER_SIZE && answer.readUInt16BE(8) === question.readUInt16BE(4);
+}
+
+function accepted(answer: Buffer): Buffer {
+  const result = answer.readUInt16BE(2);
+  if (result === 0) return answer;
+  throw new Error(`the router refused: ${REFUSALS[result] ?? `result ${result}`}`);
+}
+
+function silent(router: string): Error {
+  return new Error(`the router ${router} does not answer: it does not know NAT-PMP, or it is switched off there`);
+}
+
+/** Whether peers could dial it: not 0.0.0.0/8, loopback, link-local or multicast. */
+function isOutside(host: Uint8Array): boolean {
+  const [first = 0, second] = host;
+  return first > 0 && first !== 127 && first < 224 && !(first === 169 && second === 254);
+}

@@ -1,0 +1,140 @@
+// The requesting side of connection reversal, for a peer that cannot be dialled. The trackers ask it to dial this
+// daemon, and both sides attempt hole punching at the same time. The connection arrives at our listener and names the
+// call that it answers.
+
+import { type KeyObject, randomBytes } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { TLSSocket } from 'node:tls';
+import { withCause } from '../../../../codec/causes/causes.ts';
+import { MtError, type Reason, toMtError } from '../../../../codec/errors.ts';
+import type { TrackerPort, VersionRef } from '../../flow/ports.ts';
+import { HeadStarts } from './head-starts.ts';
+import { meetAtRelay, punch } from './traversal.ts';
+
+/** The timeout from the request to the peer's first message, relay included. */
+const CALL_MS_MAX = 12_000;
+const ASK_MS_MAX = 3_000;
+/** Concurrent calls to one peer. Others are queued. */
+const CALLS_AT_ONCE_MAX = 8;
+
+/** The message of a call that failed while the trackers knew no relay. */
+const NO_RELAY = withCause('The peer was called and did not come, and there is no relay', 'no_relay');
+
+/** Receives the peer's connection, on which this side sends the hello. */
+export type OnCalled = (socket: TLSSocket, isRelayed: boolean) => void;
+
+interface Waiting {
+  readonly fingerprint: string;
+  readonly onCalled: OnCalled;
+}
+
+export class ReversalRequester {
+  readonly #trackers: TrackerPort;
+  readonly #key: KeyObject;
+  readonly #accept: (socket: Duplex) => void;
+  readonly #waiting = new Map<string, Waiting>();
+  readonly #headStarts = new HeadStarts();
+  /** Queued calls by the peer's key, the running ones first. */
+  readonly #lines = new Map<string, (() => void)[]>();
+
+  /** @param key this daemon's private key. @param accept handles a connection as if our listener had accepted it. */
+  constructor(trackers: TrackerPort, key: KeyObject, accept: (socket: Duplex) => void) {
+    this.#trackers = trackers;
+    this.#key = key;
+    this.#accept = accept;
+  }
+
+  /**
+   * @param peer its `ticket` is ours for that file; the seeder dials nobody without one.
+   * @param onFailed called if the peer will not connect.
+   * @returns a function that cancels the request.
+   */
+  call(
+    file: VersionRef,
+    peer: { readonly fingerprint: string; readonly ticket: Uint8Array; readonly mayRelay: boolean },
+    onCalled: OnCalled,
+    onFailed: (error: MtError) => void,
+  ): () => void {
+    const call = randomBytes(16).toString('hex');
+    const stop = new AbortController();
+    let timer: NodeJS.Timeout | undefined;
+    const end = () => {
+      clearTimeout(timer);
+      leave();
+      this.#waiting.delete(call);
+      stop.abort();
+    };
+    const fail = (error: unknown) => {
+      if (stop.signal.aborted) return;
+      end();
+      onFailed(toMtError(error));
+    };
+    this.#waiting.set(call, {
+      fingerprint: peer.fingerprint,
+      onCalled: (socket, isRelayed) => {
+        end();
+        this.#headStarts.onConnected(peer.fingerprint, isRelayed, performance.now());
+        onCalled(socket, isRelayed);
+      },
+    });
+    const leave = this.#enqueue(peer.fingerprint, () => {
+      let why: Reason = { message: 'The peer was called and did not come' };
+      timer = setTimeout(() => fail(new MtError('TIMEOUT', why)), CALL_MS_MAX);
+      this.#ask(file, { ...peer, call }, stop.signal).then(({ hasRelay }) => {
+        if (!hasRelay) why = NO_RELAY;
+      }, fail);
+    });
+    return end;
+  }
+
+  /** @returns a function that leaves the queue and starts the next call. */
+  #enqueue(sharer: string, begin: () => void): () => void {
+    const line = this.#lines.get(sharer) ?? [];
+    this.#lines.set(sharer, line);
+    if (line.push(begin) <= CALLS_AT_ONCE_MAX) begin();
+    return () => {
+      const place = line.indexOf(begin);
+      if (place < 0) return;
+      line.splice(place, 1);
+      if (place < CALLS_AT_ONCE_MAX) line[CALLS_AT_ONCE_MAX - 1]?.();
+      if (line.length === 0) this.#lines.delete(sharer);
+    };
+  }
+
+  /** Whether this peer has just needed the relay. */
+  wasRelayed(fingerprint: string): boolean {
+    return this.#headStarts.msFor(fingerprint, performance.now()) === 0;
+  }
+
+  isWaitingFor(call: string): boolean {
+    return this.#waiting.has(call);
+  }
+
+  /** Matches an incoming connection to its call. @returns null if the call is unknown, or was made to another peer. */
+  take(call: string, fingerprint: string): OnCalled | null {
+    const waiting = this.#waiting.get(call);
+    return waiting?.fingerprint === fingerprint ? waiting.onCalled : null;
+  }
+
+  async #ask(
+    file: VersionRef,
+    peer: {
+      readonly fingerprint: string;
+      readonly ticket: Uint8Array;
+      readonly mayRelay: boolean;
+      readonly call: string;
+    },
+    signal: AbortSignal,
+  ): Promise<{ hasRelay: boolean }> {
+    const answer = await this.#trackers.callPeer(file, peer, { timeoutMs: ASK_MS_MAX, signal });
+    const { seen, meeting, from = this.#trackers.localEnd() } = answer;
+    if (from) punch(from, seen, signal).then(this.#accept, () => {});
+    if (meeting && peer.mayRelay) {
+      await sleep(this.#headStarts.msFor(peer.fingerprint, performance.now()), null, { signal });
+      // A failed relay does not end the call, since a direct connection may still succeed.
+      await meetAtRelay(meeting, this.#trackers, this.#key, signal).then(this.#accept, () => {});
+    }
+    return { hasRelay: meeting !== null };
+  }
+}

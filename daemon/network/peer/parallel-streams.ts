@@ -1,0 +1,84 @@
+// Parallel streams: extra TCP connections of a high-latency link, for content only. They fill the path sooner than one
+// connection in slow start, and a lost packet stalls only one of them.
+import { randomInt } from 'node:crypto';
+import type { SecureContext, TLSSocket } from 'node:tls';
+import type { Address } from '../../../codec/ids.ts';
+import { encodeJoin } from '../../../codec/peer/peer-messages.ts';
+import { fingerprintOfPeer } from './auth/tls.ts';
+import { LinkReader } from './connection/link-reader.ts';
+import type { PeerLink } from './connection/peer-link.ts';
+
+/** Below this round trip, one connection is as fast. */
+export const FAR_MS = 80;
+/** In addition to the first connection. Measured: four reach full speed sooner than two. */
+const EXTRA_STREAMS = 4;
+
+interface Stream {
+  readonly socket: TLSSocket;
+  readonly linkReader: LinkReader;
+}
+
+/** The streams are dialled during the first connection's hello, so that they are ready when content arrives. */
+export class ParallelStreams {
+  /** Identifies the link to the peer. */
+  readonly number = randomInt(2 ** 48 - 1);
+  readonly #fingerprint: string;
+  readonly #sockets: TLSSocket[] = [];
+  /** The streams that have completed the TLS handshake. */
+  readonly #ready: Stream[] = [];
+  #isAnnounced = false;
+  #link: PeerLink | null = null;
+
+  /** @param fingerprint of the peer's key. A stream that presents another key is dropped. */
+  constructor(address: Address, context: SecureContext, fingerprint: string) {
+    this.#fingerprint = fingerprint;
+    for (let i = 0; i < EXTRA_STREAMS; i++) this.#open(address, context);
+  }
+
+  /** Joins the streams as soon as the link's number was sent, without waiting for the welcome. */
+  announce(): void {
+    this.#isAnnounced = true;
+    for (const stream of this.#ready) this.#join(stream);
+  }
+
+  /** Starts reading, once the peer has accepted the link. */
+  open(link: PeerLink): void {
+    this.#link = link;
+    for (const stream of this.#ready) this.#read(stream, link);
+  }
+
+  close(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #open(address: Address, context: SecureContext): void {
+    const linkReader = new LinkReader({
+      payloadMax: () => undefined,
+      onFrame: () => {},
+      onBroken: (error) => linkReader.link?.fail(error),
+    });
+    const socket = linkReader.connect(address, context);
+    this.#sockets.push(socket);
+    // The peer knows what this stream was carrying, and closes the link if needed.
+    socket.on('error', () => {});
+    socket.on('secureConnect', () => {
+      if (fingerprintOfPeer(socket) !== this.#fingerprint) return void socket.destroy();
+      const stream = { socket, linkReader };
+      this.#ready.push(stream);
+      if (this.#isAnnounced) this.#join(stream);
+    });
+  }
+
+  #join(stream: Stream): void {
+    stream.socket.write(encodeJoin({ link: this.number }));
+    if (this.#link) this.#read(stream, this.#link);
+    else stream.socket.pause(); // content may overtake the welcome
+  }
+
+  #read({ socket, linkReader }: Stream, link: PeerLink): void {
+    linkReader.isHeard = true;
+    linkReader.link = link;
+    link.join(socket, linkReader);
+    socket.resume();
+  }
+}

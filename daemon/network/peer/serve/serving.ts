@@ -1,0 +1,329 @@
+// Admission and lifetime of uploads. It authorises new links, opens their swarms, and closes links when a ticket
+// expires, a user is removed or a file changes. A running download serves from its own swarm; a share gets one on
+// demand.
+
+import type { Logger } from 'pino';
+import type { Ticket } from '../../../../codec/auth/ticket.ts';
+import { MtError } from '../../../../codec/errors.ts';
+import type { FileRef } from '../../../../codec/ids.ts';
+import type { WantHello } from '../../../../codec/peer/peer-messages.ts';
+import { NO_CONTENT_HASH } from '../../../../codec/tracker/gateway-rpc.ts';
+import type { PeerCall } from '../../../../codec/tracker/reach.ts';
+import { hexOf } from '../../../base/system/hex.ts';
+import { sameBytes } from '../../../base/system/same-bytes.ts';
+import { every, type Ticker } from '../../../base/system/ticks.ts';
+import { Bitfield } from '../../../pieces/bitfield.ts';
+import type { ServableShare } from '../../../storage/database/share-store.ts';
+import { pieceIoFor } from '../../../storage/disk/piece-io.ts';
+import { compareShare } from '../../../storage/disk/tree/tree-index.ts';
+import type { Place } from '../../../storage/local-content/holder.ts';
+import type { PeerPorts } from '../../flow/ports.ts';
+import { isMatch, type Revocation } from '../auth/revocations.ts';
+import { TicketBearers } from '../auth/ticket-bearers.ts';
+import { TicketCheck } from '../auth/ticket-check.ts';
+import type { PeerLink } from '../connection/peer-link.ts';
+import type { Admitted, Gate } from '../listener.ts';
+import type { SwarmResources } from '../swarm/resources.ts';
+import { Swarm } from '../swarm/swarm.ts';
+import { Confirmer } from './confirmer.ts';
+import { GroupLinks } from './group-links.ts';
+
+const WATCH_MS = 1_000;
+/** An unused share is closed after this many consecutive checks. */
+const IDLE_WATCHES_MAX = 5;
+/** The fraction of time that checking the files of a large directory may take. */
+const CHECK_TIME_FRACTION = 1 / 20;
+const NO_LONGER_VALID = new MtError('FORBIDDEN', 'The ticket is no longer valid');
+
+interface Served extends FileRef {
+  readonly swarm: Swarm;
+  readonly manifestHash: Uint8Array;
+  /** The complete file that is served; null while it is a download. */
+  content: Place | null;
+  idleWatches: number;
+  /** By performance.now(). */
+  checkAtMs: number;
+}
+
+export class Serving implements Gate {
+  readonly #ports: PeerPorts;
+  readonly #resources: SwarmResources;
+  readonly #log: Logger;
+  /** By `keyOf`. A user and a folder may download the same version at once: a finished copy answers, else the first one. */
+  readonly #served = new Map<string, Served[]>();
+  /** Shares being opened, so that concurrent requests open one only once. */
+  readonly #opening = new Map<string, Promise<Served>>();
+  readonly #tickets: TicketCheck;
+  readonly #bearers: TicketBearers;
+  readonly #groupLinks: GroupLinks;
+  readonly #timer: Ticker;
+
+  constructor(ports: PeerPorts, resources: SwarmResources, log: Logger) {
+    this.#ports = ports;
+    this.#resources = resources;
+    this.#log = log;
+    const { copies, trackers, identity } = ports;
+    this.#tickets = new TicketCheck(identity);
+    this.#bearers = new TicketBearers(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
+    this.#groupLinks = new GroupLinks({
+      copies,
+      tickets: this.#tickets,
+      bearers: this.#bearers,
+      resources,
+      confirmer: new Confirmer(copies),
+    });
+    this.#timer = every(WATCH_MS, () => this.#watch());
+  }
+
+  async admit(hello: WantHello, fingerprint: string): Promise<Admitted> {
+    if (fingerprint === this.#ports.identity.fingerprint) throw new MtError('FORBIDDEN', 'This daemon dialled itself');
+    const file = { groupId: hello.group_id, fileName: hello.file_name };
+    const ticket = this.#tickets.read(hello.ticket, { ...file, fingerprint, manifestHash: hello.manifest_hash });
+    await this.#bearers.confirm(ticket);
+    this.#tickets.requireValid(ticket);
+    if (hello.small_files) return this.#admitToGroup(ticket);
+    const served = this.#find(file, hello.manifest_hash) ?? (await this.#openOnce(file, hello.manifest_hash));
+    return {
+      ticket,
+      attributes: served.content && (await served.swarm.file.attributes()),
+      isLone: served.swarm.links('upload').next().done === true, // now
+      enter: (link) => {
+        served.idleWatches = 0;
+        // The user was removed, or the share ended, during the handshake.
+        if (!this.#isServed(served) || this.#tickets.isVoid(ticket)) {
+          link.close(NO_LONGER_VALID);
+          return;
+        }
+        served.swarm.addLink(link, hello.have);
+      },
+    };
+  }
+
+  #admitToGroup(ticket: Ticket): Admitted {
+    const enter = (link: PeerLink) =>
+      this.#tickets.isVoid(ticket) ? link.close(NO_LONGER_VALID) : this.#groupLinks.add(link, ticket.group_id);
+    return { ticket, attributes: null, isLone: false, enter };
+  }
+
+  /** Authorises a connection reversal before the caller is dialled. @throws MtError FORBIDDEN or NO_SUCH_SHARE */
+  checkCall({ group_id: groupId, file_name: fileName, fingerprint, ticket: bytes }: PeerCall): void {
+    const file = { groupId, fileName };
+    const ticket = this.#tickets.read(bytes, { ...file, fingerprint });
+    this.#tickets.requireValid(ticket);
+    const isForProof = sameBytes(ticket.manifest_hash, NO_CONTENT_HASH);
+    if (!isForProof && !this.has(file, ticket.manifest_hash)) throw notShared();
+  }
+
+  /** Whether all or a part of that content can be served. */
+  has(file: FileRef, manifestHash: Uint8Array): boolean {
+    return this.#find(file, manifestHash) !== undefined || this.#ports.copies.has({ ...file, manifestHash }, 'peer');
+  }
+
+  /** Registers a download's swarm, which serves its verified pieces. */
+  add(file: FileRef, swarm: Swarm, manifestHash: Uint8Array): void {
+    const { groupId, fileName } = file;
+    for (const before of this.#entries(file, manifestHash)) if (before.content) this.#close(before);
+    this.#insert({ groupId, fileName, swarm, manifestHash, content: null, idleWatches: 0, checkAtMs: 0 });
+  }
+
+  /** The download has become a share. From now on this class closes its swarm and file. */
+  becomeShare(file: FileRef, swarm: Swarm, share: ServableShare): void {
+    const served = this.#entries(file, share.manifestHash).find((entry) => entry.swarm === swarm);
+    if (served) served.content = share;
+  }
+
+  /** The download ended without becoming a share. Its owner closes the swarm. */
+  remove(file: FileRef, swarm: Swarm): void {
+    const served = this.#entries(file, swarm.file.content.manifestHash).find((entry) => entry.swarm === swarm);
+    if (served) this.#delete(served);
+  }
+
+  /** Validates a renewed ticket, and closes the link if it is invalid. */
+  renewTicket(file: FileRef, manifestHash: Uint8Array, link: PeerLink, bytes: Uint8Array): void {
+    this.#tickets.renew(link, bytes, { ...file, manifestHash });
+  }
+
+  /** Closes the links of these users or daemons in all swarms, and refuses them from now on. */
+  revoke(revocation: Revocation): void {
+    this.#tickets.revoke(revocation);
+    const isMeant = ({ userId, fingerprint }: PeerLink, groupId: string) =>
+      isMatch(revocation, { userId, fingerprint, groupId });
+    const served = this.#all().flatMap(({ swarm, groupId }) => allLinks(swarm).map((link) => [link, groupId] as const));
+    for (const [link, groupId] of [...served, ...this.#groupLinks.entries()])
+      if (isMeant(link, groupId)) link.close(new MtError('FORBIDDEN', 'The ticket was revoked'));
+  }
+
+  /** The event stream restarted: rechecks all connected peers. */
+  onGap(): void {
+    const connected = this.#uploadLinks().map(([{ userId, fingerprint }, groupId]) => ({
+      userId,
+      fingerprint,
+      groupId,
+    }));
+    this.#bearers.onGap(connected, this.#ports.identity.nowMs());
+  }
+
+  /** All upload links, with the group of each. */
+  #uploadLinks(): [PeerLink, string][] {
+    const served = this.#all().flatMap(({ swarm, groupId }) =>
+      [...swarm.links('upload')].map((link): [PeerLink, string] => [link, groupId]),
+    );
+    return [...served, ...this.#groupLinks.entries()];
+  }
+
+  noteEpoch(groupId: string, epoch: number, isGap: boolean): void {
+    this.#tickets.revocations.noteEpoch(groupId, epoch, this.#ports.identity.nowMs(), isGap);
+  }
+
+  /**
+   * Stops serving finished shares: one file, a group, or all (null), except the content `but`. Downloads are stopped by
+   * their manager.
+   */
+  stop(which: { groupId: string; fileName: string | null } | null, but?: Uint8Array): void {
+    for (const served of this.#all()) {
+      if (!served.content || (but && sameBytes(but, served.manifestHash))) continue;
+      const isOfGroup = which === null || served.groupId === which.groupId;
+      const names = [served.fileName, served.content.fileName];
+      if (isOfGroup && (!which?.fileName || names.includes(which.fileName))) this.#close(served);
+    }
+    if (!which?.fileName)
+      this.#groupLinks.close(
+        which?.groupId ?? null,
+        new MtError('NO_SUCH_SHARE', 'Nothing of the group is shared from here'),
+      );
+    if (which !== null) return;
+    this.#tickets.revocations.forgetEpochs();
+    this.#bearers.close();
+  }
+
+  async close(): Promise<void> {
+    this.#timer.stop();
+    this.stop(null);
+    await Promise.allSettled(this.#opening.values());
+    this.stop(null);
+  }
+
+  async #openOnce(file: FileRef, manifestHash: Uint8Array): Promise<Served> {
+    const key = keyOf(file, manifestHash);
+    const opening = this.#opening.get(key) ?? this.#open(file, manifestHash).finally(() => this.#opening.delete(key));
+    this.#opening.set(key, opening);
+    return await opening;
+  }
+
+  async #open(file: FileRef, wanted: Uint8Array): Promise<Served> {
+    const { copies } = this.#ports;
+    const key = { ...file, manifestHash: wanted };
+    const { value: opened } = await copies.open(key, 'peer').next();
+    if (!opened) throw notShared();
+    const { copy, file: pieceFile } = opened;
+    pieceFile.io = await pieceIoFor(copy.path);
+    // While the file was being opened, the share may have stopped or a download of it may have begun.
+    const other = this.#find(file, wanted);
+    const content = copies.current(key, 'peer', copy);
+    if (other || !content) {
+      await pieceFile.close();
+      if (other) return other;
+      throw notShared();
+    }
+    const { groupId, fileName } = file;
+    const swarm = new Swarm({
+      ...this.#resources,
+      file: pieceFile,
+      have: servablePieces(pieceFile.content.manifest.pieceCount, content.corrupt),
+      hash: null,
+      events: {
+        onBanned: ({ userId }, reason) =>
+          this.#log.warn({ user: userId, group: groupId, file: fileName, reason }, 'a peer broke the protocol'),
+        onTicket: (link, ticket) => this.renewTicket(file, wanted, link, ticket),
+      },
+    });
+    const served: Served = { groupId, fileName, swarm, manifestHash: wanted, content, idleWatches: 0, checkAtMs: 0 };
+    this.#insert(served);
+    return served;
+  }
+
+  #watch(): void {
+    for (const [link, groupId] of this.#uploadLinks()) this.#tickets.watch(link, groupId);
+    for (const served of this.#all()) {
+      if (!served.content) continue;
+      served.idleWatches = served.swarm.linkCount > 0 ? 0 : served.idleWatches + 1;
+      if (served.idleWatches > IDLE_WATCHES_MAX) this.#close(served);
+      else if (served.swarm.linkCount > 0 && performance.now() >= served.checkAtMs) {
+        void this.#checkFile(served, served.content);
+      }
+    }
+  }
+
+  /** Detects a changed file within a second, or a little later in a large directory. */
+  async #checkFile(served: Served, content: Place): Promise<void> {
+    const beganMs = performance.now();
+    served.checkAtMs = Number.POSITIVE_INFINITY;
+    const found = await compareShare(content);
+    const tookMs = performance.now() - beganMs;
+    served.checkAtMs = beganMs + tookMs / CHECK_TIME_FRACTION;
+    if (!this.#isServed(served)) return;
+    // A folder renames and releases files without notice. The descriptor follows a rename, and the next check uses the new path.
+    const current = this.#ports.copies.current(served, 'peer', content);
+    if (current && (found === 'intact' || current.path !== content.path)) {
+      served.content = current;
+      return;
+    }
+    if (found !== 'intact') current?.report(found);
+    this.#close(served);
+  }
+
+  #all(): Served[] {
+    return [...this.#served.values()].flat();
+  }
+
+  #entries(file: FileRef, manifestHash: Uint8Array): readonly Served[] {
+    return this.#served.get(keyOf(file, manifestHash)) ?? [];
+  }
+
+  #find(file: FileRef, manifestHash: Uint8Array): Served | undefined {
+    const entries = this.#entries(file, manifestHash);
+    return entries.find(({ content }) => content) ?? entries[0];
+  }
+
+  #isServed(served: Served): boolean {
+    return this.#entries(served, served.manifestHash).includes(served);
+  }
+
+  #insert(served: Served): void {
+    this.#served.set(keyOf(served, served.manifestHash), [...this.#entries(served, served.manifestHash), served]);
+  }
+
+  #delete(served: Served): void {
+    const key = keyOf(served, served.manifestHash);
+    const others = this.#entries(served, served.manifestHash).filter((entry) => entry !== served);
+    if (others.length > 0) this.#served.set(key, others);
+    else this.#served.delete(key);
+  }
+
+  #close(served: Served): void {
+    this.#delete(served);
+    served.swarm.close(new MtError('NO_SUCH_SHARE', 'The file is no longer shared from here'));
+    served.swarm.file.close().catch((error: unknown) => this.#log.error({ err: error }, 'a file could not be closed'));
+  }
+}
+
+/** The bitfield of all pieces except the corrupt ones. */
+function servablePieces(pieceCount: number, corrupt: Uint8Array | null | undefined): Uint8Array {
+  const damaged = corrupt && Bitfield.fromBytes(corrupt, pieceCount);
+  const have = Bitfield.full(pieceCount);
+  if (damaged) for (const piece of damaged.pieces()) have.clear(piece);
+  return have.toBytes();
+}
+
+function allLinks(swarm: Swarm): PeerLink[] {
+  return [...swarm.links('upload'), ...swarm.links('download')];
+}
+
+function notShared(): MtError {
+  return new MtError('NO_SUCH_SHARE', 'The file is not shared from here');
+}
+
+/** Each version has its own key. */
+function keyOf({ groupId, fileName }: FileRef, manifestHash: Uint8Array): string {
+  return `${groupId}/${fileName}/${hexOf(manifestHash)}`;
+}

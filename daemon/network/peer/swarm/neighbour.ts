@@ -1,0 +1,15 @@
+// A peer in a swarm, with at most one link in each direction.
+import type { NeighbourId } from '../../../pieces/types.ts';
+import type { PeerLink } from '../connection/peer-link.ts';
+
+export interface SwarmNeighbour {
+  readonly id: NeighbourId;
+  readonly fingerprint: string;
+  readonly userId: string;
+  download: PeerLink | null;
+  upload: PeerLink | null;
+  aliveReportedAtMs: number;
+  /** When it last sent content. */
+  contentAtMs: number;
+}
+export const UNLINKED = { download: null, upload: null, aliveReportedAtMs: 0, contentAtMs: -Infinity };

@@ -1,0 +1,298 @@
+// The receive path of one swarm, from socket through hash to disk. Pieces that fit a slot are assembled in memory and
+// written once their hash matches. Larger ones are written block by block and hashed from the file. The policy decides
+// which blocks are wanted (`wants`). A piece that comes in one frame gets a slot of its own, so that its sender cannot overwrite the
+// blocks of another source, who would be blamed.
+import { MtError } from '../../../../codec/errors.ts';
+import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX, RUN_PIECES_MAX } from '../../../../codec/limits.ts';
+import type { BlockClaim, TransferEvent } from '../../../pieces/types.ts';
+import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
+import type { PieceFile } from '../../../storage/disk/piece-file.ts';
+import type { PieceAnswer } from '../../../storage/disk/piece-jobs.ts';
+import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../../storage/disk/slots.ts';
+import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
+import type { BlockHeader } from '../connection/frame-reader.ts';
+import type { LinkReader } from '../connection/link-reader.ts';
+import type { PeerLink } from '../connection/peer-link.ts';
+
+/**
+ * Received bytes that wait to be written or hashed: one run for each of the two threads, and one queued. Above this, sockets pause, which
+ * applies backpressure to senders.
+ */
+const BACKLOG_BYTES_MAX = 3 * RUN_PIECES_MAX * RUN_PIECE_SIZE_MAX;
+
+/** The block that a connection is receiving. Its frames arrive consecutively. */
+interface Incoming {
+  readonly link: PeerLink;
+  readonly piece: number;
+  readonly block: number;
+  /** The size of the whole block, or of a piece in one frame. */
+  readonly size: number;
+  /** The offset in the piece at which the next frame must begin. */
+  next: number;
+  /** Whether the block is kept. False once the piece's slot is released. */
+  wanted: boolean;
+  /** Set unless the bytes go into the piece's slot. */
+  slot: Slot | null;
+}
+
+export interface PieceReceiverOptions {
+  readonly file: PieceFile;
+  readonly disk: PieceDisk;
+  readonly pool: SlotPool;
+  readonly hash: Pick<WholeHash, 'onVerified'>;
+  readonly wants: (link: PeerLink, claim: BlockClaim) => boolean;
+  readonly report: (event: TransferEvent) => void;
+  /** A complete block arrived on this link. `kept`: it was stored. */
+  readonly onBlock: (link: PeerLink, claim: BlockClaim, kept: boolean) => void;
+  /** The piece could not be written, for example because the disk is full. */
+  readonly onDiskError: (error: { code: string; message: string }) => void;
+}
+
+export class PieceReceiver {
+  /** Piece → the user who sent its last block. */
+  readonly suppliers = new Map<number, string>();
+  readonly #options: PieceReceiverOptions;
+  readonly #isAssembled: boolean;
+  /** The buffers of incomplete pieces, if pieces fit a slot. */
+  readonly #slots = new Map<number, Slot>();
+  readonly #incoming = new Map<LinkReader, Incoming>();
+  readonly #wakes = new Map<LinkReader, () => void>();
+  /** Slots that a socket may still write to once, with the number of such sockets. */
+  readonly #pins = new Map<Slot, number>();
+  readonly #givenLater = new Set<Slot>();
+
+  constructor(options: PieceReceiverOptions) {
+    this.#options = options;
+    this.#isAssembled = options.file.content.manifest.pieceSize <= SLOT_SIZE_MAX;
+  }
+
+  /**
+   * Returns the destination of this frame's content.
+   * @throws MtError PROTOCOL if it does not continue the current block.
+   */
+  onFrame(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait' {
+    const incoming = this.#begin(link, header, linkReader);
+    if (!incoming.wanted) return null;
+    const slot = this.#slotFor(incoming);
+    if (!slot) {
+      this.#waitForMemory(link, header, linkReader);
+      return 'wait';
+    }
+    const at = this.#isAssembled ? header.offset : header.offset - incoming.block * BLOCK_SIZE;
+    return slot.bytes.subarray(at, at + header.size);
+  }
+
+  onFrameEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void {
+    const incoming = this.#incoming.get(linkReader);
+    if (!incoming) return;
+    incoming.next += header.size;
+    if (!kept) incoming.wanted = false;
+    if (incoming.next < incoming.block * BLOCK_SIZE + incoming.size) return;
+    this.#incoming.delete(linkReader);
+    if (incoming.size > BLOCK_SIZE) return this.#onPiece(incoming);
+    const { piece, block, size, wanted } = incoming;
+    if (incoming.slot) this.#writeBlock(incoming);
+    if (wanted) this.suppliers.set(piece, link.userId);
+    this.#options.onBlock(link, { piece, offset: block * BLOCK_SIZE, size }, wanted);
+  }
+
+  /** A piece that came in one frame replaces the blocks that have arrived of it. */
+  #onPiece({ link, piece, size, wanted, slot }: Incoming): void {
+    const claim = { piece, offset: 0, size };
+    const isKept = wanted && this.#options.wants(link, claim);
+    let unused = slot;
+    if (isKept) {
+      this.#redirect(piece);
+      unused = this.#slots.get(piece) ?? null;
+      this.#slots.set(piece, slot!);
+      this.suppliers.set(piece, link.userId);
+    }
+    this.#options.onBlock(link, claim, isKept);
+    this.#give(unused);
+  }
+
+  /** Whether content of this link waits for memory. */
+  isWaiting(link: PeerLink): boolean {
+    return [...this.#wakes.keys()].some((linkReader) => linkReader.link === link);
+  }
+
+  /** Hashes, writes and marks consecutive pieces whose blocks have all arrived, and reports them together. */
+  verify(first: number, count: number): void {
+    const answers: PieceAnswer[] = [];
+    const slots: (Slot | null)[] = [];
+    const { file, disk } = this.#options;
+    const target = { ...file.target, io: file.io };
+    let left = count;
+    file.hold();
+    for (let i = 0; i < count; i++) {
+      const piece = first + i;
+      this.#redirect(piece);
+      const slot = this.#unpinned(this.#slots.get(piece) ?? null);
+      this.#slots.delete(piece);
+      slots.push(slot);
+      const onAnswer = (answer: PieceAnswer): void => {
+        answers[i] = answer;
+        if (--left > 0) return;
+        file.release();
+        this.#onAnswers(first, answers, slots);
+      };
+      if (slot) disk.verify(target, file.place(piece), file.sha256(piece), slot, onAnswer);
+      else disk.check(target, file.place(piece), file.sha256(piece), onAnswer);
+    }
+  }
+
+  #onAnswers(first: number, answers: readonly PieceAnswer[], slots: readonly (Slot | null)[]): void {
+    const { file, hash, report, onDiskError } = this.#options;
+    const isAllRight = answers.every(({ ok }) => ok);
+    for (const [i, { ok, error }] of answers.entries()) {
+      const piece = first + i;
+      const slot = slots[i]!;
+      if (ok) {
+        file.noteWritten(piece);
+        hash.onVerified(piece, slot, () => this.#give(slot));
+      } else this.#give(slot);
+      if (error) onDiskError(error);
+      if (!isAllRight) report({ type: ok ? 'verified' : error ? 'write-failed' : 'rejected', piece });
+    }
+    if (isAllRight) report({ type: 'verified', piece: first, count: answers.length });
+  }
+
+  /** Releases the piece's slot. */
+  discard(piece: number): void {
+    this.#redirect(piece);
+    const slot = this.#slots.get(piece) ?? null;
+    this.#slots.delete(piece);
+    this.#give(slot);
+  }
+
+  linkDown(link: PeerLink): void {
+    for (const [linkReader, incoming] of this.#incoming) {
+      if (incoming.link !== link) continue;
+      this.#incoming.delete(linkReader);
+      if (incoming.slot) this.#give(incoming.slot);
+      const wake = this.#wakes.get(linkReader);
+      if (wake) this.#options.pool.forget(wake);
+      this.#wakes.delete(linkReader);
+    }
+  }
+
+  /** Releases all slots. Every link must be closed. */
+  close(): void {
+    for (const piece of [...this.#slots.keys()]) this.discard(piece);
+  }
+
+  #begin(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Incoming {
+    const { piece, offset } = header;
+    const current = this.#incoming.get(linkReader);
+    if (current) {
+      const end = current.block * BLOCK_SIZE + current.size;
+      if (current.piece !== piece || current.next !== offset || offset + header.size > end) {
+        throw new MtError(
+          'PROTOCOL',
+          `block: expected byte ${current.next} of piece ${current.piece}, got ${offset} of ${piece}`,
+        );
+      }
+      return current;
+    }
+    const { pieceCount } = this.#options.file.content.manifest;
+    if (piece >= pieceCount) throw new MtError('PROTOCOL', `block: piece ${piece} of ${pieceCount}`);
+    const pieceSize = this.#options.file.place(piece).size;
+    const isPiece = this.#isAssembled && offset === 0 && header.size === pieceSize;
+    const size = isPiece ? pieceSize : Math.min(BLOCK_SIZE, pieceSize - offset);
+    if (offset % BLOCK_SIZE !== 0 || header.size > size) {
+      throw new MtError('PROTOCOL', `block: ${header.size} bytes at ${offset} are not the beginning of a block`);
+    }
+    const wanted = this.#options.wants(link, { piece, offset, size });
+    const incoming = { link, piece, block: offset / BLOCK_SIZE, size, next: offset, wanted, slot: null };
+    this.#incoming.set(linkReader, incoming);
+    return incoming;
+  }
+
+  #slotFor(incoming: Incoming): Slot | null {
+    const { pool, file, disk } = this.#options;
+    const isShared = this.#isAssembled && incoming.size <= BLOCK_SIZE;
+    const known = isShared ? this.#slots.get(incoming.piece) : incoming.slot;
+    if (known) return known;
+    // The disk is behind. Its next completed job frees memory and wakes the waiters.
+    if (disk.backlogBytes >= BACKLOG_BYTES_MAX) return null;
+    const slot = pool.take(isShared ? file.place(incoming.piece).size : incoming.size);
+    if (slot && isShared) this.#slots.set(incoming.piece, slot);
+    else incoming.slot = slot;
+    return slot;
+  }
+
+  /** Pauses the socket until a slot is free. The block may be unwanted by then. */
+  #waitForMemory(link: PeerLink, header: BlockHeader, linkReader: LinkReader): void {
+    const wake = (): void => {
+      if (this.#wakes.get(linkReader) !== wake) return;
+      this.#wakes.delete(linkReader);
+      this.#options.pool.forget(wake);
+      const incoming = this.#incoming.get(linkReader);
+      if (!incoming || !link.isOpen) return;
+      const place = this.onFrame(link, header, linkReader);
+      if (place !== 'wait') linkReader.place(place);
+    };
+    this.#wakes.set(linkReader, wake);
+    this.#options.pool.whenFree(wake);
+  }
+
+  #writeBlock({ piece, block, size, wanted, slot }: Incoming): void {
+    const { file, disk } = this.#options;
+    if (!wanted) return this.#give(slot);
+    const position = file.place(piece).position + block * BLOCK_SIZE;
+    file.hold();
+    disk.write(file.target, { position, size }, slot!, (answer) => {
+      file.release();
+      this.#give(slot);
+      // The piece's later hash check will fail, so report the real cause.
+      if (answer.error) this.#options.onDiskError(answer.error);
+    });
+  }
+
+  /** Discards frames of this piece that are still arriving, since its slot may be reused. */
+  #redirect(piece: number): void {
+    for (const [linkReader, incoming] of this.#incoming) {
+      if (incoming.piece !== piece) continue;
+      incoming.wanted = false;
+      const slot = incoming.slot ?? this.#slots.get(piece) ?? null;
+      if (slot) {
+        this.#pins.set(slot, (this.#pins.get(slot) ?? 0) + 1);
+        linkReader.drop(() => this.#unpin(slot));
+      }
+      this.#give(incoming.slot);
+      incoming.slot = null;
+      const wake = this.#wakes.get(linkReader);
+      if (wake) setImmediate(wake);
+    }
+  }
+
+  /** Returns a slot with the same bytes that no socket can write to, so that the bytes hashed are the bytes written. */
+  #unpinned(slot: Slot | null): Slot | null {
+    if (!slot || !this.#pins.has(slot)) return slot;
+    const copy = this.#options.pool.take(slot.size);
+    if (!copy) {
+      // Rare (an endgame with all memory in use): closing the late sources' links releases their buffers.
+      for (const { link } of [...this.#incoming.values()]) link.close();
+      return slot;
+    }
+    slot.bytes.copy(copy.bytes);
+    this.#give(slot);
+    return copy;
+  }
+
+  #unpin(slot: Slot): void {
+    const pins = this.#pins.get(slot)! - 1;
+    if (pins > 0) {
+      this.#pins.set(slot, pins);
+      return;
+    }
+    this.#pins.delete(slot);
+    if (this.#givenLater.delete(slot)) this.#options.pool.give(slot);
+  }
+
+  #give(slot: Slot | null): void {
+    if (!slot) return;
+    if (this.#pins.has(slot)) this.#givenLater.add(slot);
+    else this.#options.pool.give(slot);
+  }
+}

@@ -1,0 +1,49 @@
+// The resources that all swarms of a daemon share: buffers, disk threads and rate limiters.
+
+import { UserFiles } from '../../../pieces/user-shares.ts';
+import { PieceDisk } from '../../../storage/disk/piece-disk.ts';
+import { SlotPool } from '../../../storage/disk/slots.ts';
+import { BackgroundLimiter } from '../../flow/background-limiter.ts';
+import { BufferPool, PIECE_BUFFERS } from '../../flow/buffer-pool.ts';
+import { Limiter } from '../../flow/limiter.ts';
+import { RateMeter } from '../../flow/rate-meter.ts';
+
+export interface SwarmResources {
+  readonly disk: PieceDisk;
+  readonly pool: SlotPool;
+  readonly buffers: BufferPool;
+  /** For frames that hold a whole piece. */
+  readonly pieceBuffers: BufferPool;
+  readonly upLimiter: Limiter;
+  readonly downLimiter: Limiter;
+  /** For background downloads. */
+  readonly keepLimiter: BackgroundLimiter;
+  readonly upMeter: RateMeter;
+  readonly downMeter: RateMeter;
+  readonly userFiles: UserFiles;
+}
+
+/** @param limits in bytes a second; 0 is none. @param onCrash called when a disk thread dies. */
+export function makeResources(limits: { up: number; down: number }, onCrash: (error: Error) => void): SwarmResources {
+  const pool = new SlotPool();
+  const downLimiter = new Limiter(limits.down);
+  return {
+    pool,
+    disk: new PieceDisk(pool, onCrash),
+    buffers: new BufferPool(),
+    pieceBuffers: new BufferPool(PIECE_BUFFERS),
+    upLimiter: new Limiter(limits.up),
+    downLimiter,
+    keepLimiter: new BackgroundLimiter(downLimiter),
+    upMeter: new RateMeter(),
+    downMeter: new RateMeter(),
+    userFiles: new UserFiles(),
+  };
+}
+
+export async function closeResources({ upLimiter, downLimiter, keepLimiter, disk }: SwarmResources): Promise<void> {
+  upLimiter.close();
+  downLimiter.close();
+  keepLimiter.close();
+  await disk.close();
+}

@@ -1,0 +1,355 @@
+// The I/O shell around the transfer policy (daemon/pieces/) for one file. It numbers the neighbours, feeds link, disk
+// and timer events to the policy, and performs its actions. One swarm both serves and downloads.
+import { LRUCache } from 'lru-cache';
+import type { MtError } from '../../../../codec/errors.ts';
+import type { PieceMessage } from '../../../pieces/messages.ts';
+import { Transfer } from '../../../pieces/transfer.ts';
+import type { BanReason, LinkRole, NeighbourId, TransferAction, TransferEvent } from '../../../pieces/types.ts';
+import type { PieceFile } from '../../../storage/disk/piece-file.ts';
+import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
+import type { Limiter } from '../../flow/limiter.ts';
+import { RateMeter } from '../../flow/rate-meter.ts';
+import { DownloadBudget } from '../connection/download-budget.ts';
+import type { BlockHeader } from '../connection/frame-reader.ts';
+import type { Detail } from '../connection/link-messages.ts';
+import type { LinkReader } from '../connection/link-reader.ts';
+import type { LinkOwner, PeerLink } from '../connection/peer-link.ts';
+import { DeltaServer } from './delta-server.ts';
+import { LoopMeter } from './loop-meter.ts';
+import { type SwarmNeighbour, UNLINKED } from './neighbour.ts';
+import { PieceReceiver } from './piece-receiver.ts';
+import type { SwarmResources } from './resources.ts';
+import { UploadRunner } from './upload-runner.ts';
+
+/** The minimum interval between `alive` events to the policy. */
+const ALIVE_REPORT_MS = 100;
+/** How often a busy uploader's measured rate is reported to the policy. */
+const RATE_REPORT_MS = 500;
+/** How often paused links are reported to the policy: half of the interval that it requires. */
+const HELD_REPORT_MS = 500;
+/** Hashing takes milliseconds, so only recently departed neighbours can be blamed. */
+const DEPARTED_MAX = 256;
+
+export interface SwarmEvents {
+  /** All pieces of a download are verified. */
+  onComplete?(): void;
+  onBanned(peer: { fingerprint: string; userId: string }, reason: BanReason): void;
+  onDiskError?(error: { code: string; message: string }): void;
+  /** A download link failed, or the peer closed it. */
+  onSourceLost?(link: PeerLink, error: MtError): void;
+  onTicket?(link: PeerLink, ticket: Uint8Array): void;
+}
+
+export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'keepLimiter'> {
+  readonly downLimiter: Pick<Limiter, 'rate' | 'take'>;
+  readonly file: PieceFile;
+  /** The bitfield of verified pieces at the start. */
+  readonly have: Uint8Array;
+  /** null unless this is a download. */
+  readonly hash: Pick<WholeHash, 'onVerified'> | null;
+  readonly events: SwarmEvents;
+}
+
+export class Swarm implements LinkOwner {
+  readonly file: PieceFile;
+  readonly meter = new RateMeter();
+  readonly #options: SwarmOptions;
+  readonly #transfer: Transfer;
+  readonly pieceReceiver: PieceReceiver | null; // null unless this is a download
+  readonly #uploads: UploadRunner;
+  readonly #deltaServer: DeltaServer;
+  readonly #neighbours = new Map<NeighbourId, SwarmNeighbour>();
+  readonly #byKey = new Map<string, SwarmNeighbour>();
+  readonly #banned = new Set<string>();
+  /** Recently departed neighbours by number, in case one of their pieces fails its hash. */
+  readonly #departed = new LRUCache<NeighbourId, { fingerprint: string; userId: string }>({ max: DEPARTED_MAX });
+  readonly #events: TransferEvent[] = [];
+  readonly #uploaded = new RateMeter();
+  readonly #loopMeter = new LoopMeter();
+  readonly #budget: DownloadBudget;
+  #rateReportedAtMs = 0;
+  #heldReportedAtMs = 0;
+  #isStepping = false;
+  #isClosed = false;
+  #timer: NodeJS.Timeout | null = null;
+  #timerAtMs = 0;
+  #nextNeighbour = 1;
+
+  constructor(options: SwarmOptions) {
+    this.#options = options;
+    this.file = options.file;
+    this.#budget = new DownloadBudget(options.downLimiter);
+    this.#deltaServer = new DeltaServer(options.file);
+    const { manifest } = options.file.content;
+    this.#transfer = new Transfer({
+      sizeBytes: manifest.size,
+      pieceSizeBytes: manifest.pieceSize,
+      have: options.have,
+      random: Math.random,
+      userFiles: options.userFiles,
+      firstPieces: Math.ceil((manifest.treeSize ?? 0) / manifest.pieceSize),
+    });
+    const report = (event: TransferEvent): void => this.step(event);
+    this.#uploads = new UploadRunner({
+      file: options.file,
+      limiter: options.upLimiter,
+      buffers: options.buffers,
+      pieceBuffers: options.pieceBuffers,
+      report,
+      onContent: (bytes) => {
+        this.#uploaded.add(bytes);
+        options.upMeter.add(bytes);
+      },
+    });
+    this.pieceReceiver =
+      options.hash &&
+      new PieceReceiver({
+        file: options.file,
+        disk: options.disk,
+        pool: options.pool,
+        hash: options.hash,
+        wants: (link, claim) => {
+          const neighbour = this.#byKey.get(link.neighbourKey);
+          const mayBeAhead = link.connectionCount > 1;
+          const isWanted = neighbour?.download === link && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
+          // At once, since a later `discard` of the piece's old blocks would take these bytes with it.
+          for (const action of this.#transfer.takeActions()) this.#perform(action);
+          return isWanted;
+        },
+        report,
+        onBlock: (link, claim, kept) => {
+          const neighbour = this.#byKey.get(link.neighbourKey);
+          if (neighbour?.download === link) this.step({ type: 'block', neighbour: neighbour.id, ...claim, kept });
+        },
+        onDiskError: (error) => options.events.onDiskError?.(error),
+      });
+    this.#schedule();
+  }
+
+  get stats() {
+    return this.#transfer.stats();
+  }
+
+  /** The bitfield of verified pieces. */
+  get bitfield(): Uint8Array {
+    return this.#transfer.bitfieldBytes();
+  }
+
+  get linkCount(): number {
+    return [...this.links('download'), ...this.links('upload')].length;
+  }
+
+  /** The number of peers that sent content in the last `withinMs`. */
+  sourcesWithin(withinMs: number): number {
+    const sinceMs = performance.now() - withinMs;
+    return [...this.#neighbours.values()].filter(({ contentAtMs }) => contentAtMs >= sinceMs).length;
+  }
+
+  *links(role: LinkRole): Generator<PeerLink> {
+    for (const neighbour of this.#neighbours.values()) {
+      const link = neighbour[role];
+      if (link) yield link;
+    }
+  }
+
+  isBanned(fingerprint: string): boolean {
+    return this.#banned.has(fingerprint);
+  }
+
+  /** Adopts a link. Must be called synchronously after its handshake. @param have the peer's bitfield. */
+  addLink(link: PeerLink, have?: Uint8Array): void {
+    link.owner = this;
+    if (this.#isClosed || this.#banned.has(link.fingerprint)) return link.close();
+    let neighbour = this.#byKey.get(link.neighbourKey);
+    // A second link in the same direction means that the peer lost the first one before we noticed.
+    neighbour?.[link.role]?.close();
+    neighbour = this.#byKey.get(link.neighbourKey);
+    if (!neighbour) {
+      const { fingerprint, userId } = link;
+      const id = this.#nextNeighbour++;
+      neighbour = { id, fingerprint, userId, ...UNLINKED };
+      this.#neighbours.set(id, neighbour);
+      this.#byKey.set(link.neighbourKey, neighbour);
+    }
+    neighbour[link.role] = link;
+    if (link.role === 'upload') this.#uploads.linkUp(neighbour.id, link);
+    const { id, userId } = neighbour;
+    this.step({
+      type: 'link-up',
+      neighbour: id,
+      role: link.role,
+      userId,
+      rttMs: link.rttMs,
+      takesRuns: link.takesRuns,
+    });
+    if (have) this.onMessage(link, { type: 'bitfield', bytes: have });
+  }
+
+  /** Feeds an event to the policy and performs its actions. Re-entrant calls are queued. */
+  step(event: TransferEvent): void {
+    if (this.#isClosed) return;
+    this.#events.push(event);
+    if (this.#isStepping) return;
+    this.#isStepping = true;
+    try {
+      for (let next = this.#events.shift(); next; next = this.#events.shift()) {
+        for (const action of this.#transfer.step(next, performance.now())) this.#perform(action);
+      }
+    } finally {
+      this.#isStepping = false;
+    }
+    this.#schedule();
+  }
+
+  onMessage(link: PeerLink, message: PieceMessage): void {
+    const neighbour = this.#of(link);
+    if (neighbour) this.step({ type: 'message', neighbour: neighbour.id, role: link.role, message });
+  }
+
+  onDetail(link: PeerLink, detail: Detail): void {
+    const neighbour = this.#of(link);
+    if (!neighbour || !this.#transfer.has(detail.piece)) return;
+    this.#deltaServer.onDetail(link, detail, (parts) => this.#uploads.startParts(neighbour.id, detail.piece, parts));
+  }
+
+  onBlock(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait' {
+    return this.pieceReceiver && this.#of(link) ? this.pieceReceiver.onFrame(link, header, linkReader) : null;
+  }
+
+  onBlockEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void {
+    if (this.#of(link)) this.pieceReceiver?.onFrameEnd(link, header, kept, linkReader);
+  }
+
+  get isContentLimited(): boolean {
+    return this.#options.downLimiter.rate > 0;
+  }
+
+  onContent(link: PeerLink, bytes: number): void {
+    const neighbour = this.#of(link);
+    if (!neighbour) return;
+    const nowMs = performance.now();
+    neighbour.contentAtMs = nowMs;
+    this.meter.add(bytes, nowMs);
+    this.#options.downMeter.add(bytes, nowMs);
+    this.#budget.pay(link, bytes);
+    if (nowMs - neighbour.aliveReportedAtMs < ALIVE_REPORT_MS) return;
+    neighbour.aliveReportedAtMs = nowMs;
+    this.step({ type: 'alive', neighbour: neighbour.id });
+  }
+
+  isSlow(link: PeerLink): boolean {
+    const neighbour = this.#of(link);
+    return neighbour !== null && this.#transfer.isSlow(neighbour.id, link.role);
+  }
+
+  onTicket(link: PeerLink, ticket: Uint8Array): void {
+    this.#options.events.onTicket?.(link, ticket);
+  }
+
+  onRtt(link: PeerLink, rttMs: number): void {
+    const neighbour = this.#of(link);
+    if (neighbour) this.step({ type: 'rtt', neighbour: neighbour.id, rttMs });
+  }
+
+  onClose(link: PeerLink, error: MtError): void {
+    const neighbour = this.#of(link);
+    if (!neighbour) return;
+    neighbour[link.role] = null;
+    if (link.role === 'upload') this.#uploads.linkDown(neighbour.id);
+    else this.pieceReceiver?.linkDown(link);
+    this.step({ type: 'link-down', neighbour: neighbour.id, role: link.role });
+    if (!neighbour.download && !neighbour.upload) {
+      this.#neighbours.delete(neighbour.id);
+      this.#byKey.delete(link.neighbourKey);
+      this.#departed.set(neighbour.id, neighbour);
+    }
+    if (link.role === 'download' && !this.#isClosed) this.#options.events.onSourceLost?.(link, error);
+  }
+
+  /** Closes every link. The file stays open for its owner. */
+  close(error?: MtError): void {
+    if (this.#isClosed) return;
+    for (const role of ['download', 'upload'] as const) for (const link of [...this.links(role)]) link.close(error);
+    this.#isClosed = true;
+    if (this.#timer) clearTimeout(this.#timer);
+    this.#uploads.close();
+    this.pieceReceiver?.close();
+  }
+
+  #of(link: PeerLink): SwarmNeighbour | null {
+    const neighbour = this.#byKey.get(link.neighbourKey);
+    return neighbour?.[link.role] === link ? neighbour : null;
+  }
+
+  #perform(action: TransferAction): void {
+    switch (action.type) {
+      case 'send':
+        return this.#neighbours.get(action.neighbour)?.[action.role]?.send(action.message);
+      case 'upload':
+        this.#reportRate();
+        return this.#uploads.start(action);
+      case 'upload-stop':
+        return this.#uploads.stop(action.neighbour, action.piece);
+      case 'verify':
+        return this.pieceReceiver?.verify(action.piece, action.count ?? 1);
+      case 'discard':
+        return this.pieceReceiver?.discard(action.piece);
+      case 'ban':
+        return this.#ban(action.neighbour, action.reason);
+      case 'complete':
+        return this.#options.events.onComplete?.();
+    }
+  }
+
+  #ban(id: NeighbourId, reason: BanReason): void {
+    const culprit = this.#neighbours.get(id) ?? this.#departed.get(id);
+    if (!culprit) return;
+    const { fingerprint, userId } = culprit;
+    this.#banned.add(fingerprint);
+    // The peer may have reconnected already, under another neighbour id.
+    for (const link of [...this.links('download'), ...this.links('upload')])
+      if (link.fingerprint === fingerprint) link.close();
+    this.#options.events.onBanned({ fingerprint, userId }, reason);
+  }
+
+  #reportRate(): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#rateReportedAtMs < RATE_REPORT_MS) return;
+    this.#rateReportedAtMs = nowMs;
+    const limit = this.#options.upLimiter.rate;
+    this.#events.push({ type: 'upload-rate', bytesPerS: limit || this.#uploaded.rate(nowMs), isLimit: limit > 0 });
+  }
+
+  #reportUtilisation(): void {
+    const utilisation = this.#loopMeter.sample(performance.now());
+    if (utilisation !== null) this.#events.push({ type: 'utilisation', utilisation });
+  }
+
+  /** A source that this side has paused (rate limit, no memory) does not count as silent. */
+  #excuseHeldLinks(): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#heldReportedAtMs < HELD_REPORT_MS) return;
+    this.#heldReportedAtMs = nowMs;
+    for (const { id, download } of this.#neighbours.values())
+      if (download?.isPaused || (download && this.pieceReceiver?.isWaiting(download)))
+        this.#events.push({ type: 'held', neighbour: id });
+  }
+
+  #schedule(): void {
+    if (this.#isClosed) return;
+    const atMs = this.#transfer.wakeAtMs();
+    if (this.#timer && atMs >= this.#timerAtMs - 1) return;
+    if (this.#timer) clearTimeout(this.#timer);
+    this.#timerAtMs = atMs;
+    this.#timer = setTimeout(
+      () => {
+        this.#timer = null;
+        this.#excuseHeldLinks();
+        this.#reportUtilisation();
+        this.step({ type: 'tick' });
+      },
+      Math.max(0, atMs - performance.now()),
+    );
+    this.#timer.unref();
+  }
+}

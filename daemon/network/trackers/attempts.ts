@@ -1,0 +1,22 @@
+// The retry state of one tracker call, and the error to report at its deadline.
+import { isMtError, type MtError, noQuorum } from '../../../codec/errors.ts';
+import { noTracker, outcomeUnknown } from './errors.ts';
+
+export interface Attempts {
+  readonly method: string;
+  readonly signal: AbortSignal;
+  readonly deadlineMs: number;
+  readonly isUrgent: boolean;
+  /** A tracker may have accepted the command. */
+  uncertain: boolean;
+  /** Why the last attempt failed. */
+  lastError: MtError | null;
+}
+
+/** @param connectionError why no tracker is connected; null while one is. */
+export function verdictOf(attempts: Attempts, connectionError: MtError | null): MtError {
+  if (attempts.uncertain) return outcomeUnknown(attempts.method);
+  if (attempts.lastError) return noQuorum();
+  if (connectionError && !isMtError(connectionError, 'CLOSED')) return connectionError;
+  return noTracker();
+}

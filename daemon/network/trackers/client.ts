@@ -1,0 +1,427 @@
+// The tracker client: commands that apply exactly once across leader changes, reads, listings, and streams that
+// reconnect. It owns the request ids and classifies missing answers. connector.ts chooses the tracker.
+//
+//   no tracker could be reached            → TRACKER_UNREACHABLE
+//   reached, but nobody could take it      → NO_QUORUM
+//   it may have been taken, no answer came → OUTCOME_UNKNOWN
+import type { Duplex } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { TlsIdentity } from '../../../codec/auth/identity.ts';
+import { isMtError, MtError, noQuorum, notLoggedIn } from '../../../codec/errors.ts';
+import { type Address, formatAddress } from '../../../codec/ids.ts';
+import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
+import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
+import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Every } from '../../../codec/wire/keep-alive.ts';
+import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
+import type { SettingsStore } from '../../storage/database/settings-store.ts';
+import { type Attempts, verdictOf } from './attempts.ts';
+import { TrackerConnector } from './connector.ts';
+import { connectBeside, explained, probeTracker, requireKnownFields, type TrackerConnection } from './dial-tracker.ts';
+import { isRetryable, outcomeUnknown } from './errors.ts';
+import { KnownTunnels } from './known-tunnels.ts';
+import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withoutDetails, withShape } from './listing.ts';
+import { RequestIds } from './request-ids.ts';
+import type { Route } from './routes.ts';
+import { withLocalSuggestion } from './suggestions.ts';
+import type { ClusterTrust } from './trust.ts';
+import { WITHOUT_SESSION } from './without-session.ts';
+
+/** How long a command waits for a quorum unless the user says otherwise. */
+export const COMMAND_MS_DEFAULT = 10_000;
+/** One tracker gets this long; then another one is asked, under the same request id. */
+const ATTEMPT_MS_MAX = 3_000;
+/** A tracker's own "no quorum" at its deadline may still arrive. */
+const GRACE_MS = 250;
+const RETRY_MS = 60;
+
+type MethodsWith<P> = { [M in keyof TrackerApi]: Params<TrackerApi, M> extends P ? M : never }[keyof TrackerApi];
+export type CommandMethod = MethodsWith<{ request: RequestId }>;
+export type WatchMethod = Extract<keyof TrackerApi, `watch_${string}`>;
+export type ListMethod = MethodsWith<{ after: string | null; limit: number }>;
+export type ReadMethod = Exclude<keyof TrackerApi, CommandMethod | WatchMethod | ListMethod | 'register_client'>;
+/** A command's parameters, without those that the client adds. */
+export type CommandParams<M extends CommandMethod> = Omit<Params<TrackerApi, M>, 'request' | 'session'>;
+
+export interface CallSettings {
+  /** From now to the answer; default COMMAND_MS_DEFAULT. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+  /** Overrides the current session, because the outbox also sends for sessions that have ended. */
+  readonly session?: string;
+  /** False: it waits while the redials of a large cluster are spread. */
+  readonly isUrgent?: boolean;
+}
+export interface CommandSettings extends CallSettings {
+  /** The outbox brings its own id, which outlives this process. */
+  readonly request?: RequestId;
+  /** Called before the command is first sent. From then on its outcome can be unknown. */
+  readonly onSend?: () => void;
+}
+
+export interface TrackerClientOptions {
+  readonly identity: TlsIdentity;
+  readonly trust: ClusterTrust;
+  readonly settings: SettingsStore;
+  /** From the tracker info file: where the cluster started. */
+  readonly addresses: readonly Address[];
+  /** The keepalive's timer. */
+  readonly every?: Every;
+  /** Called when a tracker connects, and with null when the connection is lost. */
+  readonly onConnection?: (connection: TrackerConnection | null) => void;
+}
+
+export class TrackerClient {
+  readonly clock = new ClusterClock();
+  /** Further addresses to try, since an invitation may have newer ones than this daemon. */
+  hints: readonly Address[] = [];
+  readonly identity: TlsIdentity;
+  readonly trust: ClusterTrust;
+  readonly tunnels: KnownTunnels;
+  readonly #options: TrackerClientOptions;
+  readonly #connector: TrackerConnector;
+  readonly #closing = new AbortController();
+  #requests: Promise<RequestIds> | null = null;
+  #session: string | null = null;
+
+  constructor(options: TrackerClientOptions) {
+    this.identity = options.identity;
+    this.trust = options.trust;
+    this.#options = options;
+    this.tunnels = new KnownTunnels(options.settings);
+    this.#connector = new TrackerConnector({
+      identity: options.identity,
+      trust: options.trust,
+      every: options.every,
+      candidates: () => this.#candidates(),
+      tunnels: () => this.tunnels.routes(),
+      onConnection: (connection) => {
+        if (connection) this.tunnels.onConnected(connection.address);
+        options.onConnection?.(connection);
+      },
+    });
+    this.#connector.start();
+  }
+
+  /** The session that calls are made under; null: nobody is logged in. */
+  setSession(token: string | null): void {
+    this.#session = token;
+  }
+
+  /** Slows keepalives and spreads redials. @param pace as a tracker has named it (codec/tracker/pace.ts). */
+  setPace(pace: number): void {
+    this.#connector.setPace(pace);
+  }
+
+  /** The tracker that serves us now. */
+  get tracker(): { address: Route; number: number; clusterId: string | null } | null {
+    const connection = this.#connector.current;
+    return (
+      connection && {
+        address: connection.address,
+        number: connection.hello.number,
+        clusterId: connection.hello.cluster_id,
+      }
+    );
+  }
+
+  /** The connection's local address and negotiated protocol version. */
+  get connection(): { local: Address; version: number } | null {
+    const connection = this.#connector.current;
+    return connection && { local: connection.local, version: connection.rpc.version };
+  }
+
+  /**
+   * Called after a network change. A connection from a vanished address would never report an error, so it is dropped.
+   */
+  onNetwork(hasHost: (host: string) => boolean): void {
+    const connection = this.#connector.current;
+    if (connection && !hasHost(connection.local.host))
+      connection.rpc.close(new MtError('CLOSED', 'This computer has changed its network'));
+    this.#connector.redial();
+  }
+
+  /** Called when the routes have changed. An open connection stays. */
+  redial(): void {
+    this.#connector.redial();
+  }
+
+  /** Also tries the addresses of an invitation. @param url its web address, if it came with one. */
+  onInvitation(trackers: readonly Address[], url: string | null): void {
+    this.hints = trackers;
+    if (this.#connector.current) return;
+    this.tunnels.onInvitation(trackers, url);
+    this.#connector.redial();
+  }
+
+  /** As TrackerPort has it. */
+  async connectTo(tracker: number, signal: AbortSignal): Promise<Duplex> {
+    const { current } = this.#connector;
+    if (current?.hello.number === tracker) return connectBeside(current, signal);
+    const addresses = this.members().flatMap(({ number, address }) => (number === tracker ? [address] : []));
+    return connectBeside(await probeTracker(addresses, { identity: this.identity, trust: this.trust, signal }), signal);
+  }
+
+  /** Moves on to another tracker, if one is known. */
+  leaveTracker(why: MtError): void {
+    const connection = this.#connector.current;
+    if (connection) this.#connector.leave(connection, why);
+  }
+
+  /** Why no tracker is connected; null while one is. */
+  get connectionError(): MtError | null {
+    return this.#connector.lastError;
+  }
+
+  /**
+   * One logged command, applied at most once however often it is sent.
+   * @throws MtError as the trackers decided; TRACKER_UNREACHABLE, NO_QUORUM or OUTCOME_UNKNOWN at the deadline;
+   * UNTRUSTED_CLUSTER at once; NOT_LOGGED_IN without a session.
+   */
+  async command<M extends CommandMethod>(
+    method: M,
+    params: CommandParams<M>,
+    settings: CommandSettings = {},
+  ): Promise<Result<TrackerApi, M>> {
+    const session = this.#sessionFor(method, settings);
+    const attempts = this.#begin(method, settings);
+    const own = settings.request ? null : await this.#takeId(attempts);
+    try {
+      return await this.#repeat(attempts, (connection, timeoutMs) => {
+        const request = settings.request ?? own!.ids.requestId(own!.seq);
+        if (!attempts.uncertain) settings.onSend?.();
+        const full = { request, ...session, ...params } as unknown as Params<TrackerApi, M>;
+        requireKnownFields(connection, full);
+        const shaped = withoutDetails(method, full, connection.rpc.version);
+        return connection.rpc.call(method, shaped, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
+      });
+    } catch (error) {
+      if (isMtError(error, 'CLIENT_EXPIRED') && own) {
+        this.#requests = null;
+        if (!attempts.uncertain) return this.command(method, params, settings);
+        throw outcomeUnknown(method);
+      }
+      throw error;
+    } finally {
+      own?.ids.release(own.seq);
+    }
+  }
+
+  /** One read, answered by a tracker that is up to date. @throws MtError as `command`, but never OUTCOME_UNKNOWN. */
+  async read<M extends ReadMethod>(
+    method: M,
+    params: Omit<Params<TrackerApi, M>, 'session'>,
+    settings: CallSettings = {},
+  ): Promise<Result<TrackerApi, M>> {
+    const session = this.#sessionFor(method, settings);
+    const full = { ...session, ...params } as unknown as Params<TrackerApi, M>;
+    return this.#read(method, full, this.#begin(method, settings));
+  }
+
+  /** One read over `TrackerConnector.extraConnection`. @returns null when that tracker cannot answer now. @throws MtError as it decided. */
+  async readFromNewPort<M extends ReadMethod>(
+    method: M,
+    params: ReadParams<M>,
+    settings: { readonly timeoutMs: number; readonly signal: AbortSignal },
+  ): Promise<{ answer: Result<TrackerApi, M>; local: Address } | null> {
+    const full = { ...this.#sessionFor(method, {}), ...params } as unknown as Params<TrackerApi, M>;
+    const connection = await this.#connector.extraConnection(settings.signal);
+    try {
+      return connection && { answer: await connection.rpc.call(method, full, settings), local: connection.local };
+    } catch (error) {
+      if (isRetryable(error)) return null;
+      throw explained(error, connection!, method);
+    }
+  }
+
+  /** One page of a listing, for a caller that passes the cursor on. */
+  readPage<M extends ListMethod>(
+    method: M,
+    params: Omit<Params<TrackerApi, M>, 'session'>,
+    settings: CallSettings = {},
+  ): Promise<Result<TrackerApi, M>> {
+    const full = { session: this.#requireSession(settings), ...params } as unknown as Params<TrackerApi, M>;
+    return this.#read(method, full, this.#begin(method, settings));
+  }
+
+  /** A whole listing. @param from the key behind which it begins; null: at its start. */
+  async listAll<M extends ListMethod>(
+    method: M,
+    params: ReadParams<M>,
+    settings: CallSettings = {},
+    from: string | null = null,
+  ): Promise<RowsOf<Result<TrackerApi, M>>> {
+    const rows: unknown[] = [];
+    for await (const page of this.pages(method, params, settings, from)) rows.push(...(rowsIn(page) as unknown[]));
+    return rows as RowsOf<Result<TrackerApi, M>>;
+  }
+
+  /** A listing page by page, for callers that need little of each row. Read the pages with `rowsIn` or `columnsIn`. */
+  async *pages<M extends ListMethod>(
+    method: M,
+    params: ReadParams<M>,
+    settings: CallSettings = {},
+    from: string | null = null,
+  ): AsyncGenerator<Result<TrackerApi, M>> {
+    const session = this.#requireSession(settings);
+    const attempts = this.#begin(method, settings);
+    const paramsFrom = (after: string | null) =>
+      ({ session, after, limit: PAGE_ITEMS_MAX, ...params }) as unknown as Params<TrackerApi, M>;
+    const read = (after: string | null) => this.#read(method, paramsFrom(after), attempts);
+    for (let coming: Promise<Result<TrackerApi, M>> | null = read(from); coming; ) {
+      const page: Result<TrackerApi, M> & Page = await coming;
+      coming = page.next === null ? null : read(page.next);
+      coming?.catch(() => {}); // the error surfaces when it is awaited
+      if (coming) await untilSent(); // the tracker builds the next page while this one is processed
+      yield page;
+    }
+  }
+
+  /**
+   * Streams events until `signal` aborts, across failovers. The first event after each reconnect has `reset`.
+   * @returns when aborted. @throws MtError when the trackers refuse it (NOT_LOGGED_IN, NO_SUCH_FILE, NOT_MEMBER …).
+   */
+  async watch<M extends WatchMethod>(
+    method: M,
+    params: ReadParams<M>,
+    onEvent: (event: EventOf<TrackerApi, M>) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const full = { ...this.#sessionFor(method, {}), ...params } as unknown as Params<TrackerApi, M>;
+    const either = AbortSignal.any([signal, this.#closing.signal]);
+    while (!either.aborted) {
+      let connection: TrackerConnection | undefined;
+      try {
+        connection = await this.#connector.connection(either, false);
+        await connection.rpc.call(method, full, { signal: either, onEvent });
+      } catch (error) {
+        if (either.aborted) return;
+        if (!isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION'))
+          throw withLocalSuggestion(error);
+        // The next heartbeat would move on too, but in a large cluster only after half a minute.
+        if (connection && isMtError(error, 'NO_QUORUM')) this.#connector.leave(connection, error);
+      }
+      await sleep(RETRY_MS * (0.5 + Math.random()), null, { ref: false });
+    }
+  }
+
+  /** Stores the membership that a tracker reported. It survives restarts, and its addresses are tried first. */
+  setMembers(members: readonly { number: number; address: Address }[]): void {
+    // Repeated with each new stream. It is written only when it changed, so that a full disk does not matter.
+    const hasChanged = JSON.stringify(members) !== JSON.stringify(this.#options.settings.get('members'));
+    if (members.length > 0 && hasChanged) this.#options.settings.set('members', [...members]);
+  }
+
+  /** The membership as last reported by a tracker, or else as in the tracker info file. */
+  members(): readonly { number: number; address: Address }[] {
+    const { settings, addresses } = this.#options;
+    return settings.get('members') ?? addresses.map((address, index) => ({ number: index + 1, address }));
+  }
+
+  /** A new exactly-once client, for a caller that keeps its own numbers. */
+  async registerClient(settings: CallSettings): Promise<string> {
+    return (await this.#read('register_client', {}, this.#begin('register_client', settings))).client_id;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#connector.close();
+  }
+
+  #candidates(): Address[] {
+    const known = new Map<string, Address>();
+    for (const { address } of this.#options.settings.get('members') ?? []) known.set(formatAddress(address), address);
+    for (const address of [...this.#options.addresses, ...this.hints]) known.set(formatAddress(address), address);
+    return [...known.values()];
+  }
+
+  #sessionFor(method: string, settings: CallSettings): { session?: string } {
+    return WITHOUT_SESSION.has(method) ? {} : { session: this.#requireSession(settings) };
+  }
+
+  #requireSession(settings: CallSettings): string {
+    const session = settings.session ?? this.#session;
+    if (session === null) throw notLoggedIn();
+    return session;
+  }
+
+  #begin(method: string, { timeoutMs = COMMAND_MS_DEFAULT, signal, isUrgent = true }: CallSettings): Attempts {
+    const signals = [this.#closing.signal, ...(signal ? [signal] : [])];
+    const deadlineMs = performance.now() + timeoutMs;
+    return { method, signal: AbortSignal.any(signals), deadlineMs, isUrgent, uncertain: false, lastError: null };
+  }
+
+  async #takeId(attempts: Attempts): Promise<{ ids: RequestIds; seq: number }> {
+    const others = this.#requests;
+    const asked = others ?? this.#read('register_client', {}, attempts).then((made) => new RequestIds(made.client_id));
+    this.#requests = asked;
+    try {
+      const ids = await asked;
+      return { ids, seq: ids.take() };
+    } catch (error) {
+      if (this.#requests === asked) this.#requests = null;
+      // The timeout was another caller's.
+      if (others && !attempts.signal.aborted && performance.now() < attempts.deadlineMs) return this.#takeId(attempts);
+      throw error;
+    }
+  }
+
+  /** An idempotent call, which is retried freely and never ends in OUTCOME_UNKNOWN. */
+  #read<M extends ReadMethod | ListMethod | 'register_client'>(
+    method: M,
+    full: Params<TrackerApi, M>,
+    attempts: Attempts,
+  ): Promise<Result<TrackerApi, M>> {
+    return this.#repeat(attempts, async (connection, timeoutMs) => {
+      const shaped = withShape(method, full, connection.rpc.version);
+      const answer = await connection.rpc.call(method, shaped, {
+        timeoutMs,
+        graceMs: GRACE_MS,
+        signal: attempts.signal,
+      });
+      attempts.uncertain = false;
+      return answer;
+    }).catch((error: unknown) => {
+      throw isMtError(error, 'OUTCOME_UNKNOWN') ? noQuorum() : error;
+    });
+  }
+
+  /** Tries one tracker after the other until one gives a final answer or the deadline passes. */
+  async #repeat<T>(
+    attempts: Attempts,
+    send: (connection: TrackerConnection, timeoutMs: number) => Promise<T>,
+  ): Promise<T> {
+    for (;;) {
+      const connection = await this.#connectionBefore(attempts);
+      const leftMs = Math.ceil(attempts.deadlineMs - performance.now());
+      if (leftMs <= 0) throw verdictOf(attempts, this.connectionError);
+      try {
+        const answer = send(connection, Math.min(this.#connector.patience * ATTEMPT_MS_MAX, leftMs));
+        return await this.#connector.answered(connection, answer);
+      } catch (error) {
+        if (attempts.signal.aborted || !isRetryable(error))
+          throw withLocalSuggestion(explained(error, connection, attempts.method));
+        attempts.lastError = error;
+        if (isMtError(error, 'CLOSED', 'TIMEOUT', 'OUTCOME_UNKNOWN')) attempts.uncertain = true;
+        if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(connection, error);
+      }
+      if (performance.now() >= attempts.deadlineMs) throw verdictOf(attempts, this.connectionError);
+      // A connection that broke is replaced at once; a cluster that cannot answer is not hammered.
+      if (!isMtError(attempts.lastError, 'CLOSED')) await sleep(RETRY_MS * (0.5 + Math.random()));
+    }
+  }
+
+  async #connectionBefore(attempts: Attempts): Promise<TrackerConnection> {
+    const { current } = this.#connector;
+    if (current?.rpc.isOpen) return current;
+    const leftMs = Math.max(0, attempts.deadlineMs - performance.now());
+    const signal = AbortSignal.any([attempts.signal, AbortSignal.timeout(Math.ceil(leftMs))]);
+    try {
+      return await this.#connector.connection(signal, attempts.isUrgent);
+    } catch (error) {
+      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw verdictOf(attempts, this.connectionError);
+      if (attempts.uncertain) throw outcomeUnknown(attempts.method);
+      throw error;
+    }
+  }
+}

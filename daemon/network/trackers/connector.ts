@@ -1,0 +1,316 @@
+// Maintains a connection to one working tracker. It chooses at random to spread the load, fails over as soon as the
+// connection breaks, and backs off while none answers. In a large cluster it waits for a random time first, unless a call needs the connection.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '../../../codec/backoff.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { type Address, formatAddress } from '../../../codec/ids.ts';
+import { dialFirst, explainRound, isFinal } from './dial-first.ts';
+import { type DialOptions, dialTracker, type TrackerConnection } from './dial-tracker.ts';
+import { whileAlive } from './liveness.ts';
+import type { Route } from './routes.ts';
+
+/**
+ * After this long without an answer, the next candidate is dialled in parallel, so that a frozen machine cannot delay a
+ * failover.
+ */
+const HEDGE_MS = 250;
+const BACKOFF_MS_MIN = 40;
+/** A connection that lasted less than this counts as a failure. */
+const SHORT_MS = 1_000;
+/** The maximum backoff while a command waits, and while none does. */
+const BACKOFF_WANTED_MS_MAX = 400;
+const BACKOFF_IDLE_MS_MAX = 5_000;
+/** Redials are spread over this time for each step of the pace above 1, which leaves each of two trackers 13 ms for a daemon. It needs 5. */
+const SPREAD_MS_PER_STEP = 2_500;
+/** In a large cluster a tracker gets this many times as long to answer, since leaving a busy one adds to the load of all. */
+const PATIENCE_MAX = 2;
+/**
+ * In a large cluster, the factor for a dial that waits in a tracker's queue. A daemon that gave up would join the end of that queue again,
+ * so a slow tracker would answer nobody in time.
+ */
+const QUEUE_PATIENCE = 12;
+/** Between attempts to leave the tunnel. The first is early, since the tracker may only have been starting. */
+const DIRECT_BACKOFF = { minMs: 2_000, maxMs: 120_000 };
+
+export interface ConnectorOptions extends Pick<DialOptions, 'identity' | 'trust' | 'every'> {
+  /** The addresses to try now, the cluster's members and those of the tracker info file. */
+  readonly candidates: () => readonly Address[];
+  /** Tried when none of those answers. */
+  readonly tunnels: () => readonly Route[];
+  readonly onConnection: (connection: TrackerConnection | null) => void;
+}
+
+interface Waiter {
+  readonly isUrgent: boolean;
+  resolve(connection: TrackerConnection): void;
+  reject(error: MtError): void;
+}
+
+export class TrackerConnector {
+  readonly #options: ConnectorOptions;
+  readonly #closing = new AbortController();
+  readonly #waiters = new Set<Waiter>();
+  #running: Promise<void> | null = null;
+  #connection: TrackerConnection | null = null;
+  #lastError: MtError | null = null;
+  /** The tracker that just failed, which is tried last. */
+  #avoided: string | null = null;
+  /** Drops the current connection with this error. */
+  #letGo: (why: MtError) => void = () => {};
+  /** The number of pending calls on each connection, not counting streams. */
+  readonly #awaited = new Map<TrackerConnection, number>();
+  /** Connections that are draining: they get no new calls. */
+  readonly #left = new Set<TrackerConnection>();
+  /** Ends the pause between two rounds. */
+  #wake: AbortController | null = null;
+  /** Ends the wait that spreads redials. */
+  #hurry: AbortController | null = null;
+  /** Abandons the round that is under way. */
+  #abandon: AbortController | null = null;
+  #pace = 1;
+
+  constructor(options: ConnectorOptions) {
+    this.#options = options;
+  }
+
+  get current(): TrackerConnection | null {
+    return this.#connection;
+  }
+
+  /** Why there is no connection; null while there is one, or before the first round ended. */
+  get lastError(): MtError | null {
+    return this.#connection ? null : this.#lastError;
+  }
+
+  /** The factor for the times after which a tracker counts as unresponsive. */
+  get patience(): number {
+    return Math.min(this.#pace, PATIENCE_MAX);
+  }
+
+  /** @param pace the cluster's (codec/tracker/pace.ts). It also holds for later connections. */
+  setPace(pace: number): void {
+    this.#pace = pace;
+    this.#connection?.rpc.slowKeepAlive(pace);
+  }
+
+  start(): void {
+    this.#running ??= this.#run();
+  }
+
+  /** Called when the routes or the network have changed: a round that waits for the old ones begins again. */
+  redial(): void {
+    this.#abandon?.abort();
+    this.#wake?.abort();
+  }
+
+  async #run(): Promise<void> {
+    let failedRounds = 0;
+    while (!this.#closing.signal.aborted) {
+      const connection = await this.#round();
+      const beganMs = performance.now();
+      for (let held = connection; held; ) held = await this.#hold(held);
+      if (connection && performance.now() - beganMs > SHORT_MS) failedRounds = 0;
+      else await this.#pause(failedRounds++, connection !== null);
+      await this.#spread();
+    }
+  }
+
+  /**
+   * The connection, as soon as there is one.
+   * @param isUrgent false for a stream or a heartbeat, which can wait while redials are spread.
+   * @throws MtError UNTRUSTED_CLUSTER or PROTOCOL_VERSION at once, CANCELLED when `signal` aborts first.
+   */
+  connection(signal: AbortSignal, isUrgent = true): Promise<TrackerConnection> {
+    if (this.#connection?.rpc.isOpen) return Promise.resolve(this.#connection);
+    if (signal.aborted || this.#closing.signal.aborted) return Promise.reject(cancelled());
+    this.#wake?.abort();
+    if (isUrgent) this.#hurry?.abort();
+    return new Promise((resolve, reject) => {
+      const onAbort = () => waiter.reject(cancelled());
+      const settle = () => {
+        signal.removeEventListener('abort', onAbort);
+        this.#waiters.delete(waiter);
+      };
+      const waiter: Waiter = {
+        isUrgent,
+        resolve: (connection) => {
+          settle();
+          resolve(connection);
+        },
+        reject: (error) => {
+          settle();
+          reject(error);
+        },
+      };
+      this.#waiters.add(waiter);
+      signal.addEventListener('abort', onAbort, { once: true });
+    });
+  }
+
+  /**
+   * A second connection to the current tracker, which therefore sees this daemon at a new port. It stays open until `signal` aborts, so that
+   * a NAT keeps its mapping. @returns null when there is no direct connection, or the tracker does not answer.
+   */
+  async extraConnection(signal: AbortSignal): Promise<TrackerConnection | null> {
+    const { identity, trust } = this.#options;
+    if (this.#connection?.address.tunnel) return null;
+    const connection =
+      this.#connection && (await dialTracker(this.#connection.remote, { identity, trust, signal }).catch(() => null));
+    if (signal.aborted) connection?.rpc.close();
+    else signal.addEventListener('abort', () => connection?.rpc.close(), { once: true });
+    return connection;
+  }
+
+  /** Leaves a tracker that cannot serve us (for example without a quorum), and tries another one first. */
+  leave(connection: TrackerConnection, why: MtError): void {
+    if (connection !== this.#connection || this.#options.candidates().length < 2) return;
+    this.#connection = null;
+    this.#letGo(why);
+    this.#left.add(connection);
+    // A tracker that still answers will report the outcome of the other pending commands. Closing the connection now would
+    // lose those.
+    if (isMtError(why, 'NO_QUORUM', 'OUTCOME_UNKNOWN')) this.#closeUnused(connection);
+    else this.#closeLeft(connection);
+  }
+
+  /** Waits for an answer on this connection, and drops the connection if the tracker goes silent. */
+  async answered<T>(connection: TrackerConnection, answer: Promise<T>): Promise<T> {
+    this.#awaited.set(connection, (this.#awaited.get(connection) ?? 0) + 1);
+    try {
+      return await whileAlive(connection, answer, this.patience, (why) => this.leave(connection, why));
+    } finally {
+      const others = this.#awaited.get(connection)! - 1;
+      if (others > 0) this.#awaited.set(connection, others);
+      else this.#awaited.delete(connection);
+      this.#closeUnused(connection);
+    }
+  }
+
+  #closeUnused(connection: TrackerConnection): void {
+    if (this.#left.has(connection) && !this.#awaited.has(connection)) this.#closeLeft(connection);
+  }
+
+  #closeLeft(connection: TrackerConnection): void {
+    this.#left.delete(connection);
+    connection.rpc.close(new MtError('CLOSED', 'Moved to another tracker'));
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#wake?.abort();
+    for (const waiter of [...this.#waiters]) waiter.reject(cancelled());
+    for (const connection of this.#left) this.#closeLeft(connection);
+    this.#connection?.rpc.close();
+    await this.#running;
+  }
+
+  async #round(): Promise<TrackerConnection | null> {
+    this.#abandon = new AbortController();
+    const signal = AbortSignal.any([this.#abandon.signal, this.#closing.signal]);
+    const outcome = await this.#dial(this.#options.tunnels(), signal);
+    if (!Array.isArray(outcome)) return outcome;
+    if (signal.aborted) return null;
+    const error = explainRound(outcome, this.#options.candidates());
+    this.#lastError = error;
+    if (isFinal(error)) for (const waiter of [...this.#waiters]) waiter.reject(error);
+    return null;
+  }
+
+  #dial(tunnels: readonly Route[], signal: AbortSignal): ReturnType<typeof dialFirst> {
+    const { identity, trust, every } = this.#options;
+    const { patience } = this;
+    // A second handshake doubles the load on trackers that are only busy, so a daemon that nobody waits for is slow to begin one.
+    const hedgeMs = (this.#isUrgent ? patience : this.#pace) * HEDGE_MS;
+    const queuePatience = this.#pace > 1 ? QUEUE_PATIENCE : patience;
+    return dialFirst({
+      addresses: this.#order(),
+      tunnels,
+      hedgeMs,
+      identity,
+      trust,
+      every,
+      patience,
+      queuePatience,
+      signal,
+    });
+  }
+
+  /** Replaces a tunnelled connection as soon as a tracker's own port answers. @returns null if `signal` aborts first. */
+  async #leaveTunnel(tunnelled: TrackerConnection, signal: AbortSignal): Promise<TrackerConnection | null> {
+    for (let attempt = 0; ; attempt++) {
+      await sleep(backoffMs(DIRECT_BACKOFF, attempt), null, { signal, ref: false }).catch(() => {});
+      if (signal.aborted) return null;
+      const direct = await this.#dial([], signal);
+      if (Array.isArray(direct)) continue;
+      this.#letGo(new MtError('CLOSED', 'Moved to a direct connection'));
+      this.#left.add(tunnelled);
+      this.#closeUnused(tunnelled);
+      return direct;
+    }
+  }
+
+  /** Publishes the connection and waits for its end. @returns the direct connection that replaces it, if there is one. */
+  async #hold(connection: TrackerConnection): Promise<TrackerConnection | null> {
+    const ended = new AbortController();
+    const direct = connection.address.tunnel
+      ? this.#leaveTunnel(connection, AbortSignal.any([ended.signal, this.#closing.signal]))
+      : null;
+    const left = Promise.withResolvers<MtError>();
+    this.#letGo = left.resolve;
+    this.#connection = connection;
+    this.#avoided = null;
+    connection.rpc.slowKeepAlive(this.#pace);
+    this.#options.onConnection(connection);
+    for (const waiter of [...this.#waiters]) waiter.resolve(connection);
+    const why = await Promise.race([connection.rpc.closed, left.promise]);
+    this.#connection = null;
+    this.#avoided = formatAddress(connection.address);
+    this.#lastError = why;
+    this.#options.onConnection(null);
+    ended.abort();
+    return direct;
+  }
+
+  /**
+   * @param isUseless the connection ended right away, as with a tracker that has no quorum. Waiting callers would otherwise
+   * redial at once.
+   */
+  async #pause(failedRounds: number, isUseless: boolean): Promise<void> {
+    const max = isUseless || this.#waiters.size > 0 ? BACKOFF_WANTED_MS_MAX : BACKOFF_IDLE_MS_MAX;
+    this.#wake = isUseless ? null : new AbortController();
+    const wanted = isUseless ? this.#closing.signal : AbortSignal.any([this.#wake!.signal, this.#closing.signal]);
+    const pauseMs = backoffMs({ minMs: BACKOFF_MS_MIN, maxMs: max }, failedRounds) * (0.5 + Math.random());
+    await sleep(pauseMs, null, { signal: wanted }).catch(() => {});
+    // Woken by a command right after a round: the round is not repeated at once.
+    if (wanted.aborted) await sleep(BACKOFF_MS_MIN, null, { signal: this.#closing.signal }).catch(() => {});
+    this.#wake = null;
+  }
+
+  get #isUrgent(): boolean {
+    return [...this.#waiters].some(({ isUrgent }) => isUrgent);
+  }
+
+  /** All daemons of a tracker lose it at the same moment. */
+  async #spread(): Promise<void> {
+    if (this.#pace === 1 || this.#isUrgent) return;
+    this.#hurry = new AbortController();
+    const signal = AbortSignal.any([this.#hurry.signal, this.#closing.signal]);
+    await sleep(Math.random() * (this.#pace - 1) * SPREAD_MS_PER_STEP, null, { signal }).catch(() => {});
+    this.#hurry = null;
+  }
+
+  #order(): Address[] {
+    const order = [...this.#options.candidates()];
+    for (let i = order.length - 1; i > 0; i--) {
+      const j = Math.floor(Math.random() * (i + 1));
+      [order[i], order[j]] = [order[j]!, order[i]!];
+    }
+    return order.sort(
+      (a, b) => Number(formatAddress(a) === this.#avoided) - Number(formatAddress(b) === this.#avoided),
+    );
+  }
+}
+
+function cancelled(): MtError {
+  return new MtError('CANCELLED', 'No longer waiting for a tracker');
+}

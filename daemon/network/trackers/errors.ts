@@ -1,0 +1,41 @@
+// The errors for failed tracker calls.
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
+
+/** @param method that was sent. */
+export function outcomeUnknown(method: string): MtError {
+  return new MtError(
+    'OUTCOME_UNKNOWN',
+    `No tracker answered in time, so ${method} may or may not have taken effect`,
+    withCommand('Check whether it did, for example with ', 'mt list_groups', ', before you run it again.'),
+  );
+}
+
+/** Like `outcomeUnknown`, for a command that stays in the outbox. */
+export function unknownYet(method: string): MtError {
+  return new MtError(
+    'OUTCOME_UNKNOWN',
+    `${method} was sent, but no tracker answered in time: it may or may not have taken effect`,
+    withCommand('The daemon keeps trying until they answer. See the result with: ', 'mt show_shares'),
+  );
+}
+
+export function notTaken(): MtError {
+  return new MtError(
+    'NO_QUORUM',
+    'The trackers did not accept it in time',
+    withCommand('See which trackers are running with: ', 'mt tracker_status'),
+  );
+}
+
+export function noTracker(): MtError {
+  return new MtError(
+    'TRACKER_UNREACHABLE',
+    'No tracker answered in time',
+    withCommand('See which trackers are running with: ', 'mt tracker_status'),
+  );
+}
+
+/** Says nothing about the command itself: another tracker, or the same one later, may answer. */
+export function isRetryable(error: unknown): error is MtError {
+  return isMtError(error, 'CLOSED', 'TIMEOUT', 'NO_QUORUM', 'OVERLOADED', 'OUTCOME_UNKNOWN', 'TRACKER_UNREACHABLE');
+}

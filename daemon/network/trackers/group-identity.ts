@@ -1,0 +1,47 @@
+// Detects that a group was deleted and its name reused. Long-running work stores its group's creation time, and never
+// continues for another group of the same name.
+import { MtError } from '../../../codec/errors.ts';
+import type { CallSettings, TrackerClient } from './client.ts';
+
+/** Sorts after every id, so that the answer lists no members. */
+const BEHIND_ALL = '~';
+
+/**
+ * The group's creation time in Unix ms, or null if the trackers are too old to report it.
+ * @throws MtError NO_SUCH_GROUP, NOT_MEMBER; or the error of the tracker call.
+ */
+export async function groupMadeAt(
+  client: Pick<TrackerClient, 'pages'>,
+  groupId: string,
+  wait: CallSettings,
+): Promise<number | null> {
+  for await (const page of client.pages('list_members', { group_id: groupId }, wait, BEHIND_ALL)) {
+    return page.created_at ?? null;
+  }
+  return null;
+}
+
+/** @param madeAt null if unknown, which counts as the same group. */
+export function isAnother(madeAt: number | null, nowMadeAt: number | null): boolean {
+  return madeAt !== null && nowMadeAt !== null && madeAt !== nowMadeAt;
+}
+
+/**
+ * Checked before a delayed announcement, since the file was shared with the group of that time.
+ * @throws MtError as the trackers cannot be asked.
+ */
+export async function isForAnother(
+  client: Pick<TrackerClient, 'pages'>,
+  {
+    groupId,
+    groupMadeAt: madeAt = null,
+  }: { readonly groupId: string; readonly groupMadeAt?: number | null | undefined },
+  wait: CallSettings,
+): Promise<boolean> {
+  return madeAt !== null && isAnother(madeAt, await groupMadeAt(client, groupId, wait));
+}
+
+/** @param how tells the user how to continue with the new group. */
+export function anotherGroup(groupId: string, how: string): MtError {
+  return new MtError('NO_SUCH_GROUP', `The group ${groupId} has ended, and another one has its name now`, how);
+}

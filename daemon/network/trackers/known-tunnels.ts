@@ -1,0 +1,58 @@
+// The web addresses at which this daemon looks for the tunnel: the one that the trackers told, the last one that worked, and an
+// invitation's. The first two are stored, for a daemon that starts in a network which allows nothing else.
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
+import { GATEWAY_PORT_DEFAULT } from '../../../codec/control/gateway-options.ts';
+import { type Address, formatAddress } from '../../../codec/ids.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import type { Setting, SettingsStore } from '../../storage/database/settings-store.ts';
+import { StoredProxy } from './proxy.ts';
+import { type Route, routesThrough } from './routes.ts';
+
+export class KnownTunnels {
+  readonly proxy: StoredProxy;
+  readonly #settings: SettingsStore;
+  #stored: Setting<'tunnels'>;
+  #invited: readonly string[] = [];
+
+  constructor(settings: SettingsStore) {
+    this.proxy = new StoredProxy(settings, process.env);
+    this.#settings = settings;
+    this.#stored = settings.get('tunnels') ?? { told: null, used: null };
+  }
+
+  get told(): string | null {
+    return this.#stored.told;
+  }
+
+  /** The likeliest first. */
+  routes(): Route[] {
+    const urls = new Set([this.#stored.told, this.#stored.used, ...this.#invited]);
+    return [...urls].flatMap((url) => (url === null ? [] : routesThrough(url, this.proxy.variables)));
+  }
+
+  /** @param url the invitation's web address; null for a bare code, whose last tracker has the server's public host. */
+  onInvitation(trackers: readonly Address[], url: string | null): void {
+    const guesses = trackers
+      .filter(({ host }) => !isLoopback(host))
+      .reverse()
+      .flatMap(({ host }) => [443, GATEWAY_PORT_DEFAULT].map((port) => `https://${formatAddress({ host, port })}`));
+    this.#invited = url === null ? guesses : [url];
+  }
+
+  /** @param url null if the server offers none. */
+  onTold(url: string | null): void {
+    this.#store({ told: url, used: url && this.#stored.used });
+  }
+
+  onConnected({ tunnel }: Route): void {
+    this.#invited = [];
+    if (tunnel) this.#store({ ...this.#stored, used: tunnel.url });
+  }
+
+  /** A full disk must not end a connection. */
+  #store(tunnels: Setting<'tunnels'>): void {
+    if (tunnels.told === this.#stored.told && tunnels.used === this.#stored.used) return;
+    this.#stored = tunnels;
+    orNull(() => this.#settings.set('tunnels', tunnels));
+  }
+}

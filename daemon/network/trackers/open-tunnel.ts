@@ -1,0 +1,118 @@
+// Opens a stream to a tracker through a WebSocket at its gateway. The gateway's certificate is not checked and gets no secret: the TLS
+// inside is pinned. HTTP and `ws` are loaded on demand, since most daemons never need them.
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { isIP, type Socket } from 'node:net';
+import { unescape as percentDecode } from 'node:querystring';
+import type { Duplex } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
+import { withCause } from '../../../codec/causes/causes.ts';
+import { type Advice, MtError, type Reason, withCommand } from '../../../codec/errors.ts';
+import { type Address, formatAddress } from '../../../codec/ids.ts';
+import { connectTcp } from '../../base/system/connect.ts';
+import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
+import { addressOf, type Tunnel } from './routes.ts';
+
+const PROXY_ADVICE = withCommand('Correct it with ', 'mt proxy HOST:PORT', ', or remove it with mt proxy off.');
+/** Web application firewalls and some proxies refuse a request without one. */
+const USER_AGENT = { 'User-Agent': 'mini-torrent' };
+
+/** The proxy or the web server is the cause, which tells a person more than a timeout does. */
+export class TunnelRefused extends MtError {
+  constructor(message: string | Reason, advice: string | Advice) {
+    super('TRACKER_UNREACHABLE', message, advice);
+  }
+}
+
+/** @param signal has no effect once it is open. @returns the stream, and the TCP connection under it. @throws TunnelRefused, or the system's error. */
+export async function openTunnel(
+  { url, proxy }: Tunnel,
+  signal: AbortSignal,
+): Promise<{ stream: Duplex; tcp: Socket }> {
+  if (proxy !== null && 'why' in proxy)
+    throw new TunnelRefused(
+      withCause(`The proxy setting ${proxy.why}, so it cannot be used`, 'proxy_unusable', { why: proxy.why }),
+      PROXY_ADVICE,
+    );
+  const gateway = new URL(url);
+  const tcp = await connectTcp(addressOf(proxy ?? gateway), signal).catch((error: NodeJS.ErrnoException) => {
+    if (!proxy || signal.aborted) throw error;
+    const message = `The proxy at ${proxy.host} cannot be reached (${error.code})`;
+    throw new TunnelRefused(withCause(message, 'proxy_unreachable', { proxy: proxy.host }), PROXY_ADVICE);
+  });
+  tcp.on('error', () => {});
+  try {
+    const socket = proxy ? await askProxy(tcp, proxy, addressOf(gateway), signal) : tcp;
+    return { stream: await upgrade(socket, gateway, signal), tcp };
+  } catch (error) {
+    tcp.destroy();
+    throw error;
+  }
+}
+
+/** RFC 9110 §9.3.6. An https proxy gets a password, so its certificate is checked. */
+async function askProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSignal): Promise<Socket> {
+  const { request } = await import('node:http');
+  const path = formatAddress(to);
+  const credentials = Buffer.from(percentDecode(`${proxy.username}:${proxy.password}`)).toString('base64');
+  const headers = {
+    Host: path,
+    ...USER_AGENT,
+    ...(proxy.username && { 'Proxy-Authorization': `Basic ${credentials}` }),
+  };
+  const createConnection = (): Socket => secured(tcp, proxy, { rejectUnauthorized: true });
+  const asked = request({ method: 'CONNECT', path, headers, createConnection }).on('error', () => {});
+  const [{ statusCode }, socket] = (await once(asked.end(), 'connect', { signal })) as [IncomingMessage, Socket];
+  if (statusCode === 200) return socket;
+  const what = statusCode === 407 ? 'needs a valid user name and password' : `does not connect to ${path}`;
+  const cause = statusCode === 407 ? 'proxy_login' : 'proxy_refuses';
+  throw new TunnelRefused(
+    withCause(`The proxy at ${proxy.host} ${what} (HTTP ${statusCode})`, cause, { proxy: proxy.host }),
+    PROXY_ADVICE,
+  );
+}
+
+async function upgrade(socket: Socket, gateway: URL, signal: AbortSignal): Promise<Duplex> {
+  const { WebSocket } = await import('ws');
+  signal.throwIfAborted();
+  const createConnection = (): Socket => secured(socket, gateway, { rejectUnauthorized: false });
+  const webSocket = new WebSocket(new URL(TUNNEL_PATH, gateway), {
+    ...WEBSOCKET_OPTIONS,
+    headers: USER_AGENT,
+    createConnection,
+  });
+  webSocket.on('error', () => {});
+  webSocket.once('unexpected-response', (_request, { statusCode }) =>
+    webSocket.emit('error', refusal(gateway, statusCode!)),
+  );
+  // The other end sends nothing first, so no message is missed.
+  await once(webSocket, 'open', { signal });
+  return streamOf(webSocket);
+}
+
+function refusal({ origin }: URL, status: number): TunnelRefused {
+  const message = `${origin} answers, but not with a tunnel to the tracker (HTTP ${status})`;
+  if (status === 429) return new TunnelRefused(message, 'The server is busy. The daemon keeps trying.');
+  // A captive portal redirects, or answers 511 (RFC 6585 §6).
+  if (status === 511 || (status >= 300 && status < 400))
+    return new TunnelRefused(
+      message,
+      'This network, or a proxy before the server, may require a login. Check with a browser.',
+    );
+  if (status >= 500)
+    return new TunnelRefused(
+      message,
+      'The tracker is down, or the tunnel is off. On the server, see: mt server status',
+    );
+  return new TunnelRefused(
+    message,
+    'The tunnel needs mt server 0.6.0 or later. A reverse proxy before it must pass WebSockets (docs/gateway.md).',
+  );
+}
+
+/** Adds TLS if the URL asks for it. */
+function secured(socket: Socket, url: URL, options: { rejectUnauthorized: boolean }): Socket {
+  if (url.protocol !== 'https:') return socket;
+  const { host } = addressOf(url);
+  return connectTls({ ...options, socket, host, ...(isIP(host) === 0 && { servername: host }) }).on('error', () => {});
+}

@@ -1,0 +1,66 @@
+// Checks whether the peer port is reachable: a tracker dials it periodically and after each address change. Peers skip
+// straight to connection reversal when it is closed.
+import type { Address } from '../../../codec/ids.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
+import type { CallSettings, TrackerClient } from './client.ts';
+
+/** A probe's result stays valid for a while. A probe that could not run is repeated sooner. */
+const AGAIN_MS = 10 * 60_000;
+const RETRY_MS = 30_000;
+const ASK_MS_MAX = 6_000;
+
+export class PortCheck {
+  readonly #client: TrackerClient;
+  /** Where others would dial it. */
+  readonly #address: () => Address;
+  readonly #onChange: () => void;
+  #open: boolean | null = null;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(client: TrackerClient, address: () => Address, onChange: () => void) {
+    this.#client = client;
+    this.#address = address;
+    this.#onChange = onChange;
+  }
+
+  /** null: not known. */
+  get isOpen(): boolean | null {
+    return this.#open;
+  }
+
+  /** @throws MtError when the trackers cannot be asked. */
+  async ask(settings: CallSettings): Promise<Result<TrackerApi, 'dial_back'>> {
+    const { host, port } = this.#address();
+    const canTell =
+      (this.#client.connection?.version ?? 0) >= PROTOCOL_SINCE.portCheckAddress && /^[\d.]+$|:/.test(host);
+    return this.#client.read('dial_back', canTell ? { address: { host, port } } : {}, settings);
+  }
+
+  /** Probes again, after an address change or a login. */
+  refresh(): void {
+    clearTimeout(this.#timer);
+    this.ask({ timeoutMs: ASK_MS_MAX })
+      .then(({ verdict }) => (verdict === 'not_tried' ? null : verdict === 'reachable'))
+      .catch(() => null)
+      .then((open) => {
+        clearTimeout(this.#timer);
+        this.#timer = setTimeout(() => this.refresh(), open === null ? RETRY_MS : AGAIN_MS).unref();
+        if (open === this.#open) return;
+        this.#open = open;
+        this.#onChange();
+      });
+  }
+
+  /** The computer has lost the address that the daemon listens on: no tracker needs to try it. */
+  onAddressLost(): void {
+    if (this.#open === false) return;
+    this.#open = false;
+    this.#onChange();
+  }
+
+  close(): void {
+    clearTimeout(this.#timer);
+  }
+}

@@ -1,0 +1,20 @@
+// Asks the trackers which contents were purged.
+import { PURGE_CHECKS_MAX, type PurgeItem, type PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
+import type { CallSettings, TrackerClient } from './client.ts';
+
+/** @param isByMark as `by_mark`, where the trackers know it. @returns a verdict for each item. @throws MtError */
+export async function checkPurged(
+  client: TrackerClient,
+  group_id: string,
+  all: readonly PurgeItem[],
+  settings: CallSettings = {},
+  isByMark = false,
+): Promise<PurgeVerdict[]> {
+  const verdicts: PurgeVerdict[] = [];
+  for (let from = 0; from < all.length; from += PURGE_CHECKS_MAX) {
+    const items = all.slice(from, from + PURGE_CHECKS_MAX);
+    const params = { group_id, items, ...(isByMark && { by_mark: true as const }) };
+    verdicts.push(...(await client.read('check_purged', params, settings)).verdicts);
+  }
+  return verdicts;
+}

@@ -1,0 +1,48 @@
+// The routes to a tracker: its own port, or the tunnel at its gateway, directly or through an HTTP proxy.
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
+import type { ProxyVariables } from '../../../codec/control/proxy-api.ts';
+import type { Address } from '../../../codec/ids.ts';
+import { parseProxy, type UnusableProxy } from './proxy.ts';
+
+export interface Tunnel {
+  /** The gateway's origin. */
+  readonly url: string;
+  /** It may contain a password. */
+  readonly proxy: URL | UnusableProxy | null;
+}
+
+/** With `tunnel`, the address is the gateway's. */
+export interface Route extends Address {
+  readonly tunnel?: Tunnel;
+}
+
+/** The direct route is tried beside the proxy, since a laptop keeps its setting when it leaves the proxy's network. */
+export function routesThrough(url: string, variables: ProxyVariables): Route[] {
+  const parsed = parseHttpUrl(url);
+  if (!parsed) return [];
+  const address = addressOf(parsed);
+  return [...new Set([proxyFor(address, variables), null])].map((proxy) => ({
+    ...address,
+    tunnel: { url: parsed.origin, proxy },
+  }));
+}
+
+export function addressOf({ hostname, port, protocol }: URL): Address {
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (protocol === 'https:' ? 443 : 80)) };
+}
+
+/** As in curl, an exception covers its subdomains. */
+function proxyFor({ host, port }: Address, { HTTPS_PROXY, NO_PROXY }: ProxyVariables): Tunnel['proxy'] {
+  const exceptions = NO_PROXY.toLowerCase().match(/[^\s,]+/g) ?? [];
+  const covers = (exception: string): boolean => {
+    const suffix = `.${exception.replace(/^\*?\.|[[\]]/g, '')}`;
+    return exception === '*' || `.${host}`.endsWith(suffix) || `.${host}:${port}`.endsWith(suffix);
+  };
+  if (isLoopback(host) || exceptions.some(covers)) return null;
+  return parseProxy(HTTPS_PROXY);
+}
+
+function parseHttpUrl(text: string): URL | null {
+  const url = URL.parse(text);
+  return url && /^https?:$/.test(url.protocol) ? url : null;
+}

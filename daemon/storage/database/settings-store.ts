@@ -1,0 +1,103 @@
+// The daemon's persistent key-value settings, each with its own schema.
+import type { Statement } from 'better-sqlite3';
+import * as v from 'valibot';
+import {
+  addressSchema,
+  countSchema,
+  fingerprintSchema,
+  idSchema,
+  portSchema,
+  tokenSchema,
+} from '../../../codec/ids.ts';
+import type { Sqlite } from './store.ts';
+
+/** Bytes a second; 0: none. */
+const limitSchema = v.nullable(countSchema);
+const sessionSchema = v.strictObject({ userId: idSchema, token: tokenSchema, isStore: v.optional(v.literal(true)) });
+export type StoredSession = v.InferOutput<typeof sessionSchema>;
+
+const rules = v.pipe(v.array(v.string()), v.readonly());
+const exclusionSchema = v.object({ kind: v.string(), path: v.string(), value: v.unknown(), isOfRule: v.boolean() });
+const removedFolderSchema = v.object({
+  userId: idSchema,
+  groupId: idSchema,
+  path: v.string(),
+  inode: v.string(),
+  state: v.literal('removed'),
+  localRules: rules,
+  negations: rules,
+  localNegations: rules,
+  keptRules: v.pipe(v.array(rules), v.readonly()),
+  records: v.pipe(v.array(exclusionSchema), v.readonly()),
+});
+
+const SETTINGS = {
+  /** Who is logged in here. Kept until logout. */
+  session: sessionSchema,
+  /** The cluster that last accepted the session. Only that one can end it. */
+  session_cluster: tokenSchema,
+  /** Logouts that a cluster did not know the session of. It may have been the wrong cluster, so the next other one is told too. */
+  refused_logouts: v.array(v.strictObject({ ...sessionSchema.entries, refusedBy: v.nullable(tokenSchema) })),
+  /** The session's token and the computer's name, once the trackers have that name. */
+  announced_name: v.string(),
+  /** The trusted cluster keys, as SPKI PEM with their fingerprints. */
+  cluster_keys: v.array(v.strictObject({ fingerprint: fingerprintSchema, pem: v.string() })),
+  /** The keys that the tracker info file named when `cluster_keys` was stored. */
+  cluster_named: v.array(fingerprintSchema),
+  /** The cluster that the shares were last reconciled with. A restore from a backup changes the id. */
+  cluster_id: tokenSchema,
+  /** The cluster's membership, as last reported by a tracker. */
+  members: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
+  /** A gateway's: the cluster that reported `members`, and the addresses that earlier clusters reported, newest first. */
+  members_source: v.strictObject({ cluster: tokenSchema, earlier: v.array(addressSchema) }),
+  /** The gateway's address, as the trackers with that key last told it. */
+  gateway: v.strictObject({ url: v.nullable(v.string()), cluster_key: fingerprintSchema }),
+  /** The tunnel's web address as the trackers last told it, and the last one that worked. */
+  tunnels: v.strictObject({ told: v.nullable(v.string()), used: v.nullable(v.string()) }),
+  /** The HTTP proxy and the hosts that it is not used for, or ''. `from_env`: both, as the environment last had them. */
+  proxy: v.strictObject({ url: v.string(), exceptions: v.string(), from_env: v.string() }),
+  /** The last rates set by `mt limits`; null if never set. */
+  limits: v.strictObject({ up: limitSchema, down: limitSchema }),
+  /** The size of the read cache, as last set by `--cache`. */
+  cache_bytes: countSchema,
+  /** The peer port to use when none is configured. */
+  port: portSchema,
+  /** The client id under which the trackers deduplicate the outbox's commands. */
+  outbox_client: tokenSchema,
+  /** What removed folders ignored, until another folder has inherited it (folder/rules/inheritance.ts). */
+  removed_folders: v.array(removedFolderSchema),
+  /** Where each user's team groups appear (top/top-folder.ts). */
+  top_folders: v.array(
+    v.object({ userId: idSchema, path: v.string(), namedPath: v.string(), askAboveBytes: v.nullable(countSchema) }),
+  ),
+} as const;
+export type SettingKey = keyof typeof SETTINGS;
+export type Setting<K extends SettingKey> = v.InferOutput<(typeof SETTINGS)[K]>;
+
+export class SettingsStore {
+  readonly #get: Statement<[string], { value: string }>;
+  readonly #set: Statement<[string, string]>;
+  readonly #delete: Statement<[string]>;
+
+  constructor(db: Sqlite) {
+    this.#get = db.prepare('SELECT value FROM settings WHERE key = ?');
+    this.#set = db.prepare('INSERT INTO settings VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = excluded.value');
+    this.#delete = db.prepare('DELETE FROM settings WHERE key = ?');
+  }
+
+  /** null if it was never set, or if the stored value fails its schema. */
+  get<K extends SettingKey>(key: K): Setting<K> | null {
+    const row = this.#get.get(key);
+    if (!row) return null;
+    const result = v.safeParse(SETTINGS[key], JSON.parse(row.value));
+    return result.success ? (result.output as Setting<K>) : null;
+  }
+
+  set<K extends SettingKey>(key: K, value: Setting<K>): void {
+    this.#set.run(key, JSON.stringify(value));
+  }
+
+  delete(key: SettingKey): void {
+    this.#delete.run(key);
+  }
+}

@@ -1,0 +1,189 @@
+// The table `shares`: the local files that users share.
+import type { Statement } from 'better-sqlite3';
+import type { FileRef } from '../../../codec/ids.ts';
+import { getOrInsert } from '../../../codec/maps.ts';
+import { type Sqlite, withoutFsync } from './store.ts';
+
+/** A file on this daemon's disk that it may serve, as the share registry knows it. */
+export interface ServableShare {
+  readonly groupId: string;
+  readonly fileName: string;
+  /** Absolute. */
+  readonly path: string;
+  /** Encoded manifest (codec/content/manifest.ts) and its SHA-256. */
+  readonly manifest: Uint8Array;
+  readonly manifestHash: Uint8Array;
+  /** The file's identity at hashing time. It is no longer served once that differs. */
+  readonly inode: bigint;
+  readonly sizeBytes: number;
+  readonly mtimeNs: bigint;
+  /** A bitfield of corrupt pieces, which are not served. Absent or null if there are none. */
+  readonly corrupt?: Uint8Array | null;
+  /** A directory's index (disk/tree/tree-index.ts). Absent or null for a file. */
+  readonly tree?: Uint8Array | null;
+  /** When the group was made that it was published for (trackers/group-identity.ts). Absent or null: not known, or it came from others. */
+  readonly groupMadeAt?: number | null;
+}
+
+/** A share without its manifest, which is large. */
+export type LocalVersion = Omit<ServableShare, 'manifest'>;
+
+/** What the registry keeps in memory. */
+export interface ShareRecord extends LocalVersion {
+  readonly userId: string;
+  /** The trackers have acknowledged it at least once. */
+  readonly published: boolean;
+  /** The session in which it was announced to the trackers; null if none. */
+  readonly announced: string | null;
+  /** A bitfield of corrupt pieces, or null. */
+  readonly corrupt: Uint8Array | null;
+  /** When the last complete scrub ended, in Unix ms; 0 if never. */
+  readonly scrubbedAtMs: number;
+  /** The piece at which an interrupted scrub continues. */
+  readonly scrubNext: number;
+  readonly tree: Uint8Array | null;
+}
+
+/** What a scrub, a repair or a move changes. */
+export type ShareChange = Partial<
+  Pick<ShareRecord, 'path' | 'inode' | 'sizeBytes' | 'mtimeNs' | 'corrupt' | 'scrubbedAtMs' | 'scrubNext' | 'tree'>
+>;
+
+interface Row {
+  user_id: string;
+  group_id: string;
+  file_name: string;
+  path: string;
+  inode: string;
+  size_bytes: number;
+  mtime_ns: string;
+  manifest_hash: Buffer;
+  published: number;
+  announced: string | null;
+  /** The stored name of `corrupt`. */
+  rotten: Buffer | null;
+  scrubbed_at: number;
+  scrub_next: number;
+  tree: Buffer | null;
+  group_made_at: number | null;
+}
+
+const COLUMNS = `user_id, group_id, file_name, path, inode, size_bytes, mtime_ns, manifest_hash, published, announced,
+  rotten, scrubbed_at, scrub_next, tree, group_made_at`;
+const BY_KEY = 'user_id = ? AND group_id = ? AND file_name = ?';
+
+/** The most names returned for one content. Any of them serves equally well. */
+const NAMES_MAX = 4;
+/** The fields that record the scrub's progress. */
+const SCRUB_FIELDS: readonly string[] = ['scrubbedAtMs', 'scrubNext'] satisfies (keyof ShareChange)[];
+
+export class ShareStore {
+  readonly #db: Sqlite;
+  readonly #insert: Statement<unknown[]>;
+  readonly #all: Statement<[], Row>;
+  readonly #manifest: Statement<[string, string, string], { manifest: Buffer }>;
+  readonly #delete: Statement<[string, string, string]>;
+  readonly #announce: Statement<[string, string, string, string]>;
+  readonly #change: Statement<unknown[]>;
+  readonly #namesOf: Statement<unknown[], { file_name: string }>;
+
+  constructor(db: Sqlite) {
+    this.#db = db;
+    this.#insert = db.prepare(
+      `INSERT OR REPLACE INTO shares (${COLUMNS}, manifest, added_at) VALUES (${'?, '.repeat(16)}?)`,
+    );
+    // Insertion order. Sorting 100,000 rows by time would take a second, and memory that is never returned.
+    this.#all = db.prepare(`SELECT ${COLUMNS} FROM shares ORDER BY rowid`);
+    this.#manifest = db.prepare(`SELECT manifest FROM shares WHERE ${BY_KEY}`);
+    this.#delete = db.prepare(`DELETE FROM shares WHERE ${BY_KEY}`);
+    this.#change = db.prepare(
+      `UPDATE shares SET path = ?, inode = ?, size_bytes = ?, mtime_ns = ?, rotten = ?, scrubbed_at = ?, scrub_next = ?, tree = ?
+       WHERE ${BY_KEY}`,
+    );
+    this.#announce = db.prepare(`UPDATE shares SET published = 1, announced = ? WHERE ${BY_KEY}`);
+    const named = (table: string) =>
+      `SELECT file_name FROM ${table} WHERE user_id = ? AND group_id = ? AND manifest_hash = ?`;
+    this.#namesOf = db.prepare(`${named('shares')} UNION ALL ${named('earlier_copies')} LIMIT ${NAMES_MAX}`);
+  }
+
+  /** A generator of compact records, since there may be 100,000. */
+  *all(): Generator<ShareRecord> {
+    const words = new Map<string, string>();
+    const once = (word: string): string => getOrInsert(words, word, () => word);
+    for (const row of this.#all.iterate()) {
+      yield {
+        userId: once(row.user_id),
+        groupId: once(row.group_id),
+        fileName: row.file_name,
+        path: row.path,
+        inode: BigInt(row.inode),
+        sizeBytes: row.size_bytes,
+        mtimeNs: BigInt(row.mtime_ns),
+        // Copied, because a buffer from SQLite takes five times the memory of one from Node's pool.
+        manifestHash: Buffer.from(row.manifest_hash),
+        published: row.published === 1,
+        announced: row.announced && once(row.announced),
+        corrupt: row.rotten,
+        scrubbedAtMs: row.scrubbed_at,
+        scrubNext: row.scrub_next,
+        tree: row.tree,
+        ...(row.group_made_at !== null && { groupMadeAt: row.group_made_at }),
+      };
+    }
+  }
+
+  /** Inserts the share, or replaces one with the same name. */
+  put(record: ShareRecord, manifest: Uint8Array, addedAtMs: number): void {
+    this.#insert.run(
+      record.userId,
+      record.groupId,
+      record.fileName,
+      record.path,
+      String(record.inode),
+      record.sizeBytes,
+      String(record.mtimeNs),
+      record.manifestHash,
+      Number(record.published),
+      record.announced,
+      record.corrupt,
+      record.scrubbedAtMs,
+      record.scrubNext,
+      record.tree,
+      record.groupMadeAt ?? null,
+      manifest,
+      addedAtMs,
+    );
+  }
+
+  /** Returns the updated record. */
+  change(record: ShareRecord, change: ShareChange): ShareRecord {
+    const next = { ...record, ...change };
+    const { path, inode, sizeBytes, mtimeNs, corrupt, scrubbedAtMs, scrubNext, tree } = next;
+    const identity = [path, String(inode), sizeBytes, String(mtimeNs)];
+    const values = [...identity, corrupt, scrubbedAtMs, scrubNext, tree];
+    const write = () => this.#change.run(...values, next.userId, next.groupId, next.fileName);
+    // No fsync: lost progress is only read again, and each fsync blocks the daemon.
+    if (Object.keys(change).every((field) => SCRUB_FIELDS.includes(field))) withoutFsync(this.#db, write);
+    else write();
+    return next;
+  }
+
+  manifest(userId: string, file: FileRef): Uint8Array | null {
+    return this.#manifest.get(userId, file.groupId, file.fileName)?.manifest ?? null;
+  }
+
+  /** The names under which this daemon has a content, as a share or as an earlier copy. */
+  namesOf(userId: string, groupId: string, manifestHash: Uint8Array): string[] {
+    const content = [userId, groupId, manifestHash];
+    return this.#namesOf.all(...content, ...content).map(({ file_name }) => file_name);
+  }
+
+  markAnnounced(userId: string, file: FileRef, session: string): void {
+    // No fsync: after a power loss it is announced again.
+    withoutFsync(this.#db, () => this.#announce.run(session, userId, file.groupId, file.fileName));
+  }
+
+  delete(userId: string, file: FileRef): void {
+    this.#delete.run(userId, file.groupId, file.fileName);
+  }
+}

@@ -1,0 +1,242 @@
+// Opens the daemon's SQLite database, and handles durability and migrations. The other files in this directory each own
+// a table.
+
+import assert from 'node:assert';
+import { open } from 'node:fs/promises';
+import Database from 'better-sqlite3';
+import { newerData } from '../../../codec/causes/newer-data.ts';
+import { readOwnFile } from '../../../codec/system/base/own-files.ts';
+import { mayBeRemote } from '../../../codec/system/files/disks.ts';
+import { FULL_SYNC } from '../../../codec/system/files/durable.ts';
+import { shrinkWhenIdle } from '../../../codec/system/process/idle-memory.ts';
+
+export type Sqlite = Database.Database;
+
+/** The schema of schema.sql with all migrations. */
+const SCHEMA_VERSION = 15;
+/** The value that SQLite reports for PRAGMA synchronous = FULL. */
+const SYNCHRONOUS_FULL = 2;
+
+/** The tables that hold users' data, whether or not they are logged in. */
+const USERS_TABLES = ['shares', 'earlier_copies', 'downloads', 'folders'] as const;
+
+/** Migrations from version n to n + 1, at index n - 1. */
+const MIGRATIONS: readonly string[] = [
+  // Scrubbing. scrubbed_at: when the last complete scrub ended (Unix ms; 0: never). scrub_next: the piece at which an
+  // unfinished scrub resumes. rotten: a bitfield of corrupt pieces, or null.
+  `ALTER TABLE shares ADD COLUMN scrubbed_at INTEGER NOT NULL DEFAULT 0;
+   ALTER TABLE shares ADD COLUMN scrub_next INTEGER NOT NULL DEFAULT 0;
+   ALTER TABLE shares ADD COLUMN rotten BLOB;`,
+  // Directories. tree: a shared directory's index (disk/tree/tree-index.ts), null for a file. watches: directories
+  // whose new files are shared automatically.
+  `ALTER TABLE shares ADD COLUMN tree BLOB;
+   CREATE TABLE watches (
+     user_id  TEXT NOT NULL,    -- who shares
+     path     TEXT NOT NULL,    -- absolute, symlinks resolved
+     group_id TEXT NOT NULL,    -- in which group
+     added_at INTEGER NOT NULL, -- Unix ms
+     PRIMARY KEY (user_id, path, group_id)
+   ) STRICT;`,
+  // The watched directory's inode in decimal, to detect another directory at its path. null in older rows.
+  'ALTER TABLE watches ADD COLUMN inode TEXT;',
+  // Versions. downloads.is_earlier: 1 if a newer version existed, 2 if the file was removed. bytes_fetched: bytes from
+  // peers, as opposed to local reuse. outbox.manifest_hash: the content that a command refers to, or null if it is that
+  // of the share with that name.
+  `ALTER TABLE downloads ADD COLUMN version INTEGER NOT NULL DEFAULT 1;
+   ALTER TABLE downloads ADD COLUMN is_earlier INTEGER NOT NULL DEFAULT 0;
+   ALTER TABLE downloads ADD COLUMN bytes_fetched INTEGER NOT NULL DEFAULT 0;
+   ALTER TABLE outbox ADD COLUMN manifest_hash BLOB;
+   CREATE TABLE earlier_copies (
+     user_id       TEXT NOT NULL,    -- who shares it
+     group_id      TEXT NOT NULL,    -- in which group
+     file_name     TEXT NOT NULL,    -- under which name, in NFC
+     manifest_hash BLOB NOT NULL,    -- SHA-256: which version
+     path          TEXT NOT NULL,    -- absolute, symlinks resolved
+     inode         TEXT NOT NULL,    -- decimal; with size and mtime it tells whether it is what was hashed
+     size_bytes    INTEGER NOT NULL, -- of the whole content
+     mtime_ns      TEXT NOT NULL,    -- decimal Unix ns
+     tree          BLOB,             -- of a directory: tree/tree-index.ts
+     manifest      BLOB NOT NULL,    -- codec/content/manifest.ts
+     added_at      INTEGER NOT NULL, -- Unix ms
+     PRIMARY KEY (user_id, group_id, file_name, manifest_hash)
+   ) STRICT;`,
+  // Keepers. kept: 1 if a keeper fetched the file and may evict it. downloads.is_kept: 1 if a keeper requested it.
+  `ALTER TABLE shares ADD COLUMN kept INTEGER NOT NULL DEFAULT 0;
+   ALTER TABLE earlier_copies ADD COLUMN kept INTEGER NOT NULL DEFAULT 0;
+   ALTER TABLE downloads ADD COLUMN is_kept INTEGER NOT NULL DEFAULT 0;
+   CREATE TABLE keeps (
+     user_id    TEXT NOT NULL,    -- whose daemon keeps it
+     group_id   TEXT NOT NULL,    -- what is kept
+     path       TEXT NOT NULL,    -- where: absolute, symlinks resolved
+     inode      TEXT NOT NULL,    -- decimal: which directory that is
+     room_bytes INTEGER,          -- it takes no more; null: as much as there is
+     copies     INTEGER,          -- only files that fewer others keep; null: all
+     versions   INTEGER NOT NULL, -- earlier versions of each file that are kept however old
+     added_at   INTEGER NOT NULL, -- Unix ms
+     PRIMARY KEY (user_id, group_id)
+   ) STRICT;`,
+  // Files in watched directories whose share was stopped or removed. They are not shared again until they change.
+  `CREATE TABLE ended_shares (
+     user_id    TEXT NOT NULL,    -- who shared it
+     directory  TEXT NOT NULL,    -- which is watched
+     group_id   TEXT NOT NULL,    -- for this group
+     name       TEXT NOT NULL,    -- in the directory
+     inode      TEXT NOT NULL,    -- decimal; with size and mtime it tells whether it is still the same
+     size_bytes INTEGER NOT NULL,
+     mtime_ns   TEXT NOT NULL,    -- decimal Unix ns
+     PRIMARY KEY (user_id, directory, group_id, name),
+     FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
+   ) STRICT;`,
+  // The group's creation time at the trackers (Unix ms, null until known), to detect a new group with the same name.
+  `ALTER TABLE watches ADD COLUMN group_made_at INTEGER;
+   ALTER TABLE keeps ADD COLUMN group_made_at INTEGER;
+   ALTER TABLE shares ADD COLUMN group_made_at INTEGER;`,
+  // Shares whose file has left its name in a watched directory. A new share of that name deletes the row.
+  `CREATE TABLE left_names (
+     user_id   TEXT NOT NULL, -- who shares it
+     group_id  TEXT NOT NULL, -- in which group
+     file_name TEXT NOT NULL, -- under which name
+     directory TEXT NOT NULL, -- in which it lay, and which is watched
+     new_name  TEXT,          -- that its content got there: the old one is to be removed from the group; null: none, or that is done
+     PRIMARY KEY (user_id, group_id, file_name),
+     FOREIGN KEY (user_id, group_id, file_name) REFERENCES shares (user_id, group_id, file_name) ON DELETE CASCADE,
+     FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
+   ) STRICT;`,
+  // Lets a download find its content under another name.
+  `CREATE INDEX shares_by_content ON shares (user_id, group_id, manifest_hash);
+   CREATE INDEX earlier_copies_by_content ON earlier_copies (user_id, group_id, manifest_hash);`,
+  // 1 to include subdirectories. Existing watches get 0, since their users did not choose to share them.
+  'ALTER TABLE watches ADD COLUMN is_deep INTEGER NOT NULL DEFAULT 0;',
+  // The last seen subdirectories of a team folder. After a restart they distinguish a deletion from an unmounted disk.
+  `CREATE TABLE seen_directories (
+     user_id   TEXT NOT NULL,    -- who watches
+     group_id  TEXT NOT NULL,    -- for this group
+     directory TEXT NOT NULL,    -- the watched one
+     path      TEXT NOT NULL,    -- below it, with / between the names
+     inode     TEXT NOT NULL,    -- decimal
+     is_apart  INTEGER NOT NULL, -- 1: on another disk than the watched one
+     PRIMARY KEY (user_id, group_id, directory, path),
+     FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
+   ) STRICT, WITHOUT ROWID;`,
+  // 1 if it was published as the newest version but no answer arrived. It may be an edit that exists only on this disk.
+  'ALTER TABLE earlier_copies ADD COLUMN unanswered INTEGER NOT NULL DEFAULT 0;',
+  // Folders. Each has a database of its own for its trees (folder/store/folder-db.ts).
+  `CREATE TABLE folders (
+     id       TEXT PRIMARY KEY, -- names its marker and its database
+     user_id  TEXT NOT NULL,    -- whose folder
+     group_id TEXT NOT NULL,    -- of which group
+     path     TEXT NOT NULL,    -- absolute, symlinks resolved
+     inode    TEXT NOT NULL,    -- decimal: which directory that is
+     settings TEXT NOT NULL,    -- JSON: folder/store/folder-records.ts
+     UNIQUE (user_id, group_id, path)
+   ) STRICT;`,
+  // Watches and keeps become folders, both on one path a two-way folder. folder/import.ts takes over their shares and stopped_files.
+  `INSERT OR IGNORE INTO folders
+     SELECT lower(hex(randomblob(16))), k.user_id, k.group_id, k.path, k.inode, json_object(
+       'mode', iif(w.path IS NULL, 'receive', 'two-way'),
+       'isDeep', json(iif(w.is_deep = 0, 'false', 'true')),
+       'groupMadeAt', coalesce(k.group_made_at, w.group_made_at),
+       'keep', json_object('roomBytes', room_bytes, 'copies', copies, 'versions', versions),
+       'isUpgraded', json('true'))
+     FROM keeps k LEFT JOIN watches w ON (w.user_id, w.group_id, w.path) = (k.user_id, k.group_id, k.path)
+       AND coalesce(w.group_made_at = k.group_made_at, TRUE);
+   INSERT OR IGNORE INTO folders
+     SELECT lower(hex(randomblob(16))), user_id, group_id, path, coalesce(inode, '0'),
+       json_object('mode', 'send', 'isDeep', json(iif(is_deep, 'true', 'false')), 'groupMadeAt', group_made_at)
+     FROM watches ORDER BY added_at;
+   CREATE TABLE stopped_files (
+     folder_id TEXT NOT NULL REFERENCES folders (id) ON DELETE CASCADE,
+     path      TEXT NOT NULL,    -- in the folder, as the disk spells it
+     size      INTEGER NOT NULL, -- bytes
+     mtime     TEXT NOT NULL     -- decimal Unix ns; '0': a directory
+   ) STRICT;
+   INSERT INTO stopped_files SELECT id, name, size_bytes, mtime_ns
+     FROM ended_shares e JOIN folders f ON (f.user_id, f.group_id, f.path) = (e.user_id, e.group_id, e.directory);
+   DROP TABLE seen_directories;
+   DROP TABLE left_names;
+   DROP TABLE ended_shares;
+   DROP TABLE watches;
+   DROP TABLE keeps;`,
+];
+
+/**
+ * Opens or creates the database. Every write is durable when it returns.
+ * @param path the SQLite file, in an existing directory that is private to this user.
+ * @throws MtError INTERNAL if a newer release wrote the file.
+ */
+export function openStore(path: string): Sqlite {
+  return openDurably(path, migrate);
+}
+
+/** @param prepare creates or migrates the schema. */
+export function openDurably(path: string, prepare: (db: Sqlite) => void): Sqlite {
+  const db = new Database(path);
+  try {
+    // WAL shares its index through a mapped file, which network file systems do not support. Locked exclusively, it uses the heap.
+    if (mayBeRemote(path)) db.pragma('locking_mode = EXCLUSIVE');
+    db.pragma('journal_mode = WAL');
+    db.pragma('foreign_keys = ON');
+    shrinkWhenIdle(db);
+    db.pragma(FULL_SYNC);
+    setDurable(db);
+    prepare(db);
+    // In WAL mode, a new file's first write may reset this to NORMAL. Set it again, and verify it.
+    setDurable(db);
+    assert.strictEqual(db.pragma('synchronous', { simple: true }), SYNCHRONOUS_FULL, 'synchronous=FULL');
+    assert.strictEqual(db.pragma('journal_mode', { simple: true }), 'wal', 'journal_mode=WAL');
+    return db;
+  } catch (error) {
+    db.close();
+    throw error;
+  }
+}
+
+/**
+ * Runs `work` without an fsync. Its writes survive kill -9 at once, and a power loss after the next durable write or
+ * `syncStore`.
+ */
+export function withoutFsync<T>(db: Sqlite, work: () => T): T {
+  if (db.inTransaction) return work(); // the outer transaction decides about the fsync
+  db.pragma('synchronous = NORMAL');
+  try {
+    return work();
+  } finally {
+    setDurable(db);
+  }
+}
+
+/** The databases whose WAL may lack frames on the disk, because its flush has failed. */
+const withFailedFlush = new WeakSet<Sqlite>();
+
+/** Makes all earlier writes durable. The fsync runs in the thread pool. */
+export async function syncStore(db: Sqlite): Promise<void> {
+  await using wal = await open(`${db.name}-wal`, 'r+');
+  await wal.datasync().catch((error: unknown) => {
+    withFailedFlush.add(db);
+    throw error;
+  });
+  if (!withFailedFlush.has(db)) return;
+  // A later flush skips the frames that were not written. A checkpoint writes them again, to the database file.
+  const isBusy = db.pragma('wal_checkpoint(TRUNCATE)', { simple: true }) !== 0;
+  if (isBusy) throw Object.assign(new Error(`${db.name} could not be checkpointed`), { code: 'EBUSY' });
+  withFailedFlush.delete(db);
+}
+
+function setDurable(db: Sqlite): void {
+  db.pragma('synchronous = FULL');
+}
+
+function migrate(db: Sqlite): void {
+  const found = db.pragma('user_version', { simple: true }) as number;
+  if (found > SCHEMA_VERSION) throw newerData('INTERNAL', db.name);
+  db.transaction(() => {
+    if (found === 0) db.exec(readOwnFile('daemon/schema.sql', new URL('./schema.sql', import.meta.url)).toString());
+    for (let version = Math.max(found, 1); version < SCHEMA_VERSION; version++) db.exec(MIGRATIONS[version - 1]!);
+    db.pragma(`user_version = ${SCHEMA_VERSION}`);
+  }).immediate();
+}
+
+/** Whether this database has no shares, downloads or folders. */
+export function isUnused(db: Sqlite): boolean {
+  return USERS_TABLES.every((table) => db.prepare(`SELECT 1 FROM ${table} LIMIT 1`).get() === undefined);
+}

@@ -1,0 +1,29 @@
+// The manifest of a content that is in memory.
+
+import { hash as digest } from 'node:crypto';
+import { encodeManifest, ROW_SIZE, SHA1_SIZE } from '../../../codec/content/manifest.ts';
+import { pieceSizeFor } from '../../pieces/geometry.ts';
+
+export interface Hashed {
+  /** Hex. */
+  readonly hash: string;
+  readonly manifest: Uint8Array;
+}
+
+export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.length)): Hashed {
+  const size = bytes.length;
+  const pieceCount = Math.ceil(size / pieceSize);
+  // A digest as a buffer is allocated outside the heap, which costs as much as hashing a small file.
+  const sha1 = digest('sha1', bytes, 'hex');
+  const rows = Buffer.allocUnsafe(pieceCount * ROW_SIZE);
+  for (let index = 0; index < pieceCount; index++) {
+    const piece = bytes.subarray(index * pieceSize, (index + 1) * pieceSize);
+    rows.write(pieceCount === 1 ? sha1 : digest('sha1', piece, 'hex'), index * ROW_SIZE, 'hex');
+    rows.write(digest('sha256', piece, 'hex'), index * ROW_SIZE + SHA1_SIZE, 'hex');
+  }
+  return hashedFrom(encodeManifest({ size, pieceSize, pieceCount, sha1: Buffer.from(sha1, 'hex'), rows }));
+}
+
+export function hashedFrom(manifest: Uint8Array): Hashed {
+  return { hash: digest('sha256', manifest, 'hex'), manifest };
+}

@@ -1,0 +1,54 @@
+// A pool of hashing threads. It keeps the job order within each thread and reports which one is least busy. Threads
+// start with the first upload and live as long as the daemon; idle ones do not keep the process alive.
+import { availableParallelism } from 'node:os';
+import { JobThread } from '../../base/system/job-thread.ts';
+
+/** The whole-file SHA-1 is sequential, so more threads would only wait for it. */
+const THREADS_MAX = 4;
+
+/** `at` and `size` are bytes in `memory`; `task` identifies the file being hashed. */
+export type HashJob =
+  | { op: 'whole'; task: number; memory: SharedArrayBuffer; at: number; size: number }
+  | { op: 'digest'; task: number }
+  | {
+      op: 'pieces';
+      task: number;
+      memory: SharedArrayBuffer;
+      at: number;
+      size: number;
+      pieceSize: number;
+      /** Hash rows of these pieces in an earlier version, if any. */
+      known: Uint8Array | null;
+    }
+  | { op: 'part'; task: number; memory: SharedArrayBuffer; at: number; size: number; last: boolean }
+  | { op: 'forget'; task: number };
+
+/** Answers with a digest or hash rows, or null for a job without a result. A job's cost is bytes × hashes. */
+export type HashThread = JobThread<HashJob, Uint8Array | null>;
+
+export class HashPool {
+  readonly #size: number;
+  readonly #threads: HashThread[] = [];
+  #taskCount = 0;
+
+  constructor(size = Math.max(2, Math.min(THREADS_MAX, availableParallelism()))) {
+    this.#size = size;
+  }
+
+  /** A unique id for one file, under which the threads keep its running hashes. */
+  nextTask(): number {
+    return ++this.#taskCount;
+  }
+
+  /** Started threads, least busy first. */
+  threads(): HashThread[] {
+    for (let i = 0; i < this.#size; i++)
+      if (!this.#threads[i]?.isAlive)
+        this.#threads[i] = new JobThread({ name: 'hash-worker', beside: import.meta.url });
+    return [...this.#threads].sort((a, b) => a.load - b.load);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#threads.map((thread) => thread.close()));
+  }
+}

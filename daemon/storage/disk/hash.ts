@@ -1,0 +1,259 @@
+// Computes a file's manifest in one pass: the whole SHA-1, and each piece's SHA-1 and SHA-256. The main thread reads
+// ahead into shared memory, and the thread pool hashes. Files wait in a fastq queue.
+//
+//   read chunk ──▶ slot ──▶ thread of this file: whole SHA-1, in order
+//                      └──▶ the least busy thread: SHA-1 and SHA-256 of the pieces in it        slot free when both are done
+import { hash } from 'node:crypto';
+import * as fastq from 'fastq';
+import { type Manifest, ROW_SIZE } from '../../../codec/content/manifest.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { PIECE_SIZE_MIN } from '../../../codec/limits.ts';
+import { type Readable, readFully } from '../../base/system/read-fully.ts';
+import { pieceSizeFor } from '../../pieces/geometry.ts';
+import type { HashPool, HashThread } from './hash-pool.ts';
+
+/** The size of one read and one job. It equals the largest usual piece size. */
+const CHUNK_SIZE = 1024 * 1024;
+/** Chunks buffered for one file: enough that the threads never wait for a read. */
+const SLOT_COUNT = 8;
+/** Files hashed at once, so that a small file does not wait behind a huge one. */
+const FILES_AT_ONCE = 2;
+/** Relative costs. SHA-1 and SHA-256 run within 10 % of each other, so each hash counts as one pass. */
+const WHOLE_COST = 1;
+const PIECES_COST = 2;
+const KNOWN_PIECES_COST = 1;
+const PROGRESS_MS = 100;
+
+/** What is hashed: a file, or the files of a directory one after the other (tree/tree-source.ts). */
+export type HashSource = Readable;
+
+export interface HashRequest {
+  readonly handle: HashSource;
+  readonly sizeBytes: number;
+  /** The manifest of an earlier version. An unchanged piece then needs only its SHA-256. */
+  readonly before?: Manifest | undefined;
+  readonly signal: AbortSignal;
+  /** Reports the bytes hashed so far, at most once per PROGRESS_MS. */
+  readonly onProgress: (bytesDone: number) => void;
+}
+
+/** The state of one file's hashing between two steps. It holds no buffer and no descriptor. */
+export interface PartialHash {
+  readonly task: number;
+  /** The first thread has the running whole-file SHA-1. */
+  readonly threads: readonly HashThread[];
+  readonly rows: Uint8Array[];
+  hashedBytes: number;
+}
+
+export class FileHasher {
+  readonly #pool: HashPool;
+  readonly #queue: fastq.queueAsPromised<() => Promise<unknown>>;
+  /** Reused, because shared memory is freed only after every thread has collected garbage, which they rarely do. */
+  readonly #memories: SharedArrayBuffer[] = [];
+
+  /** @param atOnce files hashed at the same time; the others wait in their order. */
+  constructor(pool: HashPool, atOnce = FILES_AT_ONCE) {
+    this.#pool = pool;
+    this.#queue = fastq.promise((work: () => Promise<unknown>) => work(), atOnce);
+  }
+
+  /**
+   * Reads the file once and returns its manifest.
+   * @throws MtError INVALID_ARGUMENT when the file became shorter meanwhile, CANCELLED when `signal` aborts, PERMISSION when it cannot be read.
+   */
+  hash(request: HashRequest): Promise<Manifest> {
+    // A round trip to a thread costs more than hashing one small piece.
+    return request.sizeBytes <= PIECE_SIZE_MIN
+      ? hashSmall(request)
+      : this.#queue.push(() => this.#finish(this.begin(), request));
+  }
+
+  /** For a file that is hashed in steps, one at a time and all with the same `sizeBytes`. It ends with `finish` or `forget`. */
+  begin(): PartialHash {
+    return { task: this.#pool.nextTask(), threads: this.#pool.threads(), rows: [], hashedBytes: 0 };
+  }
+
+  /** Hashes whole pieces before `endBytes`. They must not change afterwards. @throws as `hash`; then only `forget` may follow. */
+  advance(partial: PartialHash, request: HashRequest, endBytes: number): Promise<void> {
+    const stepBytes = Math.max(CHUNK_SIZE, pieceSizeFor(request.sizeBytes));
+    return this.#queue.push(() => this.#hashUpTo(partial, request, endBytes - (endBytes % stepBytes)));
+  }
+
+  /** Hashes the rest. @throws as `hash` */
+  finish(partial: PartialHash, request: HashRequest): Promise<Manifest> {
+    return this.#queue.push(() => this.#finish(partial, request));
+  }
+
+  forget({ task, threads }: PartialHash): void {
+    for (const thread of threads) thread.run({ op: 'forget', task }, 0).catch(() => {});
+  }
+
+  async #finish(partial: PartialHash, request: HashRequest): Promise<Manifest> {
+    const { sizeBytes: size } = request;
+    try {
+      await this.#hashUpTo(partial, request, size);
+      const sha1 = await partial.threads[0]!.run({ op: 'digest', task: partial.task }, 0);
+      request.onProgress(size);
+      const pieceSize = pieceSizeFor(size);
+      return {
+        size,
+        pieceSize,
+        pieceCount: Math.ceil(size / pieceSize),
+        sha1: sha1!,
+        rows: Buffer.concat(partial.rows),
+      };
+    } finally {
+      this.forget(partial);
+    }
+  }
+
+  async #hashUpTo(partial: PartialHash, request: HashRequest, endBytes: number): Promise<void> {
+    if (endBytes <= partial.hashedBytes) return;
+    const memory = this.#memories.pop() ?? new SharedArrayBuffer(SLOT_COUNT * CHUNK_SIZE);
+    partial.rows.push(await new FileTask(request, { ...partial, memory }).run(partial.hashedBytes, endBytes));
+    partial.hashedBytes = endBytes;
+    this.#memories.push(memory); // not after a failure: pending reads may still write to it
+  }
+}
+
+class FileTask {
+  readonly #request: HashRequest;
+  readonly #task: number;
+  /** The first thread computes the whole-file SHA-1. */
+  readonly #threads: readonly HashThread[];
+  readonly #pieceSize: number;
+  readonly #memory: SharedArrayBuffer;
+  readonly #free: number[] = [];
+  readonly #rows: Promise<Uint8Array | null>[] = [];
+  #waiting: (() => void) | null = null;
+  #failed: unknown = null;
+  #bytesDone = 0;
+  #reportedAt = 0;
+  /** All parts of a piece that is larger than a chunk go to this thread. */
+  #partThread: HashThread;
+
+  constructor(
+    request: HashRequest,
+    means: { task: number; threads: readonly HashThread[]; memory: SharedArrayBuffer },
+  ) {
+    this.#request = request;
+    this.#task = means.task;
+    this.#threads = means.threads;
+    this.#memory = means.memory;
+    this.#partThread = means.threads.at(-1)!;
+    this.#pieceSize = pieceSizeFor(request.sizeBytes);
+    // Low slots are used first, so that a small file leaves the other pages untouched.
+    for (let slot = SLOT_COUNT - 1; slot >= 0; slot--) this.#free.push(slot * CHUNK_SIZE);
+  }
+
+  /** @returns the manifest's rows for this range, once no thread reads the memory any more. */
+  async run(startBytes: number, endBytes: number): Promise<Uint8Array> {
+    this.#bytesDone = startBytes;
+    const reads: Promise<void>[] = [];
+    // Reads overlap, but chunks must reach the threads in file order, so each waits for its predecessor.
+    let before: Promise<void> = Promise.resolve();
+    for (let position = startBytes; position < endBytes && !this.#failed; position += CHUNK_SIZE) {
+      const at = await this.#takeSlot();
+      const size = Math.min(CHUNK_SIZE, endBytes - position);
+      before = this.#chunk(at, position, size, before);
+      before.catch((error: unknown) => this.#fail(error));
+      reads.push(before);
+    }
+    await Promise.all(reads);
+    const rows = (await Promise.all(this.#rows)).filter((row) => row !== null);
+    if (this.#failed) throw this.#failed;
+    return Buffer.concat(rows);
+  }
+
+  async #chunk(at: number, position: number, size: number, before: Promise<void>): Promise<void> {
+    await Promise.all([readAll(this.#request, new Uint8Array(this.#memory, at, size), position), before]);
+    const memory = this.#memory;
+    const whole = this.#threads[0]!.run({ op: 'whole', task: this.#task, memory, at, size }, size * WHOLE_COST);
+    const pieces = this.#hashPieces(at, position, size);
+    const rows = Promise.all([pieces, whole]).then(([ofPieces]) => ofPieces);
+    this.#rows.push(rows);
+    rows.then(
+      () => this.#release(at, size),
+      (error: unknown) => this.#fail(error),
+    );
+  }
+
+  #hashPieces(at: number, position: number, size: number): Promise<Uint8Array | null> {
+    const job = { task: this.#task, memory: this.#memory, at, size };
+    const cost = size * PIECES_COST;
+    if (this.#pieceSize <= CHUNK_SIZE) {
+      const known = this.#rowsBefore(position, size);
+      const pieces = { op: 'pieces', ...job, pieceSize: this.#pieceSize, known } as const;
+      return this.#leastBusy().run(pieces, known ? size * KNOWN_PIECES_COST : cost);
+    }
+    if (position % this.#pieceSize === 0) this.#partThread = this.#leastBusy();
+    const end = position + size;
+    const last = end % this.#pieceSize === 0 || end === this.#request.sizeBytes;
+    return this.#partThread.run({ op: 'part', ...job, last }, cost);
+  }
+
+  #rowsBefore(position: number, size: number): Uint8Array | null {
+    const { before } = this.#request;
+    if (before?.pieceSize !== this.#pieceSize) return null;
+    const [first, end] = [position, position + size].map((at) => Math.ceil(at / this.#pieceSize) * ROW_SIZE);
+    // Copied, because posting a view would clone the whole manifest to the thread.
+    return new Uint8Array(before.rows.subarray(first, end));
+  }
+
+  #leastBusy(): HashThread {
+    return this.#threads.reduce((best, thread) => (thread.load < best.load ? thread : best));
+  }
+
+  async #takeSlot(): Promise<number> {
+    while (this.#free.length === 0 && !this.#failed) {
+      await new Promise<void>((resolve) => {
+        this.#waiting = resolve;
+      });
+    }
+    return this.#free.pop() ?? 0;
+  }
+
+  #release(at: number, size: number): void {
+    this.#free.push(at);
+    this.#bytesDone += size;
+    this.#wake();
+    const now = performance.now();
+    if (now - this.#reportedAt < PROGRESS_MS) return;
+    this.#reportedAt = now;
+    this.#request.onProgress(this.#bytesDone);
+  }
+
+  #fail(error: unknown): void {
+    this.#failed ??= error;
+    this.#wake();
+  }
+
+  #wake(): void {
+    this.#waiting?.();
+    this.#waiting = null;
+  }
+}
+
+async function hashSmall(request: HashRequest): Promise<Manifest> {
+  const { sizeBytes: size, onProgress } = request;
+  const pieceSize = pieceSizeFor(size);
+  const content = new Uint8Array(size);
+  await readAll(request, content, 0);
+  const sha1 = hash('sha1', content, 'buffer');
+  const rows = size === 0 ? new Uint8Array() : new Uint8Array(Buffer.concat([sha1, hash('sha256', content, 'buffer')]));
+  onProgress(size);
+  return { size, pieceSize, pieceCount: Math.ceil(size / pieceSize), sha1: new Uint8Array(sha1), rows };
+}
+
+/** Fills `into` from `position` on. */
+async function readAll({ handle, signal }: HashRequest, into: Uint8Array, position: number): Promise<void> {
+  if (signal.aborted) throw new MtError('CANCELLED', 'The upload was cancelled');
+  if (!(await readFully(handle, into, position).catch(unreadable)))
+    throw new MtError('INVALID_ARGUMENT', 'The file changed while it was read');
+}
+
+function unreadable(cause: NodeJS.ErrnoException): never {
+  if (cause instanceof MtError) throw cause;
+  throw new MtError('PERMISSION', `The file cannot be read (${cause.code ?? 'unknown error'})`, undefined, { cause });
+}

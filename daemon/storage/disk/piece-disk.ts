@@ -1,0 +1,282 @@
+// Assigns the hashing and writing of received pieces to threads, by file size. Starting a thread costs as much as
+// hashing 64 MiB (50 ms of CPU, 20 MiB of memory) and each job costs two messages, so a small file gets no thread.
+//
+//   up to 256 MiB  the main thread hashes a piece at a time (a millisecond at most), and writes it as piece-io.ts says
+//   up to 512 MiB  one thread verifies and writes; the main thread, which has less to do, follows with the SHA-1 of the whole file
+//   beyond         one thread verifies and writes, one follows, so that the whole hash never holds up the pieces
+//
+// While the verifying thread is behind, the main thread verifies some pieces itself: without SHA instructions, one core is the limit.
+// A local basis delivers faster than any network: above 32 MiB a thread computes the whole hash while the main thread verifies.
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { RUN_PIECES_MAX } from '../../../codec/limits.ts';
+import { JobThread } from '../../base/system/job-thread.ts';
+import { NOT_BLOCKING, type PieceIo } from './piece-io.ts';
+import { type HashAlgorithm, type PieceAnswer, type PieceJob, PieceJobs } from './piece-jobs.ts';
+import type { Slot, SlotPool } from './slots.ts';
+
+const MIB = 1024 * 1024;
+/** A thread costs 40 to 50 ms and up to 20 MiB to start, so smaller downloads use none. */
+const WITHOUT_THREAD_BYTES_MAX = 256 * MIB;
+const ONE_THREAD_BYTES_MAX = 512 * MIB;
+const UPDATE_WITHOUT_THREAD_BYTES_MAX = 32 * MIB;
+/** With this much queued, the verifying thread is more than a run behind, and sockets would soon pause. */
+const BEHIND_BYTES = 12 * MIB;
+/** The most that the main thread takes over at once, since it blocks the event loop. */
+const TAKEN_OVER_BYTES_MAX = 4 * MIB;
+/** Enough to keep the thread busy. Further pieces of readers are left to the main thread. */
+const MATCHES_MAX = 8;
+
+type OnAnswer = (answer: PieceAnswer) => void;
+
+/** Runs jobs in order. */
+interface Lane {
+  /** Prepares for jobs. */
+  start(): void;
+  /** @param io the I/O strategy on the main thread; asynchronous by default. */
+  post(job: PieceJob, onAnswer: OnAnswer, io?: PieceIo): void;
+  close(): Promise<void>;
+}
+
+/** A lane on the main thread. */
+class OwnLane implements Lane {
+  readonly #jobs: PieceJobs;
+  #last: Promise<void> = Promise.resolve();
+  /**
+   * Complete pieces need no order. Two run at a time: one is hashed while another is written, which leaves pool threads
+   * for other work.
+   */
+  #verifying: [Promise<void>, Promise<void>] = [Promise.resolve(), Promise.resolve()];
+
+  constructor(memory: SharedArrayBuffer) {
+    this.#jobs = new PieceJobs(memory);
+  }
+
+  start(): void {}
+
+  post(job: PieceJob, onAnswer: OnAnswer, io = NOT_BLOCKING): void {
+    const run = async () => {
+      // Synchronous reads of long ranges would starve the event loop.
+      if (job.op === 'follow' && job.size > MIB) await nextTurn();
+      onAnswer(await this.#jobs.answer(job, io));
+    };
+    const [next, other] = this.#verifying;
+    if (job.op === 'verify') this.#verifying = [other, next.then(run)];
+    else this.#last = this.#last.then(run);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#last, ...this.#verifying]);
+  }
+}
+
+/**
+ * A lane in a worker thread. It starts with the first download and lives as long as the daemon. The jobs of one turn of
+ * the event loop, such as those of a run, share one message.
+ */
+class ThreadLane implements Lane {
+  readonly #memory: SharedArrayBuffer;
+  readonly #onCrash: (error: Error) => void;
+  #thread: JobThread<PieceJob[], PieceAnswer[]> | null = null;
+  readonly #unposted: { readonly job: PieceJob; readonly onAnswer: OnAnswer }[] = [];
+  #isClosed = false;
+  /** Unanswered jobs. */
+  jobCount = 0;
+
+  constructor(memory: SharedArrayBuffer, onCrash: (error: Error) => void) {
+    this.#memory = memory;
+    this.#onCrash = onCrash;
+  }
+
+  start(): JobThread<PieceJob[], PieceAnswer[]> {
+    this.#thread ??= new JobThread({ name: 'piece-worker', beside: import.meta.url, data: this.#memory });
+    return this.#thread;
+  }
+
+  post(job: PieceJob, onAnswer: OnAnswer): void {
+    this.jobCount++;
+    if (this.#unposted.push({ job, onAnswer }) === 1) queueMicrotask(() => this.#postAll());
+  }
+
+  #postAll(): void {
+    while (this.#unposted.length > 0) {
+      const some = this.#unposted.splice(0, RUN_PIECES_MAX);
+      const onAnswers = (answers: PieceAnswer[]): void => {
+        this.jobCount -= some.length;
+        for (const [i, { onAnswer }] of some.entries()) onAnswer(answers[i]!);
+      };
+      this.start()
+        .run(some.map(({ job }) => job))
+        .then(onAnswers, (error: Error) => this.#isClosed || this.#onCrash(error));
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#thread?.close();
+  }
+}
+
+/** An open part file and its resume map (disk/resume.ts). */
+export interface PieceTarget {
+  readonly fd: number;
+  readonly map: number;
+  /** The size of the whole file. */
+  readonly fileBytes: number;
+  /** How the main thread writes a verified piece. */
+  readonly io?: PieceIo;
+}
+
+/** A running hash: the SHA-1 of a whole file, or the SHA-256 of a referenced piece. */
+export interface Follower {
+  readonly id: number;
+  readonly algorithm: HashAlgorithm;
+  readonly lane: Lane;
+}
+/** `position` and `size` locate the piece in the file, in bytes. `mark` is the offset of its byte in the resume map. */
+export interface PiecePlace {
+  readonly position: number;
+  readonly size: number;
+  readonly mark: number;
+}
+
+export class PieceDisk {
+  readonly #pool: SlotPool;
+  readonly #own: Lane;
+  readonly #verifier: ThreadLane;
+  readonly #follower: Lane;
+  #nextFollower = 1;
+  /** The verifying thread's jobs that came from `match`. */
+  #matchCount = 0;
+  /** Bytes in slots that wait for a job. */
+  #backlogBytes = 0;
+  /** The part of the backlog that waits for `verify`, by lane. */
+  readonly #unverifiedBytes = new Map<Lane, number>();
+
+  /** @param onCrash called when a worker thread dies. That is a bug, and the daemon must exit. */
+  constructor(pool: SlotPool, onCrash: (error: Error) => void) {
+    this.#pool = pool;
+    this.#own = new OwnLane(pool.memory);
+    this.#verifier = new ThreadLane(pool.memory, onCrash);
+    this.#follower = new ThreadLane(pool.memory, onCrash);
+  }
+
+  get backlogBytes(): number {
+    return this.#backlogBytes;
+  }
+
+  /** Starts the threads for a file of this size while its sources are still being located. */
+  warmUp(fileBytes: number, { hashesWhole } = { hashesWhole: true }): void {
+    this.#verifierOf(fileBytes).start();
+    if (hashesWhole) this.#followerOf(fileBytes).start();
+  }
+
+  /** Hashes the piece in `slot`; when it matches, writes and marks it. */
+  verify(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, slot: Slot, onAnswer: OnAnswer): void {
+    const { fileBytes, fd, map, io } = target;
+    const job = { op: 'verify', at: slot.offset, fd, map, ...place, sha256 } as const;
+    const queued = (lane: Lane): number => this.#unverifiedBytes.get(lane) ?? 0;
+    const isTakenOver = queued(this.#verifier) >= BEHIND_BYTES && queued(this.#own) < TAKEN_OVER_BYTES_MAX;
+    const lane = isTakenOver ? this.#own : this.#verifierOf(fileBytes);
+    this.#unverifiedBytes.set(lane, queued(lane) + place.size);
+    const onVerified: OnAnswer = (answer) => {
+      this.#unverifiedBytes.set(lane, queued(lane) - place.size);
+      onAnswer(answer);
+    };
+    lane.post(job, this.#counted(place.size, onVerified), io);
+  }
+
+  /**
+   * Whether the bytes have this hash, by the verifying thread. It hashes a copy, so the caller must not change them meanwhile.
+   * @returns null if no slot is free, or the thread is behind or works for a download, whose disk may hang.
+   */
+  match(bytes: Uint8Array, sha256: Uint8Array): Promise<boolean> | null {
+    if (this.#matchCount >= MATCHES_MAX || this.#verifier.jobCount > this.#matchCount) return null;
+    const size = bytes.length;
+    const slot = this.#pool.take(size);
+    if (!slot) return null;
+    // `copy` and `set` are slower into shared memory.
+    slot.bytes.fill(bytes, 0, size);
+    this.#matchCount++;
+    return new Promise((resolve) => {
+      // A view would be posted with all of the manifest behind it.
+      this.#verifier.post({ op: 'match', at: slot.offset, size, sha256: Uint8Array.from(sha256) }, ({ ok }) => {
+        this.#matchCount--;
+        this.#pool.give(slot);
+        resolve(ok);
+      });
+    });
+  }
+
+  /** Writes part of a piece that is too large for a slot. Call `check` once all parts are written. */
+  write(target: PieceTarget, part: { position: number; size: number }, slot: Slot, onAnswer: OnAnswer): void {
+    const job = { op: 'write', fd: target.fd, at: slot.offset, ...part } as const;
+    this.#verifierOf(target.fileBytes).post(job, this.#counted(part.size, onAnswer));
+  }
+
+  /** Hashes a piece that is in the file already, and marks it when it matches. */
+  check(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, onAnswer: OnAnswer): void {
+    const { fileBytes, fd, map } = target;
+    this.#verifierOf(fileBytes).post({ op: 'check', fd, map, ...place, sha256 }, onAnswer);
+  }
+
+  /** Hashes a piece that is in the file already, and marks nothing. */
+  compare(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, onAnswer: OnAnswer): void {
+    const { fileBytes, fd } = target;
+    this.#verifierOf(fileBytes).post({ op: 'check', fd, map: null, ...place, sha256 }, onAnswer);
+  }
+
+  /** Starts the SHA-1 of a whole file of this size. @param isUpdate most of it comes from a basis. */
+  follower(fileBytes: number, isUpdate = false): Follower {
+    const isFast = isUpdate && fileBytes > UPDATE_WITHOUT_THREAD_BYTES_MAX;
+    const lane = isFast ? this.#follower : this.#followerOf(fileBytes);
+    lane.start();
+    return { id: this.#nextFollower++, algorithm: 'sha1', lane };
+  }
+
+  /** Starts a SHA-256 of one piece, on the thread that verifies files of this size. */
+  verifier(fileBytes: number): Follower {
+    return { id: this.#nextFollower++, algorithm: 'sha256', lane: this.#verifierOf(fileBytes) };
+  }
+
+  /** Adds bytes from shared memory, which must stay unchanged until the job ends. */
+  add({ id, algorithm, lane }: Follower, bytes: Uint8Array): Promise<void> {
+    return new Promise((resolve) => lane.post({ op: 'add', follower: id, algorithm, bytes }, () => resolve()));
+  }
+
+  /** Adds the file's next bytes to its hash: from a slot, or read back from the file if that is null. */
+  follow(
+    { id, lane }: Follower,
+    { io, ...part }: { fd: number; position: number; size: number; io?: PieceIo },
+    slot: Slot | null,
+    onAnswer: OnAnswer,
+  ): void {
+    const job = { op: 'follow', follower: id, at: slot?.offset ?? null, ...part } as const;
+    // Counted, so that receiving waits for the hash. A hash that fell behind would run alone after the last piece.
+    lane.post(job, this.#counted(slot ? part.size : 0, onAnswer), io);
+  }
+
+  /** Returns the final hash and releases the follower. */
+  digest({ id, lane }: Follower, onAnswer: OnAnswer): void {
+    lane.post({ op: 'digest', follower: id }, onAnswer);
+  }
+
+  #verifierOf(fileBytes: number): Lane {
+    return fileBytes <= WITHOUT_THREAD_BYTES_MAX ? this.#own : this.#verifier;
+  }
+
+  #followerOf(fileBytes: number): Lane {
+    return fileBytes <= ONE_THREAD_BYTES_MAX ? this.#own : this.#follower;
+  }
+
+  #counted(bytes: number, onAnswer: OnAnswer): OnAnswer {
+    this.#backlogBytes += bytes;
+    return (answer) => {
+      this.#backlogBytes -= bytes;
+      onAnswer(answer);
+    };
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#own.close(), this.#verifier.close(), this.#follower.close()]);
+  }
+}

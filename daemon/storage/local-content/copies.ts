@@ -1,0 +1,114 @@
+// The one lookup by content: where does this computer have these bytes? It asks every holder. A holder only knows what it last saw, so whoever
+// receives the bytes still verifies them. Questions about a name, such as what a download may replace, are not answered here.
+
+import { decodeManifest } from '../../../codec/content/manifest.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { isErrno, transientError } from '../../base/system/disk-error.ts';
+import { sameFile } from '../../base/system/file-identity.ts';
+import { PieceFile } from '../disk/piece-file.ts';
+import { compareShare } from '../disk/tree/tree-index.ts';
+import { BundleSearch } from './bundle-search.ts';
+import type { Claim, ContentKey, Holder, LocalCopy, Place, Purpose } from './holder.ts';
+
+/** Copies that one read or download tries. Each holds a descriptor, and a content may have thousands. */
+const TRIED_MAX = 8;
+
+export class Copies {
+  /** For this user only. */
+  readonly inBundles: BundleSearch;
+  readonly #holders: readonly Holder[];
+
+  constructor(holders: readonly Holder[]) {
+    this.#holders = holders;
+    this.inBundles = new BundleSearch(holders);
+  }
+
+  /** Every copy, without touching the disk. Those with corrupt pieces come last. */
+  *find(content: ContentKey, purpose: Purpose): Generator<LocalCopy, undefined> {
+    const damaged: LocalCopy[] = [];
+    for (const holder of this.#holders) {
+      for (const copy of holder.find(content, purpose)) {
+        if (copy.corrupt) damaged.push(copy);
+        else yield copy;
+      }
+    }
+    yield* damaged;
+  }
+
+  has(content: ContentKey, purpose: Purpose): boolean {
+    return this.find(content, purpose).next().done === false;
+  }
+
+  /** The present record of a file, which may have been renamed or have changed its holder. null once it is no longer offered. */
+  current(content: ContentKey, purpose: Purpose, place: Place): LocalCopy | null {
+    for (const copy of this.find(content, purpose)) if (sameFile(copy, place)) return copy;
+    return null;
+  }
+
+  /**
+   * For this user, who takes each piece from the first copy that has it right: those that are unchanged on the disk, then files inside bundles,
+   * then changed ones, since most of their pieces may still match.
+   * @param content bundles are searched only with its name and its encoded manifest.
+   */
+  async *sources(content: ContentKey & { readonly manifest?: Uint8Array }): AsyncGenerator<LocalCopy, undefined> {
+    const { groupId, fileName, manifest } = content;
+    const changed: LocalCopy[] = [];
+    let count = 0;
+    for (const copy of this.find(content, 'own')) {
+      const state = await compareShare(copy);
+      if (state === 'changed') changed.push(copy);
+      if (state !== 'intact') continue;
+      yield copy;
+      if (++count === TRIED_MAX) break;
+    }
+    if (fileName && manifest) yield* this.inBundles.find({ groupId, fileName }, decodeManifest(manifest));
+    yield* changed.slice(0, TRIED_MAX);
+  }
+
+  /**
+   * Opens the copies that are unchanged, one at a time, and reports the others. The caller closes each file that it takes.
+   * @throws MtError OVERLOADED if the disk or the system refuses at the moment.
+   */
+  async *open(content: ContentKey, purpose: Purpose): AsyncGenerator<{ copy: LocalCopy; file: PieceFile }, undefined> {
+    let count = 0;
+    for (const found of this.find(content, purpose)) {
+      for (let copy: LocalCopy | null = found; copy; ) {
+        const file = await openCopy(content, copy);
+        if (file instanceof PieceFile) {
+          yield { copy, file };
+          if (++count === TRIED_MAX) return;
+          break;
+        }
+        // A folder may have renamed it meanwhile.
+        const now = this.current(content, purpose, copy);
+        const hasMoved: boolean = now !== null && now.path !== copy.path;
+        if (!hasMoved) copy.report(file);
+        copy = hasMoved && copy === found ? now : null;
+      }
+    }
+  }
+
+  /** Fresh proof for another daemon. */
+  confirm(groupId: string, claims: readonly Claim[]): boolean[] {
+    const answers = this.#holders.map((holder) => holder.confirm?.(groupId, claims));
+    return claims.map((_, index) => answers.some((answer) => answer?.[index] === true));
+  }
+}
+
+/** @throws MtError OVERLOADED */
+export async function openCopy(
+  { manifestHash }: ContentKey,
+  copy: LocalCopy,
+): Promise<PieceFile | 'missing' | 'changed'> {
+  const manifest = copy.manifest();
+  if (!manifest) return 'missing';
+  const content = { manifest: decodeManifest(manifest), manifestHash };
+  try {
+    return (await PieceFile.openShare(copy.path, content, copy, { followsSymlinks: !copy.within })) ?? 'changed';
+  } catch (error) {
+    if (!isErrno(error) && !isMtError(error)) throw error;
+    // The message goes to a peer, so it names no path.
+    if (transientError(error, '')) throw new MtError('OVERLOADED', 'The file cannot be opened there at the moment');
+    return 'missing';
+  }
+}

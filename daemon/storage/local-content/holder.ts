@@ -1,0 +1,56 @@
+// The interface of everything on this computer that stores a group's content: the share registry, the folders with their archives, and a
+// gateway's spool.
+import type { FileIdentity } from '../../base/system/file-identity.ts';
+
+/** Who gets the bytes: this daemon's user, or another daemon. */
+export type Purpose = 'own' | 'peer';
+
+export interface ContentKey {
+  readonly groupId: string;
+  readonly manifestHash: Uint8Array;
+  /** A single share of this name comes first, because peers take its mode and modification time. */
+  readonly fileName?: string;
+  /** The root of a folder that is known to lack the content. */
+  readonly absentFrom?: string | undefined;
+}
+
+/** A file or directory on this disk, as it was when it was hashed. */
+export interface Place extends FileIdentity {
+  /** Absolute. */
+  readonly path: string;
+  /** A directory's index (disk/tree/tree-index.ts). */
+  readonly tree?: Uint8Array | null;
+  /** The name of a single share. */
+  readonly fileName?: string;
+}
+
+export interface LocalCopy extends Place {
+  /** `path` as a root without symlinks, and the names below it with `/` between them. null if `path` may have symlinks. */
+  readonly within: { readonly root: string; readonly relative: string } | null;
+  /** A bitfield of the pieces that a scrub found corrupt. */
+  readonly corrupt?: Uint8Array | null;
+  /** Encoded. Loaded on demand, since a batch needs none. */
+  manifest(): Uint8Array | null;
+  /** Tells the holder that the disk no longer has what this record describes. */
+  report(state: 'missing' | 'changed'): void;
+}
+
+/** A copy that a daemon is asked to confirm. A file of another name does not count, because its user may edit it. */
+export interface Claim {
+  /** Manifest hash, in hex. */
+  readonly hash: string;
+  /** The daemon must have the content at this path, or in its archive. null: anywhere. */
+  readonly path: string | null;
+}
+
+export interface Holder {
+  /** The places that had the content when last seen, best first. Synchronous and lazy, since a batch calls it for each file. */
+  find(content: ContentKey, purpose: Purpose): Iterable<LocalCopy>;
+  /** The group's directories that were shared as one item, for this user. */
+  bundles?(groupId: string): Iterable<Place>;
+  /**
+   * Fresh proof: whether the disk has each copy now. Another computer deletes its own copy on the answer, so only a holder that has
+   * undertaken to keep the group's files has this method.
+   */
+  confirm?(groupId: string, claims: readonly Claim[]): boolean[];
+}

@@ -1,0 +1,31 @@
+// Builds the results and errors that callers of a download receive.
+import { MtError, withCommand } from '../../../codec/errors.ts';
+import type { DownloadAnswer } from '../../network/flow/ports.ts';
+import type { Download } from './download.ts';
+
+export function beingDownloaded(destination: string): MtError {
+  return new MtError(
+    'DESTINATION_EXISTS',
+    `Another file is being downloaded to "${destination}" already`,
+    withCommand('Name another destination, or end that download: ', 'mt cancel_download', '.'),
+  );
+}
+
+export function answerOf({ record, manifest }: Download, warning: string | null): DownloadAnswer {
+  return {
+    group_id: record.groupId,
+    file_name: record.fileName,
+    destination: record.destination,
+    size: record.sizeBytes,
+    sha1: Buffer.from(manifest.sha1).toString('hex'),
+    version: record.version,
+    bytes_fetched: record.bytesFetched,
+    state: record.phase === 'finishing' ? 'downloading' : record.phase,
+    warning,
+  };
+}
+
+/** Rebuilds the error of a failed download from its record. */
+export function storedError(code: string | null, reason: string | null): MtError {
+  return new MtError(code === 'INTEGRITY' ? code : 'INTERNAL', reason ?? 'The download failed');
+}

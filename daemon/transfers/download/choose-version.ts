@@ -1,0 +1,54 @@
+// Chooses the version to download, and finds out whether it may replace a local earlier one.
+
+import { decodeManifest } from '../../../codec/content/manifest.ts';
+import { nullOn } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
+import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStanding } from '../../network/flow/ports.ts';
+import type { ServableShare } from '../../storage/database/share-store.ts';
+import { callOptions, type Found, locate } from '../fetch/locating.ts';
+import type { EarlierCopy } from './destination.ts';
+import { isAnyUntouched } from './newer-version.ts';
+
+export interface Choice {
+  /** null if the trackers did not have to be asked. */
+  readonly wanted: Found | null;
+  readonly standing: VersionStanding;
+  /** Whether this daemon may have it already. */
+  readonly isHere: boolean;
+  /** A local earlier version, which the wanted one may replace. */
+  readonly earlier: EarlierCopy | null;
+}
+
+/** @throws MtError as `locate` */
+export async function chooseVersion(
+  ports: Pick<DataPlanePorts, 'shares' | 'trackers'>,
+  file: FileRef,
+  { version, timeout_ms }: DownloadRequest,
+): Promise<Choice> {
+  const { shares, trackers } = ports;
+  const copy = shares.copyOf(file);
+  const asked = version ?? null;
+  // Requested in parallel even if it turns out unneeded, to save a round trip.
+  const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), callOptions(timeout_ms));
+  wasVersion?.catch(() => {});
+  // The local copy may be an earlier version. Only the trackers know.
+  const locating = copy || asked !== null ? locate(trackers, file, timeout_ms) : null;
+  // A removed file may still be fetched by version.
+  const newest = await (asked === null ? locating : locating!.catch(nullOn('NO_SUCH_FILE')));
+  const isRemoved = newest === null && asked !== null;
+  const isEarlier = isRemoved || (newest !== null && asked !== null && asked !== (newest.located.file.version ?? 1));
+  const wanted = isEarlier ? await locate(trackers, { ...file, version: asked }, timeout_ms) : newest;
+  const isHere = !wanted || shares.find(file, wanted.located.file.manifest_hash) !== null;
+  const isUpdate = copy !== null && !isEarlier && (await isVersionOf(copy, newest!.located, wasVersion!));
+  const earlier = isUpdate
+    ? { path: copy.path, isEdited: !(await isAnyUntouched(ports, shares.copiesAt(file, copy.path))) }
+    : null;
+  return { wanted, standing: { isEarlier, isRemoved }, isHere, earlier };
+}
+
+/** It may also be an unrelated file of the same name, as after a removal that this daemon has missed. */
+async function isVersionOf(copy: ServableShare, { file }: LocatedFile, wasVersion: Promise<boolean>): Promise<boolean> {
+  if (Buffer.compare(copy.manifestHash, file.manifest_hash) === 0) return true;
+  if ((file.version ?? 1) === 1) return false;
+  return await wasVersion;
+}

@@ -1,0 +1,147 @@
+// Resolves and validates a download's destination. The path comes from the user. Trackers and peers contribute only the
+// file name, which has passed its schema (codec/ids.ts).
+import { randomBytes } from 'node:crypto';
+import type { Stats } from 'node:fs';
+import { access, constants, lstat, mkdir, realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { MtError, withCommand } from '../../../codec/errors.ts';
+import { pathOfFileName } from '../../../codec/group-path.ts';
+import { FILE_NAME_BYTES_MAX } from '../../../codec/limits.ts';
+import { DirectoryHandle } from '../../base/system/directory-handle.ts';
+import { failAt, fileError } from '../../base/system/disk-error.ts';
+
+/** Where the finished file goes. */
+export interface Destination {
+  /** Open, so that it stays the directory that the user named. */
+  readonly directory: DirectoryHandle;
+  readonly name: string;
+  readonly path: string;
+}
+
+/** A local copy of an earlier version, and whether it was edited since. */
+export interface EarlierCopy {
+  readonly path: string;
+  readonly isEdited: boolean;
+}
+
+/**
+ * Resolves the destination. Symbolic links in the path to its directory are followed once, unless other users could
+ * have planted them.
+ * @param asked an existing directory, in which the file gets its base name, or a file's path. A trailing slash means a
+ * directory, which is created if needed.
+ * @param earlier a copy that may be replaced.
+ * @returns a destination whose directory handle the caller closes.
+ * @throws MtError PATH_NOT_FOUND, DESTINATION_EXISTS, PERMISSION, INVALID_ARGUMENT
+ */
+export async function resolveDestination(
+  asked: string,
+  fileName: string,
+  force: boolean,
+  earlier: EarlierCopy | null = null,
+): Promise<Destination> {
+  if (/[/\\]$/.test(asked)) await makeDirectory(asked);
+  const found = await statOrNull(asked, stat);
+  // If `asked` names the earlier copy of a directory, it is the destination itself, not its parent.
+  const isNamed = earlier !== null && found !== null && (await realpath(asked)) === earlier.path;
+  const path = found?.isDirectory() && !isNamed ? join(asked, lastNameOf(fileName)) : asked;
+  const directory = await DirectoryHandle.named(dirname(path)).catch(failAt(path));
+  const destination = { directory, name: basename(path), path: join(directory.path, basename(path)) };
+  try {
+    await requireUsable(destination, force, earlier);
+    return destination;
+  } catch (error) {
+    await directory.close();
+    throw error;
+  }
+}
+
+/** Whether the path that the user typed leads to this destination, which may hold an earlier version. */
+export async function leadsTo(
+  asked: string,
+  { fileName, destination }: { readonly fileName: string; readonly destination: string },
+): Promise<boolean> {
+  try {
+    const found = await resolveDestination(asked, fileName, true, { path: destination, isEdited: false });
+    await found.directory.close();
+    return found.path === destination;
+  } catch {
+    return false;
+  }
+}
+
+async function makeDirectory(path: string): Promise<void> {
+  const parent = await DirectoryHandle.named(dirname(path)).catch(() => null);
+  // A failure is reported when the file is created.
+  await mkdir(parent?.at(basename(path)) ?? path).catch(() => {});
+  await parent?.close();
+}
+
+async function requireUsable(
+  { directory, name, path }: Destination,
+  force: boolean,
+  earlier: EarlierCopy | null,
+): Promise<void> {
+  // Uses lstat: a symbolic link blocks the name too, even a dangling one.
+  const taken = await statOrNull(directory.at(name), lstat);
+  const isEarlier = taken !== null && path === earlier?.path;
+  if (isEarlier && earlier.isEdited && !force) {
+    throw new MtError(
+      'DESTINATION_EXISTS',
+      `"${path}" was changed since it came or was shared from here, and what you fetch would take its place`,
+      withCommand(
+        'Choose another destination; or use ',
+        '--force',
+        ': a directory then stays beside the new one, a file is replaced.',
+      ),
+    );
+  }
+  const isReplaced = isEarlier && (!earlier.isEdited || taken.isDirectory());
+  if (taken?.isDirectory() && !isReplaced) throw new MtError('DESTINATION_EXISTS', `"${path}" is a directory`);
+  if (taken && !force && !isReplaced) {
+    throw new MtError(
+      'DESTINATION_EXISTS',
+      `"${path}" already exists`,
+      withCommand('Choose another destination, or replace the file with ', '--force', '.'),
+    );
+  }
+  await access(directory.root, constants.W_OK | constants.X_OK).catch(failAt(path));
+}
+
+/**
+ * Creates the part file beside the destination, under a free, recognisable name within the length limit.
+ * @returns its path. @throws MtError PERMISSION, DISK_FULL …
+ */
+export async function makePart({ directory, name }: Destination): Promise<string> {
+  const { O_WRONLY, O_CREAT, O_EXCL } = constants;
+  for (let attempt = 0; ; attempt++) {
+    const unique = attempt === 0 ? 'part' : `${randomBytes(4).toString('hex')}.part`;
+    const isShort = Buffer.byteLength(`${name}.${unique}`) <= FILE_NAME_BYTES_MAX;
+    const partName = isShort ? `${name}.${unique}` : `${randomBytes(8).toString('hex')}.part`;
+    const partPath = join(directory.path, partName);
+    try {
+      await (await directory.openFile(partName, O_WRONLY | O_CREAT | O_EXCL, 0o666)).close();
+      return partPath;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(error, partPath);
+    }
+  }
+}
+
+async function statOrNull(path: string, how: (path: string) => Promise<Stats>): Promise<Stats | null> {
+  try {
+    return await how(path);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT') return null;
+    throw fileError(error, path);
+  }
+}
+
+/**
+ * A file's name without its directory. A hidden file keeps its flat name, so that no member can plant a dotfile on
+ * another's disk.
+ */
+function lastNameOf(fileName: string): string {
+  const names = pathOfFileName(fileName).split('/');
+  return names.some((name) => name.startsWith('.')) ? fileName : names.at(-1)!;
+}

@@ -1,0 +1,360 @@
+// The state machine of one download. Its record and resume map survive a crash, and everything else is rebuilt from
+// them.
+//
+//   running ⇄ halted (by the user, a disk, logout) ──▶ finishing ──▶ complete        failed: nothing is left behind
+//
+// A halt caused by the disk, or by the file's removal from its group, is retried automatically. A user's pause is not.
+
+import { rm } from 'node:fs/promises';
+import type { Manifest } from '../../../codec/content/manifest.ts';
+import type { DownloadRow } from '../../../codec/control/control-api.ts';
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { fileError, isErrno } from '../../base/system/disk-error.ts';
+import type { LocatedFile } from '../../network/flow/ports.ts';
+import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { PieceFile } from '../../storage/disk/piece-file.ts';
+import { findSame } from '../fetch/delta/delta-transfer.ts';
+import { removePart } from '../fetch/directory.ts';
+import type { StallReason } from '../fetch/reasons.ts';
+import { downloadRow } from '../fetch/row.ts';
+import { findSpaceProblem } from '../fetch/space.ts';
+import { OpenDownload } from '../fetch/swarm/open-download.ts';
+import { roomToFinish } from '../fetch/swarm/packed-tree.ts';
+import type { DownloadContext } from './context.ts';
+import { flushLate, flushNow } from './durability.ts';
+import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
+import { discardStaging, referencedContentOf } from './finish-tree.ts';
+import { beginNewer, newerVersion } from './newer-version.ts';
+import { Waiters } from './outcome.ts';
+import { askAgain, reasonOf, requestOf } from './record.ts';
+import { putBack } from './replace.ts';
+import { LONG_PAUSE_MS_MAX, Retry } from './retry.ts';
+import { DownloadState } from './state.ts';
+
+export class Download {
+  readonly #context: DownloadContext;
+  readonly #state: DownloadState;
+  #open: OpenDownload | null = null;
+  /** Set after a disk error: open descriptors may stay dead when the disk returns. */
+  #mustReopen = false;
+  /** The verified bytes, reported while the download is not open. */
+  #bytesKnown: number;
+  readonly #retry = new Retry(() => this.#then(() => (this.isActive ? this.#run() : this.#flushLate())));
+  /** Serialises opening, finishing and closing. */
+  #work: Promise<void> = Promise.resolve();
+  #flushing: Promise<void> | null = null;
+  #isStopped = true;
+  /** Aborted to stop searching the basis. */
+  #opening = new AbortController();
+  #located: LocatedFile | null;
+  /** Since when no connected peer has a missing piece, by performance.now(); null while one does. */
+  sourcelessSinceMs: number | null = null;
+  readonly waiters = new Waiters();
+
+  /**
+   * @param bytesKnown the verified bytes according to the resume map.
+   * @param located the trackers' answer, if the caller already has one.
+   */
+  constructor(context: DownloadContext, record: DownloadRecord, bytesKnown: number, located: LocatedFile | null) {
+    this.#context = context;
+    this.#state = new DownloadState(context, record);
+    this.#bytesKnown = bytesKnown;
+    this.#located = located;
+  }
+
+  get manifest(): Manifest {
+    return this.#state.manifest;
+  }
+
+  get record(): DownloadRecord {
+    return this.#state.record;
+  }
+
+  /** Whether it is neither complete nor failed. */
+  get isActive(): boolean {
+    return this.#state.isActive;
+  }
+
+  get isWithdrawn(): boolean {
+    return this.#state.isWithdrawn;
+  }
+
+  get open(): OpenDownload | null {
+    return this.#open;
+  }
+
+  /** Continues from the state in the record. */
+  start(): void {
+    if (!this.#isStopped) return;
+    this.#isStopped = false;
+    const { phase, settled } = this.record;
+    if (this.isActive) this.#context.resources.disk.warmUp(this.record.sizeBytes);
+    this.#then(() => (phase === 'complete' && !settled ? this.#flushLate() : this.#run()));
+  }
+
+  /** Closes everything and keeps the record, for a logout or shutdown. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#disconnect();
+    this.waiters.end({ error: new MtError('NOT_LOGGED_IN', 'It continues when its user logs in here again') });
+    this.#then(() => this.#close());
+    await this.#work;
+    await this.#flushing;
+  }
+
+  /** The user's pause: verified pieces are kept, and served while this daemon runs. */
+  pause(): void {
+    const { phase } = this.record;
+    if (phase === 'downloading' || phase === 'paused') this.#halt({ reasonCode: null, reason: null });
+  }
+
+  /** Resumes at once, whatever paused it. */
+  resume(force = this.record.force): void {
+    if (this.record.phase !== 'paused') return;
+    this.#state.change({ force, phase: this.#state.isHalted ? 'paused' : 'downloading' });
+    this.#retry.reset();
+    this.#then(() => this.#run());
+  }
+
+  /** Resumes on the user's command, even if the part file is missing or was replaced. */
+  resumeAnyhow(): void {
+    const takesAnything = this.#state.isHalted && this.record.reasonCode === 'PATH_NOT_FOUND';
+    if (takesAnything) this.#then(() => this.#run(true));
+    else this.resume();
+  }
+
+  /** Cancels it and deletes what was fetched. A finished file is kept. */
+  async cancel(): Promise<void> {
+    const wasActive = this.isActive;
+    this.#isStopped = true;
+    if (wasActive) {
+      this.#disconnect();
+      this.waiters.end({ error: new MtError('CANCELLED', 'The download was cancelled') });
+      this.#then(() => this.#discard());
+    }
+    await this.#work;
+    await this.#flushing;
+  }
+
+  /** Pauses because the trackers no longer offer the file to this user. Fetched pieces are kept. */
+  withdraw(error: MtError): void {
+    this.#onError(error);
+    this.#then(() => this.#close());
+  }
+
+  /** Fails it for good: records the reason and deletes its files. */
+  #fail(error: MtError): void {
+    if (!this.isActive) return;
+    this.#state.logError(error);
+    this.#state.change({ phase: 'failed', reasonCode: error.code, reason: error.message });
+    this.#disconnect();
+    // Waiters are notified after the cleanup.
+    this.#then(() => this.#discard().finally(() => this.waiters.end({ error })));
+  }
+
+  /** Called when the group's epoch has risen. */
+  renewTicket(): void {
+    this.#open?.renewTicket();
+  }
+
+  row(): DownloadRow {
+    const open = this.#open;
+    return downloadRow(this.record, {
+      bytesVerified: open?.swarm.stats.bytesVerified ?? this.#bytesKnown,
+      rate: open?.swarm.meter.rate() ?? 0,
+      ...(open?.sourcesNow ?? { peers: 0, via: null }),
+      reason: this.reason(),
+      newerVersion: newerVersion(this.record, this.#context.ports.shares),
+    });
+  }
+
+  /** Updates `sourcelessSinceMs`. */
+  noteSources(): void {
+    // Searching a large basis takes minutes, and needs no source.
+    const hasSource = this.record.phase !== 'downloading' || !this.#open || this.#open.swarm.stats.sources > 0;
+    this.sourcelessSinceMs = hasSource ? null : (this.sourcelessSinceMs ?? performance.now());
+  }
+
+  /** Why it is stalled; null if it is not. */
+  reason(): StallReason | null {
+    const known = reasonOf(this.record, this.#isStopped);
+    return known === undefined ? (this.#open?.stallReason() ?? null) : known;
+  }
+
+  /** Whether it is running, or will run again by itself. */
+  get isDue(): boolean {
+    return !this.#isStopped && this.isActive && !this.#state.isPausedByUser;
+  }
+
+  /** Each step throws what blocks it, and is retried (#onError). */
+  async #run(takesAnything = false): Promise<void> {
+    if (!this.isDue) return;
+    if (this.#state.isWithdrawn) {
+      this.#located = await askAgain(this.#context.ports.trackers, this.record);
+      this.#state.clearPause();
+    }
+    if (this.record.phase === 'finishing') await putBack(this.record);
+    if (await hadFinalName(this.record)) {
+      await giveFinalName(this.record, null);
+      return await this.#conclude(null);
+    }
+    if (this.#open?.file.hasFailedFlush) this.#mustReopen = true;
+    if (this.#open && (this.#mustReopen || !(await this.#open.isInPlace()))) await this.#closeIfLost(this.#open);
+    this.#open ??= await this.#openFile(takesAnything);
+    await this.#open.requireNames();
+    if (this.#open.isWhole) return await this.#finish();
+    const toCome = (await this.#open.bytesToCome()) + roomToFinish(this.record, this.#open.references);
+    const problem = await findSpaceProblem(this.record.partPath, toCome);
+    if (problem) throw problem;
+    if (!this.isDue || this.#open.isConnected) return;
+    this.#state.clearPause();
+    this.#open.connect(this.#located);
+    this.#located = null;
+  }
+
+  async #openFile(takesAnything: boolean): Promise<OpenDownload> {
+    const { ports, mapPath } = this.#context;
+    this.#opening = new AbortController();
+    const events = {
+      takesAnything,
+      onOpened: (file: PieceFile) => this.#state.noteFile(file),
+      onFound: (bytesVerified: number) => {
+        this.#bytesKnown = Math.max(this.#bytesKnown, bytesVerified);
+      },
+      onList: () => this.#then(async () => this.#open?.requireNames()),
+      onWhole: () => this.#then(() => this.#finish()),
+      onDiskError: (error: MtError) => this.#onError(error),
+      onReplaced: (located: LocatedFile) => this.#then(() => this.#follow(located)),
+      onRefused: (error: MtError) => this.withdraw(error),
+    };
+    const open = await OpenDownload.open(
+      this.#context,
+      requestOf(this.record, mapPath(this.record)),
+      this.manifest,
+      events,
+      {
+        signal: this.#opening.signal,
+        located: this.#located,
+        basis: (await findSame(ports, this.record)) ?? ports.shares.copyOf(this.record),
+      },
+    );
+    this.#mustReopen = false;
+    return open;
+  }
+
+  async #follow(located: LocatedFile): Promise<void> {
+    if (!this.isDue) return;
+    await this.#close();
+    this.#state.changeContent(await beginNewer(this.#context, this.record, located));
+    this.#located = located;
+    await this.#run();
+  }
+
+  /** Closes a part file that is no longer at its path, or whose disk failed. A deleted one is recreated. */
+  async #closeIfLost(open: OpenDownload): Promise<void> {
+    const { partPath } = this.record;
+    if (await open.restore()) this.#context.log.warn({ file: partPath }, 'an unfinished file was deleted: it is back');
+    await this.#close();
+  }
+
+  #disconnect(): void {
+    this.#retry.cancel();
+    this.#opening.abort();
+    this.#open?.disconnect();
+  }
+
+  #halt(why: { reasonCode: string | null; reason: string | null }): void {
+    this.#state.change({ phase: 'paused', ...why });
+    this.#disconnect();
+  }
+
+  /** Pauses with the reason and schedules a retry, for transient disk or tracker errors. */
+  #onError(error: MtError): void {
+    if (!this.isDue) return;
+    const { reasonCode, reason } = this.record;
+    if (reasonCode !== error.code) this.#state.logError(error);
+    if (!isMtError(error, 'DISK_FULL', 'DESTINATION_EXISTS')) this.#mustReopen = true;
+    if (!this.#state.isHalted || reason !== error.message)
+      this.#halt({ reasonCode: error.code, reason: error.message });
+    this.waiters.end({ error });
+    this.#retry.later(this.#state.isWithdrawn ? LONG_PAUSE_MS_MAX : undefined);
+  }
+
+  async #finish(): Promise<void> {
+    const open = this.#open;
+    if (!this.isDue || !open?.isWhole) return;
+    this.#disconnect();
+    if (!(await open.isInPlace())) return await this.#run();
+    const isCancelled = () => this.#isStopped || !this.isActive;
+    const finished = await finishWhole(this.#context, this.#state, open, isCancelled);
+    if (finished === 'damaged') {
+      const { partPath } = this.record;
+      this.#context.log.warn({ file: partPath }, 'verified pieces changed on the disk; they are fetched again');
+      this.#state.change({ phase: 'downloading' });
+      await this.#close();
+      return await this.#run();
+    }
+    if (finished !== 'cancelled') await this.#conclude(finished.index);
+  }
+
+  /** Registers the renamed file as a share. It is flushed while it is already being served. */
+  async #conclude(index: Uint8Array | null): Promise<void> {
+    const { ports, serving } = this.#context;
+    const share = await shareOf(this.record, index);
+    const open = this.#open;
+    if (open?.references) await open.file.useReferences(await referencedContentOf(share));
+    this.#state.noteFetched(open?.bytesFetched ?? 0);
+    this.#open = null;
+    // The share is recorded locally at once. The trackers may take longer.
+    const recorded = ports.shares.addDownloaded(share, this.#state.standing);
+    recorded.catch(() => {});
+    if (open) serving.becomeShare(this.record, open.swarm, share);
+    this.#state.change({ phase: 'complete' });
+    if (open) this.#flushing = this.#flush(open.file, recorded);
+    else this.#then(() => this.#flushLate());
+    this.waiters.end({ warning: await this.#state.unlessForgotten(recorded) });
+  }
+
+  async #flush(file: PieceFile, first: Promise<unknown>): Promise<void> {
+    if (await flushNow(this.#context, this.#state, file, first)) this.#state.change({ settled: true });
+    else if (!this.#isStopped) this.#retry.later(LONG_PAUSE_MS_MAX);
+  }
+
+  async #flushLate(): Promise<void> {
+    const found = await flushLate(this.#context, this.#state);
+    if (found === 'safe') this.#state.change({ settled: true });
+    if (found === 'unsure' && !this.#isStopped) this.#retry.later(LONG_PAUSE_MS_MAX);
+    if (found !== 'damaged') return;
+    this.#state.change({ phase: 'downloading' });
+    await this.#run();
+  }
+
+  async #close(): Promise<void> {
+    const open = this.#open;
+    if (!open) return;
+    this.#bytesKnown = open.swarm.stats.bytesVerified;
+    this.#state.noteFetched(open.bytesFetched);
+    this.#open = null;
+    await open.close();
+  }
+
+  async #discard(): Promise<void> {
+    const { ports, mapPath } = this.#context;
+    await this.#close();
+    ports.shares.giveUp(this.record, this.record.manifestHash);
+    // A different file is at its path.
+    if (this.record.reasonCode !== 'PATH_NOT_FOUND') await removePart(this.record);
+    await discardStaging(this.record);
+    await rm(mapPath(this.record), { force: true });
+    this.#bytesKnown = 0;
+  }
+
+  #then(work: () => Promise<void>): void {
+    this.#work = this.#work.then(work).catch((caught: unknown) => {
+      const error = isErrno(caught) ? fileError(caught, this.record.partPath) : toMtError(caught);
+      if (error.code === 'INTERNAL') this.#context.log.error({ err: caught }, 'a download failed unexpectedly');
+      if (isMtError(error, 'INTEGRITY', 'INVALID_NAME', 'TOO_LARGE')) this.#fail(error);
+      else this.#onError(error);
+    });
+  }
+}

@@ -1,0 +1,166 @@
+// Completes a directory download: unpack, rename, share, fsync. As in download/finish.ts, each step is idempotent, so
+// the next start continues after a crash between any two.
+//
+//   content complete ──▶ unpacked, hidden ──▶ renamed ──▶ shared ──▶ flushed, part file deleted
+
+import { lstat, rename, rm } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import type { Logger } from 'pino';
+import { decodeManifest } from '../../../codec/content/manifest.ts';
+import { nullOn } from '../../../codec/errors.ts';
+import { syncDirectory } from '../../../codec/system/files/durable.ts';
+import { DirectoryHandle } from '../../base/system/directory-handle.ts';
+import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { BasisFiles } from '../../storage/disk/make-entries.ts';
+import type { ReferencedContent } from '../../storage/disk/referenced-content.ts';
+import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
+import { TreeSource } from '../../storage/disk/tree/tree-source.ts';
+import {
+  asideName,
+  indexUnpacked,
+  moveTreeIntoPlace,
+  removeStaging,
+  requireSameHardLinks,
+  type Staging,
+  syncTree,
+  type Unpacked,
+  unpackTree,
+} from '../../storage/disk/unpack.ts';
+import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
+import { findSpaceProblem } from '../fetch/space.ts';
+import { blamingPublisher, documentOf, isDirectory, packedOf } from '../fetch/swarm/packed-tree.ts';
+import { isContent } from './old-content.ts';
+import { tidyUp } from './replace.ts';
+
+/**
+ * Unpacks the verified content into its hidden directory.
+ * @param content open, with the basis of an update. `willBeRemoved` as in `BasisReferences`.
+ * @param call `onMade` receives the directory's inode, which identifies it in the record.
+ * @returns null if cancelled; nothing is lost.
+ * @throws MtError INTEGRITY if the content is no valid directory; DISK_FULL, PERMISSION …; BasisChanged
+ */
+export async function unpackDownload(
+  record: DownloadRecord,
+  { fd, basisFiles = null }: { fd: number; basisFiles?: BasisFiles | null },
+  call: { onMade: (inode: bigint) => void; isCancelled: () => boolean },
+): Promise<Unpacked | null> {
+  const requireRoom = async (bytes: number) => {
+    const problem = await findSpaceProblem(record.partPath, bytes);
+    if (problem) throw problem;
+  };
+  return await blamingPublisher(record, () =>
+    inPlaceOf(record, (place) =>
+      unpackTree(packedOf(record, fd), basisFiles, stagingOf(record, place), { ...call, requireRoom }),
+    ),
+  );
+}
+
+/**
+ * Call before the basis is moved aside.
+ * @throws BasisChanged when somebody wrote to a file that the new directory shares with it.
+ */
+export async function requireUnwritten(record: DownloadRecord, unpacked: Unpacked): Promise<void> {
+  await inPlaceOf(record, (place) => requireSameHardLinks(stagingOf(record, place), unpacked));
+}
+
+/** @throws MtError DESTINATION_EXISTS, PERMISSION, PATH_NOT_FOUND */
+export async function giveTreeFinalName(record: DownloadRecord): Promise<void> {
+  await inPlaceOf(record, (place) => moveTreeIntoPlace(stagingOf(record, place), basename(record.destination)));
+}
+
+/** Removes a partly unpacked directory, if it is still at its path. */
+export async function discardStaging(record: DownloadRecord): Promise<void> {
+  if (!isDirectory(record)) return;
+  const removed = inPlaceOf(record, (place) => removeStaging(stagingOf(record, place)));
+  await removed.catch(nullOn('PATH_NOT_FOUND', 'PERMISSION', 'DESTINATION_EXISTS'));
+}
+
+/**
+ * Describes the finished directory for the share registry.
+ * @param index its files as they were unpacked, so that later edits are not shared; null if that is no longer known.
+ */
+export async function shareOfTree(record: DownloadRecord, index: Uint8Array | null = null): Promise<ServableShare> {
+  const { groupId, fileName, destination: path, manifest, manifestHash, sizeBytes } = record;
+  return await inFinished(record, async (root) => {
+    const tree = index ?? (await indexUnpacked(root, (await documentOf(record)).document));
+    const { inode } = root;
+    return { groupId, fileName, path, manifest, manifestHash, inode, sizeBytes, mtimeNs: 0n, tree };
+  });
+}
+
+/** Reads referenced pieces from the finished directory, since the basis is about to be removed. */
+export async function referencedContentOf({ path, inode, tree }: ServableShare): Promise<ReferencedContent> {
+  const root = await DirectoryHandle.again({ path, inode });
+  const source = new TreeSource(root, readTreeIndex(tree!));
+  return {
+    has: () => true,
+    read: async (into, position) => void (await source.read(into, 0, into.length, position)),
+    close: async () => {
+      await source.close();
+      await root.close();
+    },
+  };
+}
+
+/**
+ * Makes a finished directory durable. The replaced directory, the packed content and the map are then no longer needed.
+ */
+export async function flushTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<void> {
+  const { tree } = await documentOf(record);
+  await inFinished(record, (root) => syncTree(root, tree));
+  await syncDirectory(dirname(record.destination));
+  await tidyUp(record, log);
+  await removePart(record);
+  await rm(mapPath, { force: true });
+}
+
+/**
+ * Rehashes a directory that was finished in an earlier boot and may not have been flushed.
+ * @returns whether it is intact. If not, it was renamed to a hidden name, and only the part file remains of the
+ * download.
+ */
+export async function recheckTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<boolean> {
+  // The packed content is deleted only once the directory is durable.
+  if (!(await lstat(record.partPath).catch(() => null))) return true;
+  if (await isRight(record)) {
+    await flushTree(record, mapPath, log);
+    return true;
+  }
+  await setTreeAside(record);
+  return false;
+}
+
+/** Renames a finished directory that may be damaged to a hidden name. */
+export async function setTreeAside(record: DownloadRecord): Promise<void> {
+  await inPlaceOf(record, (place) => rename(place.at(basename(record.destination)), place.at(asideName())));
+}
+
+async function isRight(record: DownloadRecord): Promise<boolean> {
+  try {
+    const { tree } = await shareOfTree(record);
+    return await inFinished(record, async (root) => {
+      const source = new TreeSource(root, readTreeIndex(tree!));
+      const read = (into: Buffer, at: number) => source.read(into, 0, into.length, at).then(Boolean, () => false);
+      return await isContent(read, decodeManifest(record.manifest)).finally(() => source.close());
+    });
+  } catch {
+    return false; // a file is missing or truncated
+  }
+}
+
+/** Runs `work` in the directory that was unpacked, identified by its inode. */
+async function inFinished<T>(record: DownloadRecord, work: (root: DirectoryHandle) => Promise<T>): Promise<T> {
+  await using root = await DirectoryHandle.open(record.destination);
+  if (root.inode !== record.inode) throw wasReplaced(record.destination);
+  return await work(root);
+}
+
+function stagingOf(record: DownloadRecord, parent: DirectoryHandle): Staging {
+  return { parent, name: hiddenName(record), inode: record.inode };
+}
+
+/** The directory's temporary name: short, and stable across restarts. */
+export function hiddenName({ id, manifestHash }: DownloadRecord): string {
+  return `.mt-${id}-${Buffer.from(manifestHash).toString('hex', 0, 8)}.part`;
+}

@@ -1,0 +1,246 @@
+// Completes a download: checks the whole-file SHA-1, renames the part file, and flushes it after success was reported.
+// Each step is idempotent, so the next start continues after a crash between any two.
+
+import { lstat, rename, rm } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import type { Logger } from 'pino';
+import { MtError } from '../../../codec/errors.ts';
+import { syncDirectory } from '../../../codec/system/files/durable.ts';
+import { bootId } from '../../../codec/system/process/boot.ts';
+import { fileError } from '../../base/system/disk-error.ts';
+import { exists } from '../../base/system/exists.ts';
+import type { SharePort } from '../../network/flow/ports.ts';
+import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { ServableShare } from '../../storage/database/share-store.ts';
+import { moveIntoPlace } from '../../storage/disk/into-place.ts';
+import type { PieceDisk } from '../../storage/disk/piece-disk.ts';
+import type { PieceFile, PieceFileContent } from '../../storage/disk/piece-file.ts';
+import { BasisChanged } from '../../storage/disk/referenced-content.ts';
+import { requireFree, type Unpacked } from '../../storage/disk/unpack.ts';
+import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
+import { checkPieces, openPartFile } from '../fetch/part-file.ts';
+import type { OpenDownload } from '../fetch/swarm/open-download.ts';
+import { isDirectory } from '../fetch/swarm/packed-tree.ts';
+import type { DownloadContext } from './context.ts';
+import {
+  flushTree,
+  giveTreeFinalName,
+  hiddenName,
+  recheckTree,
+  requireUnwritten,
+  shareOfTree,
+  unpackDownload,
+} from './finish-tree.ts';
+import { earlierAt } from './newer-version.ts';
+import { ctimeOf, hasOwnContent } from './old-content.ts';
+import { type Earlier, mayReplace, takePlace, tidyUp } from './replace.ts';
+import type { DownloadState } from './state.ts';
+
+type Whole = Pick<OpenDownload, 'file' | 'hash' | 'references'>;
+
+/**
+ * Takes a fully verified download to its final name.
+ * @returns a directory's index (null for a file), or `damaged` if pieces changed on disk after verification.
+ * @throws MtError INTEGRITY, DESTINATION_EXISTS, DISK_FULL, PERMISSION …
+ */
+export async function finishWhole(
+  { ports, resources }: DownloadContext,
+  state: DownloadState,
+  open: Whole,
+  isCancelled: () => boolean,
+): Promise<{ readonly index: Uint8Array | null } | 'damaged' | 'cancelled'> {
+  const earlier = () => earlierAt(state.record, ports);
+  let found = await earlier();
+  await requireFreeName(state.record, found);
+  state.change({ phase: 'finishing', reasonCode: null, reason: null });
+  try {
+    if (!(await checkWhole(state.record, open, resources.disk))) return 'damaged';
+    const ctimeNs = await ctimeOf(state.record.destination);
+    if (found === 'untouched' && !(await isOldContent(state.record, ports.shares, isCancelled))) found = 'differing';
+    if (found === 'differing' && isCancelled()) return 'cancelled';
+    let unpacked: Unpacked | null = null;
+    if (isDirectory(state.record)) {
+      // An edited or moved basis is kept, so it must share no files with the new directory.
+      const basisFiles = open.references?.asBasisFiles(found === 'untouched') ?? null;
+      const onMade = (inode: bigint) => state.noteDirectory(inode);
+      unpacked = await unpackDownload(state.record, { fd: open.file.fd, basisFiles }, { onMade, isCancelled });
+      if (!unpacked) return 'cancelled';
+    }
+    await state.whenDurable();
+    if (open.file.hasFailedFlush) return 'damaged';
+    if (unpacked) await requireUnwritten(state.record, unpacked);
+    const last = await earlier();
+    // For a directory, replace.ts keeps the files that were written since.
+    const differs = found === 'differing' || (!unpacked && ctimeNs !== (await ctimeOf(state.record.destination)));
+    const old = last === 'untouched' && differs ? 'differing' : last;
+    const keptAs = await giveFinalName(state.record, old, Boolean(unpacked?.linked.paths.length));
+    if (old === 'differing' && keptAs !== null) state.noteOldCopy(keptAs);
+    return { index: unpacked?.index ?? null };
+  } catch (error) {
+    if (error instanceof BasisChanged) return 'damaged';
+    throw error;
+  }
+}
+
+/** Whether the destination still has the content of a version that was recorded at that path. */
+async function isOldContent(record: DownloadRecord, shares: SharePort, isCancelled: () => boolean): Promise<boolean> {
+  for (const copy of shares.copiesAt(record, record.destination))
+    if (await hasOwnContent(copy, isCancelled)) return true;
+  return false;
+}
+
+/**
+ * Checks the whole-file SHA-1. No source can be blamed for a mismatch, since every piece verified.
+ * @returns false if pieces changed on disk after verification. They are marked missing.
+ * @throws MtError INTEGRITY if all pieces match and the whole does not: the publisher announced a wrong SHA-1.
+ */
+async function checkWhole(
+  record: DownloadRecord,
+  { file, hash, references }: Whole,
+  disk: PieceDisk,
+): Promise<boolean> {
+  const { manifest } = file.content;
+  const digest = await hash?.digest();
+  if (digest && Buffer.compare(digest, manifest.sha1) === 0) return true;
+  const all = Array.from({ length: manifest.pieceCount }, (_, piece) => piece);
+  const own = all.filter((piece) => !file.isReferenced(piece));
+  const right = new Set(await checkPieces(file, disk, own));
+  const damaged = own.filter((piece) => !right.has(piece)).concat((await references?.recheck()) ?? []);
+  if (damaged.length > 0) {
+    await file.clearPieces(damaged);
+    return false;
+  }
+  throw new MtError(
+    'INTEGRITY',
+    `"${record.fileName}" does not match the checksum that its publisher, ${record.publisher}, gave`,
+    `Ask ${record.publisher} to share it again.`,
+  );
+}
+
+/** Whether an earlier run already renamed the file to its final name. */
+export async function isInPlace(record: DownloadRecord): Promise<boolean> {
+  if (record.inode === null) return false;
+  try {
+    const stat = await lstat(record.destination, { bigint: true });
+    // Inode numbers are reused, so the size must match too.
+    const isOurs = isDirectory(record) ? stat.isDirectory() : stat.isFile() && stat.size === BigInt(record.sizeBytes);
+    return isOurs && stat.ino === record.inode;
+  } catch {
+    return false;
+  }
+}
+
+/** Whether an earlier attempt renamed it. A power loss may have come before that was recorded. */
+export async function hadFinalName(record: DownloadRecord): Promise<boolean> {
+  const mayBeUntold = record.bootId !== null && record.bootId !== bootId().toString('hex');
+  // A directory's part file outlives the rename, so its existence proves nothing.
+  const isLikely = isDirectory(record) || record.phase === 'finishing' || mayBeUntold;
+  return (isLikely || !(await exists(record.partPath))) && (await isInPlace(record));
+}
+
+/**
+ * An early check, since finishing takes a while. The rename checks again.
+ * @param earlier what currently has that name.
+ * @throws MtError DESTINATION_EXISTS
+ */
+async function requireFreeName(record: DownloadRecord, earlier: Earlier): Promise<void> {
+  const { destination, force } = record;
+  if (mayReplace(record, earlier) || (await isInPlace(record))) return;
+  if (isDirectory(record)) await requireFree(destination);
+  else if (!force && (await exists(destination))) throw fileError({ code: 'EEXIST' }, destination);
+}
+
+/**
+ * @param earlier as in `requireFreeName`.
+ * @param isLinked a directory shares hard links with its basis, which must then be removed.
+ * @returns as `takePlace`.
+ * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; BasisChanged when the user has moved the
+ * basis away to keep it.
+ */
+export async function giveFinalName(
+  record: DownloadRecord,
+  earlier: Earlier,
+  isLinked = false,
+): Promise<string | null> {
+  const isDone = await isInPlace(record);
+  // A directory's part file is kept until the directory is durable.
+  if (isDirectory(record)) {
+    const move = () => {
+      if (isLinked) throw new BasisChanged('The old copy stays: it is to share no files with the new one');
+      return giveTreeFinalName(record);
+    };
+    if (isLinked && earlier !== 'untouched') return await move().then(() => null);
+    return isDone ? null : await takePlace(record, earlier, hiddenName(record), move);
+  }
+  if (isDone) return await removePart(record).then(() => null);
+  const mustMoveAside =
+    earlier === 'differing' || (earlier !== null && (await lstat(record.destination)).isDirectory());
+  if (mustMoveAside) return await takePlace(record, earlier, basename(record.partPath), () => nameFile(record, false));
+  await nameFile(record, record.force || earlier === 'untouched');
+  return null;
+}
+
+async function nameFile(record: DownloadRecord, force: boolean): Promise<void> {
+  const partName = basename(record.partPath);
+  const finalName = basename(record.destination);
+  await inPlaceOf(record, async (place) => {
+    const part = await lstat(place.at(partName), { bigint: true }).catch(() => null);
+    if (part?.ino !== record.inode) throw wasReplaced(record.partPath);
+    await moveIntoPlace(place, { partName, finalName, force });
+  });
+}
+
+/** Describes the finished file for the share registry. @param index as returned by `finishWhole`. */
+export async function shareOf(record: DownloadRecord, index: Uint8Array | null = null): Promise<ServableShare> {
+  if (isDirectory(record)) return await shareOfTree(record, index);
+  const { groupId, fileName, destination, manifest, manifestHash } = record;
+  const stat = await lstat(destination, { bigint: true });
+  if (!stat.isFile() || stat.ino !== record.inode) throw wasReplaced(destination);
+  return {
+    groupId,
+    fileName,
+    path: destination,
+    manifest,
+    manifestHash,
+    inode: stat.ino,
+    sizeBytes: Number(stat.size),
+    mtimeNs: stat.mtimeNs,
+  };
+}
+
+/** Makes a finished file durable. Its map is then no longer needed. */
+export async function flushFile(
+  record: DownloadRecord,
+  file: Pick<PieceFile, 'sync'>,
+  mapPath: string,
+  log: Logger,
+): Promise<void> {
+  if (isDirectory(record)) return await flushTree(record, mapPath, log);
+  await tidyUp(record, log);
+  await file.sync();
+  await syncDirectory(dirname(record.destination));
+  await rm(mapPath, { force: true });
+}
+
+/**
+ * Rehashes the uncertain pieces of a file that was finished in an earlier boot and may not have been flushed.
+ * @returns whether it is intact. If not, it is a `.part` file again, with the corrupt pieces unmarked.
+ */
+export async function recheck(
+  record: DownloadRecord,
+  content: PieceFileContent,
+  disk: PieceDisk,
+  { mapPath, log }: { readonly mapPath: string; readonly log: Logger },
+): Promise<boolean> {
+  if (isDirectory(record)) return await recheckTree(record, mapPath, log);
+  const part = await openPartFile(disk, { partPath: record.destination, mapPath }, content);
+  await using file = part.file;
+  if (part.verified.length === content.manifest.pieceCount) {
+    await flushFile(record, file, mapPath, log);
+    return true;
+  }
+  await inPlaceOf(record, (place) =>
+    rename(place.at(basename(record.destination)), place.at(basename(record.partPath))),
+  );
+  return false;
+}

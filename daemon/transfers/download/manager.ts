@@ -1,0 +1,342 @@
+// The registry of users' downloads: it starts them, finds them by name, and serves the control API's calls about them.
+
+import { rm, unlink } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { decodeManifest } from '../../../codec/content/manifest.ts';
+import type { DownloadRow } from '../../../codec/control/control-api.ts';
+import { MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
+import { type FileRef, userFileKey } from '../../../codec/ids.ts';
+import { every, type Ticker } from '../../base/system/ticks.ts';
+import type {
+  DownloadAnswer,
+  DownloadCallOptions,
+  DownloadRequest,
+  Downloads,
+  LocatedFile,
+  VersionStanding,
+} from '../../network/flow/ports.ts';
+import { verifiedBytes } from '../../storage/disk/resume.ts';
+import { compareShare } from '../../storage/disk/tree/tree-index.ts';
+import { requireFree } from '../../storage/disk/unpack.ts';
+import { locate } from '../fetch/locating.ts';
+import { noSourceError } from '../fetch/reasons.ts';
+import { requireNames } from '../fetch/swarm/names.ts';
+import type { PieceMap } from '../fetch/swarm/piece-map.ts';
+import { answerOf, beingDownloaded, storedError } from './answers.ts';
+import { chooseVersion } from './choose-version.ts';
+import type { DownloadContext } from './context.ts';
+import { type Destination, type EarlierCopy, leadsTo, makePart, resolveDestination } from './destination.ts';
+import { Download } from './download.ts';
+import { isEnding, isReplaced } from './newer-version.ts';
+import type { Outcome } from './outcome.ts';
+
+const PROGRESS_MS = 200;
+/** After this long without a source, the caller gets an error. The download continues. */
+const SOURCELESS_MS_MAX = 30_000;
+
+type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
+
+interface Beginning {
+  readonly destination: Destination;
+  readonly existing: Download | undefined;
+  readonly earlier: EarlierCopy | null;
+  readonly located: LocatedFile;
+  readonly manifest: Uint8Array;
+}
+
+export class DownloadManager implements Managed {
+  readonly #context: DownloadContext;
+  /** The downloads of all users, oldest first. */
+  readonly #downloads = new Map<string, Download>();
+  /** Downloads being started: a second call for the same file waits for the first one's checks. */
+  readonly #starting = new Map<string, Promise<unknown>>();
+  /** Runs only while a download is due. */
+  #timer: Ticker | null = null;
+  #userId: string | null = null;
+
+  constructor(context: DownloadContext) {
+    this.#context = context;
+    for (const record of context.store.all()) {
+      const isDone = record.phase === 'complete' || record.phase === 'failed';
+      const bytes = isDone
+        ? 0
+        : verifiedBytes(context.mapPath(record), decodeManifest(record.manifest), record.manifestHash);
+      this.#downloads.set(userFileKey(record.userId, record), new Download(context, record, bytes, null));
+    }
+  }
+
+  /** Resumes this user's downloads and stops those of others. */
+  async setUser(userId: string | null): Promise<void> {
+    this.#userId = userId;
+    const others = [...this.#downloads.values()].filter(({ record }) => record.userId !== userId);
+    for (const download of this.#downloads.values()) if (download.record.userId === userId) download.start();
+    this.#followProgress();
+    await Promise.all(others.map((download) => download.stop()));
+  }
+
+  async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer> {
+    const download = await this.#startOnce(request);
+    this.#followProgress();
+    if (request.detach && download.isActive) return answerOf(download, null);
+    // A download that was joined while finishing may have missed a newer version, which this caller wants.
+    const mayBeOld = isEnding(download) && (request.version ?? null) === null;
+    const answer = await this.#follow(download, options);
+    const isOld = mayBeOld && (await isReplaced(download.record, this.#context.ports.trackers).catch(() => false));
+    return isOld ? await this.download(request, options) : answer;
+  }
+
+  list(): DownloadRow[] {
+    return [...this.#downloads.values()]
+      .filter(({ record }) => this.#userId === null || record.userId === this.#userId)
+      .map((download) => download.row());
+  }
+
+  /** Whether the logged-in user has an unfinished download of this file. */
+  isFetching(file: FileRef): boolean {
+    return this.#downloads.get(userFileKey(this.#userId ?? '', file))?.isActive === true;
+  }
+
+  pieces(file: FileRef): PieceMap {
+    return this.#find(file).open?.pieceMap() ?? { users: [], cells: [] };
+  }
+
+  async pause(file: FileRef): Promise<void> {
+    this.#find(file).pause();
+  }
+
+  async resume(file: FileRef): Promise<void> {
+    this.#find(file).resumeAnyhow();
+    this.#followProgress();
+  }
+
+  async cancel(file: FileRef): Promise<void> {
+    await this.#remove(this.#find(file));
+  }
+
+  partials(): ReturnType<Downloads['partials']> {
+    return this.#ofUser()
+      .filter(({ record }) => record.phase === 'downloading')
+      .map((download) => ({
+        group_id: download.record.groupId,
+        file_name: download.record.fileName,
+        pieces: download.open?.swarm.stats.piecesVerified ?? 0,
+      }));
+  }
+
+  renewTickets(groupId: string): void {
+    for (const download of this.#ofUser()) if (download.record.groupId === groupId) download.renewTicket();
+  }
+
+  /** Pauses the downloads of this file, or of the whole group (null), until it is available again. */
+  withdraw(which: { groupId: string; fileName: string | null }, error: () => MtError): void {
+    for (const download of this.#ofUser()) {
+      const { groupId, fileName } = download.record;
+      if (groupId === which.groupId && (which.fileName === null || fileName === which.fileName))
+        download.withdraw(error());
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#timer?.stop();
+    await Promise.all([...this.#downloads.values()].map((download) => download.stop()));
+  }
+
+  /** The rate of users' downloads in bytes per second; null if none is receiving. */
+  #peoplesRate(): number | null {
+    const moving = this.#active().filter(({ open }) => open && open.sourcesNow.peers > 0);
+    return moving.length === 0 ? null : moving.reduce((sum, { open }) => sum + (open?.swarm.meter.rate() ?? 0), 0);
+  }
+
+  #followProgress(): void {
+    this.#timer ??= every(PROGRESS_MS, () => {
+      const active = this.#active();
+      for (const download of active) download.noteSources();
+      this.#context.resources.keepLimiter.yieldTo(this.#peoplesRate());
+      if (active.some(({ isDue }) => isDue)) return;
+      this.#timer?.stop();
+      this.#timer = null;
+    });
+  }
+
+  #ofUser(): Download[] {
+    return [...this.#downloads.values()].filter(({ record }) => record.userId === this.#userId);
+  }
+
+  #find(file: FileRef): Download {
+    const found =
+      this.#userId === null
+        ? [...this.#downloads.values()].find(
+            ({ record }) => record.groupId === file.groupId && record.fileName === file.fileName,
+          )
+        : this.#downloads.get(userFileKey(this.#userId, file));
+    if (found) return found;
+    throw new MtError(
+      'NO_SUCH_DOWNLOAD',
+      `You have no download of "${file.fileName}" from ${file.groupId} here`,
+      withCommand('List your downloads with: ', 'mt show_downloads'),
+    );
+  }
+
+  async #remove(download: Download): Promise<void> {
+    await download.cancel();
+    const { record } = download;
+    this.#context.store.delete(record);
+    this.#downloads.delete(userFileKey(record.userId, record));
+  }
+
+  async #startOnce(request: DownloadRequest): Promise<Download> {
+    const userId = this.#context.ports.identity.userId();
+    if (userId === null) throw notLoggedIn();
+    const key = userFileKey(userId, { groupId: request.group_id, fileName: request.file_name });
+    while (this.#starting.has(key)) await this.#starting.get(key)?.catch(() => {});
+    const starting = this.#start(key, userId, request);
+    this.#starting.set(key, starting);
+    try {
+      return await starting;
+    } finally {
+      this.#starting.delete(key);
+    }
+  }
+
+  async #start(key: string, userId: string, request: DownloadRequest): Promise<Download> {
+    const file = { groupId: request.group_id, fileName: request.file_name };
+    const existing = this.#downloads.get(key);
+    const { ports } = this.#context;
+    const isOther = existing?.isWithdrawn && (await isReplaced(existing.record, ports.trackers));
+    if (existing?.isActive && !isOther) return await this.#join(existing, request);
+    const { wanted, standing, isHere, earlier } = await chooseVersion(ports, file, request);
+    if (isHere) await this.#refuseShared(file, request);
+    const destination = await resolveDestination(request.destination, file.fileName, request.force, earlier);
+    try {
+      if (this.#isTaken(destination.path, existing)) throw beingDownloaded(destination.path);
+      const found = wanted ?? (await locate(ports.trackers, file, request.timeout_ms));
+      return await this.#begin({ ...file, userId, ...standing }, request, { destination, existing, earlier, ...found });
+    } finally {
+      await destination.directory.close();
+    }
+  }
+
+  async #begin(
+    file: FileRef & VersionStanding & { userId: string },
+    request: DownloadRequest,
+    { destination, existing, earlier, located, manifest }: Beginning,
+  ): Promise<Download> {
+    const content = decodeManifest(manifest);
+    if (content.treeSize !== undefined && destination.path !== earlier?.path) await requireFree(destination.path);
+    await requireNames(destination.directory, destination.path, [
+      destination.name,
+      ...this.#namesBeside(destination.path),
+    ]);
+    const partPath = await makePart(destination);
+    if (existing) await this.#remove(existing);
+    // Another download to the same path may have started since the check.
+    if (this.#isTaken(destination.path)) {
+      await unlink(destination.directory.at(basename(partPath)));
+      throw beingDownloaded(destination.path);
+    }
+    const record = this.#context.store.add({
+      ...file,
+      destination: destination.path,
+      partPath,
+      force: request.force,
+      peer: request.peer,
+      publisher: located.file.publisher,
+      manifestHash: located.file.manifest_hash,
+      manifest,
+      sizeBytes: content.size,
+      version: request.version ?? located.file.version ?? 1,
+      isKept: false,
+      createdAt: Date.now(),
+    });
+    const download = new Download(this.#context, record, 0, located);
+    this.#downloads.set(userFileKey(record.userId, record), download);
+    // Ids are never reused, but a crash may have left a map under this one.
+    await rm(this.#context.mapPath(record), { force: true });
+    download.start();
+    this.#context.ports.shares.prepare();
+    return download;
+  }
+
+  /** Whether another download, of any group or user, has the same destination. */
+  #isTaken(destination: string, except?: Download): boolean {
+    return this.#active().some((download) => download !== except && download.record.destination === destination);
+  }
+
+  /** The destination names of other active downloads in the same directory. */
+  #namesBeside(destination: string): string[] {
+    const others = this.#active().map(({ record }) => record.destination);
+    return others
+      .filter((other) => dirname(other) === dirname(destination) && other !== destination)
+      .map((other) => basename(other));
+  }
+
+  #active(): Download[] {
+    return [...this.#downloads.values()].filter(({ isActive }) => isActive);
+  }
+
+  /** Joins a running download of the same file to the same destination. */
+  async #join(existing: Download, request: DownloadRequest): Promise<Download> {
+    const { record } = existing;
+    if (request.version !== undefined && request.version !== null && request.version !== record.version) {
+      throw new MtError(
+        'ALREADY_DOWNLOADED',
+        `Version ${record.version} of "${record.fileName}" is being downloaded to "${record.destination}"`,
+        withCommand('Wait for it, or end it: ', 'mt cancel_download', '.'),
+      );
+    }
+    if (!(await leadsTo(request.destination, record))) {
+      throw new MtError(
+        'ALREADY_DOWNLOADED',
+        `"${record.fileName}" is already being downloaded to "${record.destination}"`,
+        withCommand('Wait until it is complete, or cancel it with ', 'mt cancel_download', '.'),
+      );
+    }
+    existing.resume(request.force || record.force);
+    return existing;
+  }
+
+  /** @throws MtError ALREADY_DOWNLOADED, unless the file was moved or edited since the last check. */
+  async #refuseShared(file: FileRef, { force }: DownloadRequest): Promise<void> {
+    const { shares } = this.#context.ports;
+    const share = shares.find(file);
+    if (!share || force) return;
+    const found = await compareShare(share);
+    if (found !== 'intact') return shares.reportChanged(file, found, share.manifestHash);
+    throw new MtError(
+      'ALREADY_DOWNLOADED',
+      `You already have "${file.fileName}" from ${file.groupId}: it is at "${share.path}"`,
+      withCommand('To download it again, add ', '--force', '.'),
+    );
+  }
+
+  /** Waits for the outcome and reports progress. The download continues if the caller leaves. */
+  #follow(download: Download, { signal, onProgress }: DownloadCallOptions): Promise<DownloadAnswer> {
+    return new Promise((resolve, reject) => {
+      const beganMs = performance.now();
+      const settle = (outcome: Outcome): void => {
+        clearInterval(timer);
+        stopWaiting();
+        signal.removeEventListener('abort', onAbort);
+        onProgress(download.row());
+        if ('error' in outcome) reject(outcome.error);
+        else resolve(answerOf(download, outcome.warning));
+      };
+      const onAbort = (): void =>
+        settle({ error: new MtError('CANCELLED', 'The command was cancelled, but the download continues') });
+      const stopWaiting = download.waiters.add(settle);
+      const timer = setInterval(() => {
+        onProgress(download.row());
+        const sinceMs = download.sourcelessSinceMs;
+        if (sinceMs === null || download.record.phase === 'paused') return;
+        if (performance.now() - Math.max(sinceMs, beganMs) < SOURCELESS_MS_MAX) return;
+        settle({ error: noSourceError(download.record.fileName, download.reason()) });
+      }, PROGRESS_MS);
+      signal.addEventListener('abort', onAbort, { once: true });
+      if (signal.aborted) return onAbort();
+      onProgress(download.row());
+      const { phase, reasonCode, reason } = download.record;
+      if (phase === 'complete') settle({ warning: null });
+      else if (phase === 'failed') settle({ error: storedError(reasonCode, reason) });
+    });
+  }
+}

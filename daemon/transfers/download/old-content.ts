@@ -1,0 +1,49 @@
+// Compares the file that a download is about to replace with its manifest. Size and mtime do not prove that it is
+// unedited: `touch -r` restores the mtime, and a write through mmap may set no time at all.
+
+import { createHash } from 'node:crypto';
+import { lstat } from 'node:fs/promises';
+import { decodeManifest, type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import type { ServableShare } from '../../storage/database/share-store.ts';
+import { Basis } from '../fetch/delta/basis.ts';
+
+const READ_SIZE = 1024 * 1024;
+/** One piece is read while another is hashed. */
+const PIECES_AT_ONCE = 3;
+
+/** Whether the file or directory still has the content of the share. False also if it cannot be read, or on cancellation. */
+export async function hasOwnContent(share: ServableShare, isCancelled: () => boolean): Promise<boolean> {
+  const old = await Basis.open(share);
+  if (!old) return false;
+  const read = async (into: Buffer, position: number) => !isCancelled() && (await old.read(into, position));
+  return await isContent(read, decodeManifest(share.manifest)).finally(() => old.close());
+}
+
+/** null if nothing is there. */
+export async function ctimeOf(path: string): Promise<bigint | null> {
+  return (await lstat(path, { bigint: true }).catch(() => null))?.ctimeNs ?? null;
+}
+
+/** @param read fills `into` from `position` on, and tells whether it could. */
+export async function isContent(
+  read: (into: Buffer, position: number) => Promise<boolean>,
+  manifest: Manifest,
+): Promise<boolean> {
+  const { size, pieceSize, pieceCount } = manifest;
+  let isSame = true;
+  const buffers: Buffer[] = [];
+  await forEachConcurrently(Array(pieceCount).keys(), PIECES_AT_ONCE, async (piece, worker) => {
+    if (!isSame) return;
+    buffers[worker] ??= Buffer.allocUnsafe(Math.min(READ_SIZE, size));
+    const end = Math.min(size, (piece + 1) * pieceSize);
+    const sha256 = createHash('sha256');
+    for (let position = piece * pieceSize; position < end && isSame; position += READ_SIZE) {
+      const part = buffers[worker].subarray(0, Math.min(READ_SIZE, end - position));
+      if (await read(part, position)) sha256.update(part);
+      else isSame = false;
+    }
+    if (!sha256.digest().equals(pieceSha256(manifest, piece))) isSame = false;
+  });
+  return isSame;
+}

@@ -1,0 +1,40 @@
+// What follows from a download's stored record: its request to the swarm, and why it is stalled.
+import { type ErrorCode, MtError } from '../../../codec/errors.ts';
+import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/ports.ts';
+import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { SwarmRequest } from '../fetch/context.ts';
+import type { StallReason } from '../fetch/reasons.ts';
+
+export function requestOf(record: DownloadRecord, mapPath: string): SwarmRequest {
+  return { ...record, mapPath, versionRef: versionRef(record), kind: record.isEarlier ? 'earlier' : 'newest' };
+}
+
+/** The newest version is left unnamed, so that its download follows a newer one. */
+function versionRef({ groupId, fileName, version, isEarlier, isRemoved, manifestHash }: DownloadRecord): VersionRef {
+  return { groupId, fileName, ...(isEarlier && (isRemoved ? { manifestHash } : { version })) };
+}
+
+/**
+ * The reason for a stall according to the record alone. null: not stalled; undefined: it is running, so its sources
+ * must be asked.
+ */
+export function reasonOf(
+  { phase, reason, reasonCode, userId }: DownloadRecord,
+  isStopped: boolean,
+): StallReason | null | undefined {
+  if (reason !== null) return { code: reasonCode ?? 'INTERNAL', message: reason };
+  if (phase !== 'downloading') return null;
+  return isStopped ? { code: 'NOT_LOGGED_IN', message: `${userId} is not logged in here` } : undefined;
+}
+
+/**
+ * Checks whether a file is available again after its removal, or after this user left the group.
+ * @returns its sources.
+ * @throws MtError the download's stored reason, while that still holds.
+ */
+export async function askAgain(trackers: TrackerPort, record: DownloadRecord): Promise<LocatedFile> {
+  const { manifestHash, reasonCode, reason } = record;
+  const located = await trackers.locateFile(versionRef(record)).catch(() => null);
+  if (located && Buffer.compare(located.file.manifest_hash, manifestHash) === 0) return located;
+  throw new MtError(reasonCode as ErrorCode, reason ?? '');
+}

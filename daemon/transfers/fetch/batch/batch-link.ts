@@ -1,0 +1,197 @@
+// A connection to one peer that carries batches of one group (peer/serve/batch-sender.ts). It opens like any other link, with
+// the ticket of one file, and stays open between batches.
+
+import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
+import { BLOCK_SIZE, PIECE_COUNT_MAX } from '../../../../codec/limits.ts';
+import { LINK_BATCHES_MAX } from '../../../../codec/tracker/batch.ts';
+import type { PeerInfo } from '../../../../codec/tracker/reach.ts';
+import type { VersionRef } from '../../../network/flow/ports.ts';
+import { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
+import type { BlockHeader } from '../../../network/peer/connection/frame-reader.ts';
+import type { LinkOwner, PeerLink } from '../../../network/peer/connection/peer-link.ts';
+import { dial } from '../../../network/peer/dial.ts';
+import type { FetchContext } from '../context.ts';
+import type { RecordParser } from './record-parser.ts';
+
+export const CHECK_MS = 250;
+/** How long a source may owe content, its connection attempt included. A connection through a relay takes about 2 s. */
+const STALL_MS_MAX = 10_000;
+/** Content extends the timeout at this rate, so a source cannot hold a batch with an occasional byte. */
+const BYTES_PER_MS_MIN = 0.4;
+/** A file that is being edited is saved about once a minute. */
+const IDLE_MS = 90_000;
+/** Files tried for a ticket that opens the link: the first may have been renamed just now. */
+const OPENERS_MAX = 3;
+
+/** What one source is asked for. */
+export interface SourceRequest {
+  readonly ticket: Uint8Array;
+  readonly hashes: Uint8Array;
+  readonly wanted: Uint8Array;
+  readonly sizeBytes: number;
+  readonly parser: RecordParser;
+  /** Called once, unless the request is cancelled. null: every record came. */
+  readonly onEnd: (failure: LinkFailure | null) => void;
+}
+
+export interface LinkFailure {
+  /**
+   * `older`: the peer's release has no batches. `unresponsive`: it cannot be reached, stalls or breaks the protocol. `interrupted`: an open
+   * link ended, so a new one with a new ticket may work.
+   */
+  readonly kind: 'older' | 'unresponsive' | 'interrupted';
+  readonly error: MtError;
+}
+
+type Opener = VersionRef & { readonly manifestHash: Uint8Array };
+
+export class BatchLink implements LinkOwner {
+  /** null while it is usable. */
+  failure: LinkFailure | null = null;
+  /**
+   * Time spent waiting for content. It is counted in checks, so that a suspended process does not blame its sources.
+   */
+  owedMs = 0;
+  readonly #context: FetchContext;
+  readonly #budget: DownloadBudget;
+  readonly #sent = new Map<number, SourceRequest>();
+  #queue: SourceRequest[] = [];
+  #link: PeerLink | null = null;
+  #stopDialling: (() => void) | null = null;
+  #lastNumber = 0;
+  #idleMs = 0;
+  #block: Buffer | null = null;
+  /** The block that is being read belongs to a request. */
+  #isBlockWanted = false;
+
+  /** @param openers files that the peer has. */
+  constructor(context: FetchContext, peer: PeerInfo, openers: readonly Opener[]) {
+    this.#context = context;
+    this.#budget = new DownloadBudget(context.resources.keepLimiter);
+    this.#dial(peer, openers.slice(0, OPENERS_MAX)).catch((error: unknown) =>
+      this.close({ kind: 'interrupted', error: toMtError(error) }),
+    );
+  }
+
+  get isConnected(): boolean {
+    return this.#link !== null && this.failure === null;
+  }
+
+  /** Whether this daemon's own download limit throttles the link. */
+  get isLimited(): boolean {
+    return this.#link?.isPaused === true;
+  }
+
+  /** Bytes of all unfinished requests. */
+  get pendingBytes(): number {
+    return [...this.#sent.values(), ...this.#queue].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  }
+
+  request(request: SourceRequest): void {
+    this.#queue.push(request);
+    this.#sendQueued();
+  }
+
+  cancel(request: SourceRequest): void {
+    this.#queue = this.#queue.filter((other) => other !== request);
+    for (const [piece, other] of this.#sent) {
+      if (other !== request) continue;
+      this.#sent.delete(piece);
+      this.#link?.send({ type: 'cancel', piece });
+    }
+    this.#sendQueued();
+  }
+
+  /** To be called every CHECK_MS. */
+  check(): void {
+    const isOwing = this.#link === null || this.#sent.size > 0;
+    // A relayed link ages while it is used too, so that the next one tries a direct connection.
+    this.#idleMs = isOwing && !this.#link?.isRelayed ? 0 : this.#idleMs + CHECK_MS;
+    if (this.isLimited) this.owedMs = 0;
+    else if (isOwing) this.owedMs += CHECK_MS;
+    if (this.owedMs > STALL_MS_MAX) {
+      this.close({ kind: 'unresponsive', error: new MtError('TIMEOUT', 'The peer does not answer') });
+    } else if (!isOwing && this.#idleMs > IDLE_MS) {
+      this.close({ kind: 'interrupted', error: new MtError('CLOSED', 'The link was idle') });
+    }
+  }
+
+  close(failure: LinkFailure): void {
+    if (this.failure) return;
+    this.failure = failure;
+    this.#stopDialling?.();
+    this.#link?.close();
+    const requests = [...this.#sent.values(), ...this.#queue.splice(0)];
+    this.#sent.clear();
+    for (const { onEnd } of requests) onEnd(failure);
+  }
+
+  async #dial(peer: PeerInfo, [opener, ...others]: readonly Opener[]): Promise<void> {
+    const { ports, dialler } = this.#context;
+    const located = await ports.trackers.locateFile(opener!).catch((error: unknown) => {
+      if (isMtError(error, 'NO_SUCH_FILE') && others.length > 0) return null;
+      throw error;
+    });
+    if (this.failure) return;
+    if (!located) return await this.#dial(peer, others);
+    const onLink = (link: PeerLink): void => {
+      link.owner = this;
+      this.#link = link;
+      this.#stopDialling = null;
+      this.owedMs = 0;
+      if (link.welcome.batches) this.#sendQueued();
+      else this.close({ kind: 'older', error: new MtError('PROTOCOL_VERSION', 'The peer knows no batches') });
+    };
+    // No `reach`: either its first heartbeat is still due, or it is of release 0.1.0, which refuses this hello.
+    const onFailed = (error: MtError): void => {
+      const isOlder = !peer.reach && isMtError(error, 'PROTOCOL');
+      const isRefusal = isMtError(error, 'FORBIDDEN');
+      this.close({ kind: isOlder ? 'older' : isRefusal ? 'interrupted' : 'unresponsive', error });
+    };
+    const options = { dialler, ...opener!, ticket: located.ticket, isForGroup: true, isByContent: true };
+    this.#stopDialling = dial({ peer: { reach: { addresses: [] }, ...peer }, ...options }, onLink, onFailed);
+  }
+
+  #sendQueued(): void {
+    while (this.isConnected && this.#sent.size < LINK_BATCHES_MAX && this.#queue.length > 0) {
+      const request = this.#queue.shift()!;
+      do this.#lastNumber = (this.#lastNumber + 1) % PIECE_COUNT_MAX;
+      while (this.#sent.has(this.#lastNumber));
+      this.#sent.set(this.#lastNumber, request);
+      const { ticket, hashes, wanted } = request;
+      this.#link!.tell({ type: 'batch', piece: this.#lastNumber, ticket, hashes, wanted });
+    }
+  }
+
+  onBlock(_link: PeerLink, { piece, size }: BlockHeader): Buffer | null {
+    this.#isBlockWanted = this.#sent.has(piece);
+    if (!this.#isBlockWanted) return null;
+    this.#block ??= Buffer.allocUnsafeSlow(BLOCK_SIZE);
+    return this.#block.subarray(0, size);
+  }
+
+  /** @throws MtError PROTOCOL, which ends the link. */
+  onBlockEnd(_link: PeerLink, { piece, size }: BlockHeader, kept: boolean): void {
+    const request = this.#sent.get(piece);
+    if (!request || !kept) return;
+    request.parser.push(this.#block!.subarray(0, size));
+    if (!request.parser.isDone || !this.#sent.delete(piece)) return;
+    this.owedMs = 0;
+    this.#sendQueued();
+    request.onEnd(null);
+  }
+
+  get isContentLimited(): boolean {
+    return this.#context.resources.keepLimiter.rate > 0;
+  }
+
+  onContent(link: PeerLink, bytes: number): void {
+    if (this.#isBlockWanted) this.owedMs = Math.max(0, this.owedMs - bytes / BYTES_PER_MS_MIN);
+    this.#context.resources.downMeter.add(bytes);
+    this.#budget.pay(link, bytes);
+  }
+
+  onClose(_link: PeerLink, error: MtError): void {
+    this.close({ kind: isMtError(error, 'PROTOCOL', 'TOO_LARGE') ? 'unresponsive' : 'interrupted', error });
+  }
+}

@@ -1,0 +1,144 @@
+// Fetches many small files for a folder or a snapshot: from this computer, or else in batch streams (round.ts). A file that only peers of a
+// release without batches have is fetched by a swarm download.
+//
+// One tracker read, one ticket and one stream carry hundreds of files. Each travels whole: a delta would save little, and cost a ticket and
+// round trips of its own.
+import { isMtError, MtError } from '../../../../codec/errors.ts';
+import { forEachConcurrently } from '../../../base/system/concurrently.ts';
+import type { BatchRequest } from '../../../network/flow/folder-ports.ts';
+import type { FetchContext } from '../context.ts';
+import type { StagedDownloads } from '../staged/staged-downloads.ts';
+import { BatchLinks } from './batch-links.ts';
+import { deliverFrom } from './local.ts';
+import { type BatchItem, type Missed, Round } from './round.ts';
+
+/** Files that are fetched one by one at the same time. Each holds up to 1 MiB. */
+const SINGLES_AT_ONCE = 16;
+/** The most bytes of items in one tracker read, so that long paths fit its frame. */
+const LOCATE_BYTES_MAX = 384 * 1024;
+
+export class BatchFetcher {
+  readonly #context: FetchContext;
+  readonly #staged: StagedDownloads;
+  readonly #links: BatchLinks;
+  readonly #running = new Set<AbortController>();
+  #isClosed = false;
+
+  constructor(context: FetchContext, staged: StagedDownloads) {
+    this.#context = context;
+    this.#staged = staged;
+    this.#links = new BatchLinks(context);
+  }
+
+  /** As FolderTransfers.fetchBatch. @throws MtError CANCELLED when aborted. `onContent` is never called after the end. */
+  async fetch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
+    const stop = new AbortController();
+    const { signal } = stop;
+    const onAbort = () => stop.abort(new MtError('CANCELLED', 'The transfer was stopped'));
+    if (request.signal.aborted || this.#isClosed) onAbort();
+    signal.throwIfAborted();
+    request.signal.addEventListener('abort', onAbort, { once: true });
+    this.#running.add(stop);
+    const stopped = new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+    const onContent: BatchRequest['onContent'] = (index, bytes, content) => {
+      signal.throwIfAborted();
+      request.onContent(index, bytes, content);
+    };
+    try {
+      return await Promise.race([stopped, this.#fetch({ ...request, signal, onContent })]);
+    } catch (error) {
+      stop.abort(error);
+      throw error;
+    } finally {
+      request.signal.removeEventListener('abort', onAbort);
+      this.#running.delete(stop);
+    }
+  }
+
+  /** Ends all batches with this error, and closes their links. */
+  stop(error: MtError): void {
+    for (const running of this.#running) running.abort(error);
+    this.#links.closeAll(error);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.stop(new MtError('CANCELLED', 'The daemon is stopping'));
+  }
+
+  async #fetch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
+    const items = request.items.map((item, index) => ({ ...item, index, manifestHash: Buffer.from(item.hash, 'hex') }));
+    const { groupId, signal, searched } = request;
+    const { copies } = this.#context.ports;
+    const remote: BatchItem[] = [];
+    for (const item of items) {
+      signal.throwIfAborted();
+      const absentFrom = searched?.absent.has(item.hash) ? searched.root : undefined;
+      if (!(await deliverFrom(copies.find({ ...item, groupId, absentFrom }, 'own'), item, request))) remote.push(item);
+    }
+    const errors = new Map<number, MtError>();
+    await forEachConcurrently(await this.#stream(request, remote), SINGLES_AT_ONCE, async ({ item, error, next }) => {
+      const failure = next === 'older' ? await this.#fetchFromOlder(request, item) : error;
+      if (!failure) return;
+      const members = await copies.inBundles.candidates({ ...item, groupId }, item.sizeBytes);
+      if (!(await deliverFrom(members, item, request))) errors.set(item.index, failure);
+    });
+    return errors;
+  }
+
+  async #stream(request: BatchRequest, items: readonly BatchItem[]): Promise<Missed[]> {
+    const missed: Missed[] = [];
+    for (let part of splitForLocate(items)) {
+      // A ticket may expire or lose its epoch during a long transfer. One round without progress is repeated, a second one is not.
+      for (let idleRounds = 0; part.length > 0; ) {
+        const failed = await this.#round(request, part);
+        if (failed.length === part.length) idleRounds++;
+        const isRepeated = ({ next }: Missed) => next === 'again' && idleRounds < 2;
+        missed.push(...failed.filter((one) => !isRepeated(one)));
+        part = failed.filter(isRepeated).map(({ item }) => item);
+      }
+    }
+    return missed;
+  }
+
+  async #round({ groupId, signal, onContent }: BatchRequest, items: readonly BatchItem[]): Promise<Missed[]> {
+    const { trackers, identity } = this.#context.ports;
+    const located = await trackers.locateBatch(groupId, items, { signal });
+    return await new Round({
+      groupId,
+      items,
+      located,
+      signal,
+      links: this.#links,
+      ownFingerprint: identity.fingerprint,
+      onContent: ({ index }, bytes, content) => onContent(index, bytes, content),
+    }).run();
+  }
+
+  /** @returns null if the file was delivered. */
+  async #fetchFromOlder({ groupId, signal, onContent }: BatchRequest, item: BatchItem): Promise<MtError | null> {
+    const file = await this.#staged.fetchToMemory({ ...item, groupId, signal }).catch((error: unknown) => {
+      if (isMtError(error)) return error;
+      throw error;
+    });
+    if (file instanceof MtError) return file;
+    const { bytes, ...content } = file;
+    onContent(item.index, bytes, content);
+    return null;
+  }
+}
+
+function splitForLocate(items: readonly BatchItem[]): BatchItem[][] {
+  const parts: BatchItem[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const item of items) {
+    const itemBytes = Buffer.byteLength(item.fileName) + 72;
+    bytes += itemBytes;
+    if (bytes > LOCATE_BYTES_MAX) {
+      parts.push([]);
+      bytes = itemBytes;
+    }
+    parts.at(-1)!.push(item);
+  }
+  return parts;
+}

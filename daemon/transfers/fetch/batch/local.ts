@@ -1,0 +1,19 @@
+// Takes a batch's files from this computer.
+
+import type { BatchRequest } from '../../../network/flow/folder-ports.ts';
+import { hashBytes } from '../../../storage/disk/hash-bytes.ts';
+import type { Place } from '../../../storage/local-content/holder.ts';
+import { readRange } from '../../../storage/local-content/read-range.ts';
+import type { BatchItem } from './round.ts';
+
+/** Delivers the item from the first place that has its bytes. @returns false if none has. */
+export async function deliverFrom(places: Iterable<Place>, item: BatchItem, request: BatchRequest): Promise<boolean> {
+  for (const { path } of places) {
+    const bytes = await readRange(path, 0, item.sizeBytes);
+    const hashed = bytes && hashBytes(bytes);
+    if (!bytes || hashed?.hash !== item.hash) continue;
+    request.onContent(item.index, bytes, { manifest: hashed.manifest, attributes: null });
+    return true;
+  }
+  return false;
+}

@@ -1,0 +1,68 @@
+// Splits the record stream of one batch (codec/tracker/batch.ts) into files. A file within one block is not copied.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { RECORD_HEADER_SIZE, type RecordHeader, readRecordHeader } from '../../../../codec/tracker/batch.ts';
+import type { FileAttributes } from '../../../base/system/attributes.ts';
+
+/** Unverified. `bytes` is valid only during the call that delivers it. */
+export interface ReceivedFile {
+  readonly bytes: Buffer;
+  readonly attributes: FileAttributes;
+}
+
+export class RecordParser {
+  readonly #sizes: readonly number[];
+  readonly #onRecord: (file: ReceivedFile | null) => void;
+  #position = 0;
+  /** A file that continues in the next block. */
+  #partial: { readonly header: RecordHeader; readonly bytes: Buffer; filled: number } | null = null;
+
+  /** @param sizes of the expected files, in order. @param onRecord `file` null: the source does not have it. */
+  constructor(sizes: readonly number[], onRecord: (file: ReceivedFile | null) => void) {
+    this.#sizes = sizes;
+    this.#onRecord = onRecord;
+  }
+
+  get isDone(): boolean {
+    return this.#position === this.#sizes.length;
+  }
+
+  /** @throws MtError PROTOCOL */
+  push(block: Buffer): void {
+    for (let at = 0; at < block.length; ) at = this.#partial ? this.#continue(block, at) : this.#begin(block, at);
+  }
+
+  #begin(block: Buffer, at: number): number {
+    if (this.isDone) throw new MtError('PROTOCOL', 'batch: bytes after the last record');
+    const start = at + RECORD_HEADER_SIZE;
+    if (start > block.length) throw new MtError('PROTOCOL', 'batch: a block ends within a record header');
+    const header = readRecordHeader(block, at);
+    const { sizeBytes } = header;
+    const expected = this.#sizes[this.#position]!;
+    if (sizeBytes !== 0 && sizeBytes !== expected) {
+      throw new MtError('PROTOCOL', `batch: expected a file of ${expected} bytes, got ${sizeBytes}`);
+    }
+    if (start + sizeBytes <= block.length) {
+      this.#deliver(header, block.subarray(start, start + sizeBytes));
+      return start + sizeBytes;
+    }
+    this.#partial = { header, bytes: Buffer.allocUnsafe(sizeBytes), filled: 0 };
+    return start;
+  }
+
+  #continue(block: Buffer, at: number): number {
+    const partial = this.#partial!;
+    const count = block.copy(partial.bytes, partial.filled, at);
+    partial.filled += count;
+    if (partial.filled === partial.bytes.length) {
+      this.#partial = null;
+      this.#deliver(partial.header, partial.bytes);
+    }
+    return at + count;
+  }
+
+  #deliver({ modifiedAtMs, isExecutable }: RecordHeader, bytes: Buffer): void {
+    this.#position++;
+    this.#onRecord(bytes.length === 0 ? null : { bytes, attributes: { modifiedAtMs, isExecutable } });
+  }
+}

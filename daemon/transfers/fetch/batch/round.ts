@@ -1,0 +1,271 @@
+// Fetches items under one batch ticket. Each item goes to one source. It goes to the next one when that source lacks it, fails, or falls
+// behind; the first verified copy counts. No source is asked twice for the same item.
+
+import { hasCause, withCause } from '../../../../codec/causes/causes.ts';
+import { unreached } from '../../../../codec/causes/unreached.ts';
+import { MtError, type Reason } from '../../../../codec/errors.ts';
+import type { PeerInfo } from '../../../../codec/tracker/reach.ts';
+import type { FetchedContent, WantedContent } from '../../../network/flow/folder-ports.ts';
+import type { LocatedBatch } from '../../../network/flow/ports.ts';
+import { Bitfield } from '../../../pieces/bitfield.ts';
+import { NoSeeders } from '../reasons.ts';
+import type { BatchLink, LinkFailure, SourceRequest } from './batch-link.ts';
+import type { BatchLinks } from './batch-links.ts';
+import { type ReceivedFile, RecordParser } from './record-parser.ts';
+import { verifiedManifest } from './verify.ts';
+
+/** A source with this many more bytes to send than another one loses its preference. Less is not worth a second connection. */
+const SPLIT_BYTES = 4 * 1024 * 1024;
+/** A request that delivers less than HEDGE_BYTES_MIN in HEDGE_MS is slow. */
+const HEDGE_MS = 1_000;
+const HEDGE_BYTES_MIN = 64 * 1024;
+
+export interface BatchItem extends WantedContent {
+  /** Its index in the caller's list. */
+  readonly index: number;
+  readonly manifestHash: Uint8Array;
+}
+
+/** An item that did not arrive. */
+export interface Missed {
+  readonly item: BatchItem;
+  readonly error: MtError;
+  /** `again`: a link was interrupted. `older`: a peer without batches has it. null: nothing else can be tried. */
+  readonly next: 'again' | 'older' | null;
+}
+
+export interface RoundOptions {
+  readonly groupId: string;
+  readonly items: readonly BatchItem[];
+  readonly located: LocatedBatch;
+  readonly links: BatchLinks;
+  readonly ownFingerprint: string;
+  readonly signal: AbortSignal;
+  readonly onContent: (item: BatchItem, bytes: Uint8Array, content: FetchedContent) => void;
+}
+
+interface Wanted {
+  readonly item: BatchItem;
+  /** Its position among the contents of the ticket. */
+  readonly position: number;
+  readonly pieceSize: number;
+  /** Not asked yet, the preferred one first. */
+  sources: PeerInfo[];
+  /** The number of pending requests that include it. */
+  askedCount: number;
+  isDone: boolean;
+  reason: Reason | undefined;
+  next: Missed['next'];
+}
+
+interface Running {
+  readonly peer: PeerInfo;
+  readonly link: BatchLink;
+  readonly request: SourceRequest;
+  readonly wanted: readonly Wanted[];
+  answeredCount: number;
+  /** Bytes received since the last check for slow sources. */
+  recentBytes: number;
+}
+
+export class Round {
+  readonly #options: RoundOptions;
+  readonly #wanted: Wanted[] = [];
+  readonly #unknown: Missed[] = [];
+  readonly #hashes: Buffer;
+  readonly #running = new Set<Running>();
+  readonly #ended = Promise.withResolvers<Missed[]>();
+  #isOver = false;
+
+  /** @throws MtError PROTOCOL if the tracker's answer does not fit the items. */
+  constructor(options: RoundOptions) {
+    this.#options = options;
+    const { groupId, items, located, ownFingerprint } = options;
+    const sources = located.sources
+      .filter(({ peer }) => peer.fingerprint !== ownFingerprint)
+      .map(({ peer, items: bits }) => ({ peer, has: Bitfield.fromBytes(bits, items.length) }));
+    if (located.piece_shifts.length !== items.length || sources.some(({ has }) => !has)) {
+      throw new MtError('PROTOCOL', `locate_batch: expected an answer about ${items.length} files`);
+    }
+    for (const [at, item] of items.entries()) {
+      const shift = located.piece_shifts[at]!;
+      if (shift === 0) {
+        const error = new MtError('NO_SUCH_FILE', `"${item.fileName}" in ${groupId} does not have that content`);
+        this.#unknown.push({ item, error, next: null });
+        continue;
+      }
+      this.#wanted.push({
+        item,
+        position: this.#wanted.length,
+        pieceSize: 2 ** shift,
+        sources: sources.filter(({ has }) => has!.has(at)).map(({ peer }) => peer),
+        askedCount: 0,
+        isDone: false,
+        reason: undefined,
+        next: null,
+      });
+    }
+    this.#hashes = Buffer.concat(this.#wanted.map(({ item }) => item.manifestHash));
+  }
+
+  /** @throws the signal's reason, or what `onContent` threw. */
+  async run(): Promise<Missed[]> {
+    const { signal } = this.#options;
+    signal.throwIfAborted();
+    const onAbort = () => this.#fail(signal.reason);
+    signal.addEventListener('abort', onAbort, { once: true });
+    const timer = setInterval(() => this.#hedge(), HEDGE_MS);
+    try {
+      this.#advance();
+      return await this.#ended.promise;
+    } finally {
+      clearInterval(timer);
+      signal.removeEventListener('abort', onAbort);
+    }
+  }
+
+  /** Cancels redundant requests, requests unassigned items, and ends the round when nothing is pending. */
+  #advance(): void {
+    if (this.#isOver) return;
+    for (const running of this.#running) if (openItems(running).length === 0) this.#cancel(running);
+    this.#assign(
+      this.#wanted.filter(({ isDone, askedCount }) => !isDone && askedCount === 0),
+      () => true,
+    );
+    if (this.#running.size > 0) return;
+    this.#isOver = true;
+    const missed = this.#wanted
+      .filter(({ isDone }) => !isDone)
+      .map(({ item, reason, next }) => ({ item, next, error: new NoSeeders(item.fileName, reason) }));
+    this.#ended.resolve([...this.#unknown, ...missed]);
+  }
+
+  /**
+   * Hedged requests: asks idle sources for everything that a silent source owes, and for the second half of what a slow
+   * one owes. Only half, because the bottleneck may be our own link.
+   */
+  #hedge(): void {
+    this.#advance();
+    if (this.#isOver) return;
+    const all = [...this.#running];
+    const isSilent = ({ link }: Running) => link.owedMs >= HEDGE_MS;
+    const coming = new Set(all.filter((running) => !isSilent(running)).flatMap(openItems));
+    const late = new Set<Wanted>();
+    for (const running of all) {
+      const open = openItems(running);
+      const isSlow = running.recentBytes < HEDGE_BYTES_MIN && !running.link.isLimited;
+      const alone = isSlow ? open.filter(({ askedCount }) => askedCount === 1) : [];
+      const repeated = isSilent(running) ? open.filter((one) => !coming.has(one)) : alone.slice(alone.length >> 1);
+      for (const wanted of repeated) late.add(wanted);
+      running.recentBytes = 0;
+    }
+    this.#assign(
+      this.#wanted.filter((wanted) => late.has(wanted)),
+      (peer) => !all.some((running) => running.peer === peer),
+    );
+  }
+
+  #assign(all: readonly Wanted[], mayAsk: (peer: PeerInfo) => boolean): void {
+    const { groupId, links } = this.#options;
+    const plans = new Map<PeerInfo, { wanted: Wanted[]; loadBytes: number; failure: LinkFailure | null }>();
+    const planOf = (peer: PeerInfo) => {
+      if (!plans.has(peer)) {
+        const link = links.find(groupId, peer);
+        const isPrompt = link?.isConnected === true && link.owedMs < HEDGE_MS;
+        // Prefer a responsive link, then a new one, then a stalled one.
+        const loadBytes = (link?.pendingBytes ?? 0) + (isPrompt ? 0 : link?.owedMs ? 4 : 1) * SPLIT_BYTES;
+        plans.set(peer, { wanted: [], loadBytes, failure: links.recentFailure(groupId, peer) });
+      }
+      return plans.get(peer)!;
+    };
+    const rank = (peer: PeerInfo) => Math.floor(planOf(peer).loadBytes / SPLIT_BYTES);
+    for (const wanted of all) {
+      let best: PeerInfo | null = null;
+      for (const peer of wanted.sources) {
+        const { failure } = planOf(peer);
+        if (failure) noteFailure(wanted, peer, failure);
+        else if (mayAsk(peer) && (!best || rank(peer) < rank(best))) best = peer;
+      }
+      if (!best) continue;
+      wanted.sources = wanted.sources.filter((peer) => peer !== best);
+      planOf(best).wanted.push(wanted);
+      planOf(best).loadBytes += wanted.item.sizeBytes;
+    }
+    for (const [peer, { wanted }] of plans) if (wanted.length > 0) this.#ask(peer, wanted);
+  }
+
+  #ask(peer: PeerInfo, wanted: readonly Wanted[]): void {
+    const { groupId, links, located } = this.#options;
+    const openers = () => wanted.map(({ item: { fileName, manifestHash } }) => ({ groupId, fileName, manifestHash }));
+    const link = links.find(groupId, peer) ?? links.open(groupId, peer, openers());
+    const bits = new Bitfield(this.#wanted.length);
+    for (const one of wanted) {
+      bits.set(one.position);
+      one.askedCount++;
+    }
+    const sizes = wanted.map(({ item }) => item.sizeBytes);
+    const request: SourceRequest = {
+      ticket: located.ticket,
+      hashes: this.#hashes,
+      wanted: bits.toBytes(),
+      sizeBytes: sizes.reduce((sum, size) => sum + size),
+      parser: new RecordParser(sizes, (file) => this.#onRecord(running, file)),
+      onEnd: (failure) => {
+        this.#running.delete(running);
+        for (const one of wanted.slice(running.answeredCount)) {
+          one.askedCount--;
+          if (failure) noteFailure(one, peer, failure);
+        }
+        this.#advance();
+      },
+    };
+    const running: Running = { peer, link, request, wanted, answeredCount: 0, recentBytes: 0 };
+    this.#running.add(running);
+    link.request(request);
+  }
+
+  #onRecord(running: Running, file: ReceivedFile | null): void {
+    const wanted = running.wanted[running.answeredCount++]!;
+    wanted.askedCount--;
+    running.recentBytes += file?.bytes.length ?? 0;
+    if (this.#isOver || wanted.isDone) return;
+    const manifest = file && verifiedManifest(file.bytes, wanted.pieceSize, wanted.item.hash);
+    if (!manifest) {
+      const user = running.peer.user_id;
+      wanted.reason = withCause(`${user} ${file ? 'sent other content' : 'no longer has this version'}`, 'not_sent', {
+        user,
+      });
+      return;
+    }
+    wanted.isDone = true;
+    try {
+      this.#options.onContent(wanted.item, file.bytes, { manifest, attributes: file.attributes });
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #cancel(running: Running): void {
+    this.#running.delete(running);
+    running.link.cancel(running.request);
+  }
+
+  #fail(error: unknown): void {
+    this.#isOver = true;
+    for (const running of this.#running) this.#cancel(running);
+    this.#ended.reject(error);
+  }
+}
+
+function openItems({ wanted, answeredCount }: Running): Wanted[] {
+  return wanted.slice(answeredCount).filter(({ isDone }) => !isDone);
+}
+
+function noteFailure(wanted: Wanted, { user_id }: PeerInfo, { kind, error }: LinkFailure): void {
+  const isSilent = kind === 'unresponsive' && ['TIMEOUT', 'CLOSED'].includes(error.code);
+  const message = `${user_id} has this file, but did not send it: ${error.message}`;
+  if (hasCause(error.reason, 'large_packets')) wanted.reason = withCause(message, 'large_packets');
+  else wanted.reason = isSilent ? unreached([user_id]) : withCause(message, 'not_sent', { user: user_id });
+  if (kind === 'older') wanted.next = 'older';
+  else if (kind === 'interrupted') wanted.next ??= 'again';
+}

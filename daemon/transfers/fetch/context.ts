@@ -1,0 +1,46 @@
+// What the modules that fetch content share.
+
+import type { Logger } from 'pino';
+import type { FileRef } from '../../../codec/ids.ts';
+import type { PeerPorts, VersionRef } from '../../network/flow/ports.ts';
+import type { Dialler } from '../../network/peer/dial.ts';
+import type { Serving } from '../../network/peer/serve/serving.ts';
+import type { SwarmResources } from '../../network/peer/swarm/resources.ts';
+
+/** The dependencies of everything that fetches content. */
+export interface FetchContext {
+  readonly ports: PeerPorts;
+  readonly resources: SwarmResources;
+  readonly dialler: Dialler;
+  readonly log: Logger;
+}
+
+export interface OpenContext extends FetchContext {
+  readonly serving: Serving;
+}
+
+/** A content, and where it is written. */
+export interface Target extends FileRef {
+  /** Encoded. */
+  readonly manifest: Uint8Array;
+  readonly manifestHash: Uint8Array;
+  readonly sizeBytes: number;
+  readonly publisher: string;
+  /** Absolute, and in one directory. */
+  readonly destination: string;
+  readonly partPath: string;
+}
+
+/** A request to fetch a whole content from the swarm. */
+export interface SwarmRequest extends Target {
+  /** How the trackers are asked for it. */
+  readonly versionRef: VersionRef;
+  /**
+   * `newest`: a user's download, which follows a newer version. `earlier`: one that does not. `staged`: a folder's, which yields to users'
+   * downloads and needs no whole-file SHA-1.
+   */
+  readonly kind: 'newest' | 'earlier' | 'staged';
+  readonly mapPath: string;
+  /** Only from this user's daemons; null: from all. */
+  readonly peer: string | null;
+}

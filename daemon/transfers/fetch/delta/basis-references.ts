@@ -1,0 +1,234 @@
+// Reuse by reference for directories. Pieces that verify inside the files of the basis are read and served from there
+// until the download ends. Unchanged files are then hard-linked or cloned into the new directory instead of being
+// written.
+
+import { forEachConcurrently } from '../../../base/system/concurrently.ts';
+import type { DirectoryHandle } from '../../../base/system/directory-handle.ts';
+import { cutRuns, type Guess, type Run } from '../../../pieces/guesses.ts';
+import type { BasisFile, BasisFiles, Placed } from '../../../storage/disk/make-entries.ts';
+import type { Follower, PieceDisk } from '../../../storage/disk/piece-disk.ts';
+import type { PieceFile } from '../../../storage/disk/piece-file.ts';
+import { BasisChanged, ReadHasher, type ReferencedContent } from '../../../storage/disk/referenced-content.ts';
+import { fileAt, type IndexedFile } from '../../../storage/disk/tree/tree-index.ts';
+import { STATS_LENGTH, statAll } from '../../../storage/disk/tree/tree-thread.ts';
+import type { Basis } from './basis.ts';
+import { canPass, type Passage, passPieces } from './piece-pipeline.ts';
+
+/** Pieces read at once, to keep both the disk and the hashing thread busy. */
+const PIECES_AT_ONCE = 3;
+const COMPARED_BYTES = 256 * 1024;
+/** Pieces recorded in the map together. A kill -9 costs at most this many hashes. */
+const NOTED_TOGETHER = 64;
+
+export class BasisReferences implements ReferencedContent {
+  readonly #root: DirectoryHandle;
+  /** The basis is removed when the new directory gets its name. */
+  readonly willBeRemoved: boolean;
+  readonly #old: Basis;
+  readonly #files: readonly IndexedFile[];
+  readonly #byPath: ReadonlyMap<string, IndexedFile>;
+  /** Stat data of each basis file before it was hashed, in the rows of tree/tree-thread.ts. */
+  readonly #stats: BigInt64Array;
+  readonly #file: PieceFile;
+  readonly #disk: PieceDisk;
+  readonly #referenced = new Map<number, readonly Run[]>();
+  #unnoted: number[] = [];
+
+  private constructor(
+    old: Basis,
+    parts: { file: PieceFile; disk: PieceDisk; willBeRemoved: boolean },
+    stats: BigInt64Array,
+  ) {
+    const { directory, index } = old.tree!;
+    this.#root = directory;
+    this.willBeRemoved = parts.willBeRemoved;
+    this.#old = old;
+    this.#files = index.files;
+    this.#byPath = new Map(index.files.map((file) => [file.path.normalize('NFC'), file]));
+    this.#stats = stats;
+    this.#file = parts.file;
+    this.#disk = parts.disk;
+  }
+
+  /** Returns null if a file of the basis is missing. */
+  static async of(
+    old: Basis,
+    parts: { file: PieceFile; disk: PieceDisk; willBeRemoved: boolean },
+  ): Promise<BasisReferences | null> {
+    const { directory, index } = old.tree!;
+    const paths = index.files.map(({ path }) => path);
+    const stats = await statAll(directory, paths).catch(() => null);
+    return stats && new BasisReferences(old, parts, stats);
+  }
+
+  has(piece: number): boolean {
+    return this.#referenced.has(piece);
+  }
+
+  /** The size of all referenced pieces. */
+  get sizeBytes(): number {
+    let sum = 0;
+    for (const piece of this.#referenced.keys()) sum += this.#file.place(piece).size;
+    return sum;
+  }
+
+  /** Hashes pieces at their guessed positions, and references those that match. */
+  async take(guesses: readonly Guess[], parts: Pick<Passage, 'pool' | 'onGained' | 'signal'>): Promise<void> {
+    await (canPass(this.#file) ? this.#takeSmall(guesses, parts) : this.#takeLarge(guesses, parts));
+    await this.#note();
+  }
+
+  async #takeSmall(guesses: readonly Guess[], parts: Pick<Passage, 'pool' | 'onGained' | 'signal'>): Promise<void> {
+    await passPieces(guesses, {
+      ...parts,
+      file: this.#file,
+      read: ({ piece, runs }, into) => this.#old.readRuns(runs, into, this.#file.place(piece).position),
+      check: async ({ piece, runs }, slot) => {
+        const verifier = this.#disk.verifier(this.#file.content.manifest.size);
+        void this.#disk.add(verifier, slot.bytes.subarray(0, this.#file.place(piece).size));
+        if (!(await this.#isDigest(verifier, piece))) return false;
+        await this.#addReference(piece, runs);
+        return true;
+      },
+    });
+  }
+
+  async #takeLarge(
+    guesses: readonly Guess[],
+    { onGained, signal }: Pick<Passage, 'onGained' | 'signal'>,
+  ): Promise<void> {
+    const hashers: ReadHasher[] = [];
+    await forEachConcurrently(guesses, PIECES_AT_ONCE, async ({ piece, runs }, worker) => {
+      if (signal.aborted) return;
+      hashers[worker] ??= new ReadHasher(this.#disk);
+      if (!(await this.#isRight(piece, runs, hashers[worker]))) return;
+      await this.#addReference(piece, runs);
+      onGained(piece, null, () => {});
+    });
+  }
+
+  /** Hashes all referenced pieces again. @returns those that changed, which are no longer referenced. */
+  async recheck(): Promise<number[]> {
+    const hasher = new ReadHasher(this.#disk);
+    const damaged: number[] = [];
+    for (const [piece, runs] of this.#referenced) if (!(await this.#isRight(piece, runs, hasher))) damaged.push(piece);
+    for (const piece of damaged) this.#referenced.delete(piece);
+    return damaged;
+  }
+
+  async read(into: Uint8Array, position: number): Promise<void> {
+    const piece = Math.floor(position / this.#file.content.manifest.pieceSize);
+    await this.#readRuns(this.#referenced.get(piece)!, into, position);
+  }
+
+  /** @param willBeRemoved the final decision on whether the basis is removed. */
+  asBasisFiles(willBeRemoved: boolean): BasisFiles {
+    return {
+      root: this.#root,
+      willBeRemoved: willBeRemoved && this.willBeRemoved,
+      matchOf: (file) => this.#matchOf(file),
+      isAllInFile: (position, size) => this.#isAllInFile(position, size),
+      readAny: (into, position) => this.#file.readAll(into, position),
+    };
+  }
+
+  #isAllInFile(position: number, size: number): boolean {
+    const { pieceSize } = this.#file.content.manifest;
+    for (let piece = Math.floor(position / pieceSize); piece * pieceSize < position + size; piece++) {
+      if (this.#referenced.has(piece)) return false;
+    }
+    return true;
+  }
+
+  async #matchOf({ path, position, size }: Placed): Promise<BasisFile | null> {
+    const file = this.#likelyMatch(path, position, size);
+    if (!file || !(await this.#isIdentical(file, position))) return null;
+    const row = fileAt(this.#files, file.position);
+    return { path: file.path, stats: this.#stats.slice(row * STATS_LENGTH, (row + 1) * STATS_LENGTH) };
+  }
+
+  async close(): Promise<void> {
+    await this.#old.close();
+  }
+
+  async #isRight(piece: number, runs: readonly Run[], hasher: ReadHasher): Promise<boolean> {
+    const verifier = this.#disk.verifier(this.#file.content.manifest.size);
+    const isRead = await hasher
+      .add(verifier, this.#file.place(piece), (into, position) => this.#readRuns(runs, into, position))
+      .then(
+        () => true,
+        (error: unknown) => {
+          if (error instanceof BasisChanged) return false;
+          throw error;
+        },
+      );
+    return (await this.#isDigest(verifier, piece)) && isRead;
+  }
+
+  async #isDigest(verifier: Follower, piece: number): Promise<boolean> {
+    const digest = await new Promise<Uint8Array>((resolve) =>
+      this.#disk.digest(verifier, (answer) => resolve(answer.digest!)),
+    );
+    return Buffer.compare(digest, this.#file.sha256(piece)) === 0;
+  }
+
+  async #addReference(piece: number, runs: readonly Run[]): Promise<void> {
+    this.#referenced.set(piece, runs);
+    this.#unnoted.push(piece);
+    if (this.#unnoted.length >= NOTED_TOGETHER) await this.#note();
+  }
+
+  async #note(): Promise<void> {
+    const pieces = this.#unnoted;
+    this.#unnoted = [];
+    await this.#file.noteReferenced(pieces);
+  }
+
+  async #readRuns(runs: readonly Run[], into: Uint8Array, position: number): Promise<void> {
+    const isRead = await this.#old.readRuns(cutRuns(runs, position, into.length)!, into, position);
+    if (!isRead) throw new BasisChanged('An older copy was changed while it was read');
+  }
+
+  /** The basis file of the same name, or the one that holds its first referenced bytes. */
+  #likelyMatch(path: string, position: number, size: number): IndexedFile | null {
+    const same = this.#byPath.get(path);
+    if (same?.sizeBytes === size) return same;
+    const { pieceSize } = this.#file.content.manifest;
+    for (let piece = Math.floor(position / pieceSize); piece * pieceSize < position + size; piece++) {
+      const runs = this.#referenced.get(piece);
+      const at = Math.max(position, piece * pieceSize);
+      const [run] = (runs && cutRuns(runs, at, 1)) ?? [];
+      if (!run) continue;
+      const file = this.#files[fileAt(this.#files, run.from)];
+      return file?.sizeBytes === size && file.position === run.from - (at - position) ? file : null;
+    }
+    return null;
+  }
+
+  /** Whether the basis file equals the new one. Referenced ranges are known to match; the rest is compared. */
+  async #isIdentical(file: IndexedFile, position: number): Promise<boolean> {
+    const shift = file.position - position;
+    const { pieceSize } = this.#file.content.manifest;
+    const end = position + file.sizeBytes;
+    for (let at = position; at < end; ) {
+      const piece = Math.floor(at / pieceSize);
+      const size = Math.min(end, (piece + 1) * pieceSize) - at;
+      const runs = this.#referenced.get(piece);
+      const isFromThere = runs && cutRuns(runs, at, size)?.every((run) => run.from - run.at === shift);
+      if (!isFromThere && !(await this.#isSame(at, at + shift, size))) return false;
+      at += size;
+    }
+    return true;
+  }
+
+  async #isSame(at: number, from: number, size: number): Promise<boolean> {
+    const [one, other] = [0, 1].map(() => Buffer.allocUnsafe(Math.min(size, COMPARED_BYTES))) as [Buffer, Buffer];
+    for (let done = 0; done < size; done += one.length) {
+      const count = Math.min(one.length, size - done);
+      await this.#file.readAll(one.subarray(0, count), at + done);
+      if (!(await this.#old.read(other.subarray(0, count), from + done))) return false;
+      if (one.compare(other, 0, count, 0, count) !== 0) return false;
+    }
+    return true;
+  }
+}

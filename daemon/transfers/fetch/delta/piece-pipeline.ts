@@ -1,0 +1,76 @@
+// Streams pieces from the basis through receive slots, so that one read serves both the piece hash and the whole-file
+// hash.
+
+import { forEachConcurrently } from '../../../base/system/concurrently.ts';
+import type { Guess } from '../../../pieces/guesses.ts';
+import type { PieceFile } from '../../../storage/disk/piece-file.ts';
+import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../../storage/disk/slots.ts';
+import { SLOTS_HELD_MAX } from '../../../storage/disk/whole-hash.ts';
+
+/** Pieces in flight, to keep both the disk and the hashing thread busy. */
+const PIECES_AT_ONCE = 3;
+/** The whole-file hash may lag by this many pieces. Then it is waited for, since it would otherwise read them twice. */
+const BEHIND_MAX = SLOTS_HELD_MAX - PIECES_AT_ONCE;
+
+/** Called for each newly verified piece. Its slot, if any, stays valid until `done` is called. */
+export type OnGained = (piece: number, slot: Slot | null, done: () => void) => void;
+
+export interface Passage {
+  readonly pool: SlotPool;
+  readonly file: PieceFile;
+  /** Fills the slot with a candidate for the piece. @returns false: it cannot be read. */
+  readonly read: (guess: Guess, into: Uint8Array) => Promise<boolean>;
+  /** Verifies the candidate, and keeps it if it matches. */
+  readonly check: (guess: Guess, slot: Slot) => Promise<boolean>;
+  readonly onGained: OnGained;
+  readonly signal: AbortSignal;
+}
+
+/** Whether the pieces fit into a slot. */
+export function canPass({ content }: PieceFile): boolean {
+  return content.manifest.pieceSize <= SLOT_SIZE_MAX;
+}
+
+export async function passPieces(guesses: readonly Guess[], passage: Passage): Promise<void> {
+  const { pool, file, read, check, onGained, signal } = passage;
+  const held = new Set<Promise<void>>();
+  let last: Promise<void> = Promise.resolve();
+  const tell = (piece: number, slot: Slot) => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    held.add(promise);
+    onGained(piece, slot, () => {
+      pool.give(slot);
+      held.delete(promise);
+      resolve();
+    });
+  };
+  await forEachConcurrently(guesses, PIECES_AT_ONCE, async (guess) => {
+    if (signal.aborted) return;
+    const before = last;
+    const ended = Promise.withResolvers<void>();
+    last = ended.promise;
+    const { size } = file.place(guess.piece);
+    const slot = await takeSlot(pool, size);
+    try {
+      const isRight = (await read(guess, slot.bytes.subarray(0, size))) && (await check(guess, slot));
+      // Report in file order, which the whole-file hash needs.
+      await before;
+      if (isRight) tell(guess.piece, slot);
+      else pool.give(slot);
+    } catch (error) {
+      pool.give(slot);
+      throw error;
+    } finally {
+      ended.resolve();
+    }
+    while (held.size >= BEHIND_MAX) await Promise.race(held);
+  });
+}
+
+export async function takeSlot(pool: SlotPool, size: number): Promise<Slot> {
+  for (;;) {
+    const slot = pool.take(size);
+    if (slot) return slot;
+    await new Promise<void>((resolve) => pool.whenFree(resolve));
+  }
+}

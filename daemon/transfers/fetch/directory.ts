@@ -1,0 +1,30 @@
+// Runs file operations through a handle on the download's directory, so that a swapped path cannot redirect them.
+
+import { unlink } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { DirectoryHandle } from '../../base/system/directory-handle.ts';
+import { failAt } from '../../base/system/disk-error.ts';
+import type { Target } from './context.ts';
+
+/** @throws MtError PATH_NOT_FOUND if the directory is gone or was replaced; whatever `work` throws. */
+export async function inPlaceOf<T>({ partPath }: Target, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
+  const place = await DirectoryHandle.again({ path: dirname(partPath), inode: null }).catch(failAt(partPath));
+  return await work(place).finally(() => place.close());
+}
+
+/** Removes the part file, if it is still at its recorded path. */
+export async function removePart(target: Target): Promise<void> {
+  try {
+    await inPlaceOf(target, (place) => unlink(place.at(basename(target.partPath))));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND', 'PERMISSION')) {
+      throw error;
+    }
+  }
+}
+
+/** Another user with write access put something else under this name. It is neither finished nor shared. */
+export function wasReplaced(path: string): MtError {
+  return new MtError('PERMISSION', `Something else has taken the place of "${path}"`);
+}

@@ -1,0 +1,42 @@
+// Looks a file up at the trackers, and verifies its manifest.
+
+import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
+import { MtError } from '../../../codec/errors.ts';
+import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/ports.ts';
+
+export interface Found {
+  readonly located: LocatedFile;
+  readonly manifest: Uint8Array;
+}
+
+/** @throws MtError the trackers' refusal; PROTOCOL if their manifest does not match its hash. */
+export async function locate(
+  trackers: TrackerPort,
+  file: VersionRef,
+  timeoutMs: number | undefined,
+  signal?: AbortSignal,
+): Promise<Found> {
+  const options = { ...callOptions(timeoutMs), ...(signal && { signal }) };
+  // In parallel, since a small file transfers faster than a round trip to a distant tracker.
+  const [located, manifest] = await Promise.all([
+    trackers.locateFile(file, options),
+    trackers.getManifest(file, options),
+  ]);
+  if (Buffer.compare(manifestHash(manifest), located.file.manifest_hash) !== 0) {
+    throw new MtError('PROTOCOL', `The trackers sent a manifest of "${file.fileName}" that is not the one they named`);
+  }
+  const { size, sha1 } = decodeManifest(manifest);
+  if (size !== located.file.size || Buffer.compare(sha1, located.file.sha1) !== 0) {
+    throw new MtError('PROTOCOL', `The trackers contradict themselves about "${file.fileName}"`);
+  }
+  return { located, manifest };
+}
+
+/** Whether the trackers have named a source other than this daemon. */
+export function hasPeers({ peers }: LocatedFile, own: { readonly fingerprint: string }): boolean {
+  return peers.some(({ fingerprint }) => fingerprint !== own.fingerprint);
+}
+
+export function callOptions(timeoutMs: number | undefined): { timeoutMs?: number } {
+  return timeoutMs === undefined ? {} : { timeoutMs };
+}

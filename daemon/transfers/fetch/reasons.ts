@@ -1,0 +1,141 @@
+// Explains why a download is stalled, with a message for people and a code for programs.
+
+import { causeIn, hasCause, withCause } from '../../../codec/causes/causes.ts';
+import { unreached } from '../../../codec/causes/unreached.ts';
+import { MtError, type Reason, withCommand } from '../../../codec/errors.ts';
+import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../../codec/service/large-packets.ts';
+import type { Swarm } from '../../network/peer/swarm/swarm.ts';
+import type { FetchContext } from './context.ts';
+import type { Sources } from './sources.ts';
+
+export interface StallReason extends Reason {
+  readonly code: string;
+}
+
+interface Stall {
+  /** The number of peers that the trackers list, and of those that are connected. */
+  readonly known: number;
+  readonly linked: number;
+  /** Connected peers that have a missing piece. */
+  readonly useful: number;
+  /** The peers that could not be connected, with the reason. */
+  readonly failures: readonly { readonly userId: string; readonly error: MtError }[];
+  /** Why the trackers cannot be asked; null when they can. */
+  readonly trackers: { readonly code: string; readonly message: string } | null;
+  readonly onlyUser: string | null;
+  /** Peers that were banned for what they sent; not among the known ones. */
+  readonly banned: number;
+  /** Whether the trackers have listed the peers yet. */
+  readonly isAsked: boolean;
+  /** The download limit in bytes per second, if it is what stalls reading; otherwise null. */
+  readonly limit: number | null;
+}
+
+/** Explains a stall from the download's observable state. */
+export function explainStall(
+  { ports, resources }: FetchContext,
+  { sources, swarm }: { readonly sources: Sources; readonly swarm: Swarm },
+  onlyUser: string | null,
+): StallReason {
+  const limit = resources.downLimiter.rate;
+  const links = [...swarm.links('download')];
+  return reasonOf({
+    known: sources.known,
+    banned: sources.banned,
+    linked: links.length,
+    useful: swarm.stats.sources,
+    failures: sources.failures(),
+    trackers: ports.trackers.connectionError() ?? sources.locateError,
+    isAsked: sources.isAsked,
+    onlyUser,
+    limit: limit > 0 && links.some((link) => link.isPaused) ? limit : null,
+  });
+}
+
+const RELAY_ADVICE = 'The routers between you may need a relay. For the command that starts one, run: mt doctor';
+
+const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED']);
+
+/** The codes are public (`reason_code`): they may be added to, never changed. */
+function reasonOf(stall: Stall): StallReason {
+  const { known, banned, linked, useful, failures, trackers, isAsked, onlyUser, limit } = stall;
+  if (limit !== null) {
+    return {
+      code: 'LIMITED',
+      ...withCause(`The download limit of this daemon is ${count(limit, 'byte')} per second (mt limits)`, 'limited'),
+    };
+  }
+  if (useful > 0) {
+    const who =
+      useful === 1 ? 'a peer that limits its uploads or serves' : `${useful} peers that limit their uploads or serve`;
+    return { code: 'WAITING', ...withCause(`Waiting for ${who} others first`, 'queued') };
+  }
+  if (linked > 0) {
+    const who = linked === 1 ? 'The only peer online has' : `The ${linked} peers online have`;
+    return { code: 'NO_SEEDERS', ...withCause(`${who} none of the missing pieces`, 'no_source') };
+  }
+  if (trackers && known === 0) {
+    return {
+      code: trackers.code,
+      ...withCause(`No tracker can say who has this file: ${trackers.message}`, 'offline'),
+    };
+  }
+  if (known === 0 && !isAsked)
+    return { code: 'CONNECTING', ...withCause('Asking the trackers who has this file', 'connecting') };
+  if (known === 0 && banned > 0) {
+    const sent = `${count(banned, 'peer')} sent wrong pieces and ${banned === 1 ? 'is' : 'are'} no longer asked`;
+    return { code: 'NO_SEEDERS', ...withCause(`Nobody else who has this file is online: ${sent}`, 'no_source') };
+  }
+  if (known === 0) {
+    const who = onlyUser === null ? 'Nobody who has this file is online' : `${onlyUser} is not online with this file`;
+    return { code: 'NO_SEEDERS', ...withCause(who, 'no_source') };
+  }
+  const refused = failures.find(({ error }) => REFUSALS.has(error.code));
+  if (refused) {
+    const { userId, error } = refused;
+    const message = `${userId} has this file, but refuses to send it: ${error.message}`;
+    return { code: error.code, ...withCause(message, 'not_sent', { user: userId }) };
+  }
+  const lossy = failures.find(({ error }) => hasCause(error.reason, 'large_packets'));
+  if (lossy) {
+    const text = `${lossy.userId} has this file, but ${LARGE_LOST} to their computer. ${LARGE_LOST_ADVICE}`;
+    return { code: 'PEER_UNREACHABLE', ...withCause(text, 'large_packets') };
+  }
+  if (failures.length > 0) {
+    const advice = failures.some(({ error }) => hasCause(error.reason, 'no_relay')) ? `. ${RELAY_ADVICE}` : '';
+    const reason = unreached(failures.map(({ userId }) => userId));
+    return { code: 'PEER_UNREACHABLE', ...reason, message: reason.message + advice };
+  }
+  return { code: 'CONNECTING', ...withCause(`Connecting to ${count(known, 'peer')}`, 'connecting') };
+}
+
+function count(number: number, noun: string): string {
+  return number === 1 ? `1 ${noun}` : `${number} ${noun}s`;
+}
+
+/** The error after a while without a source. */
+export function noSourceError(fileName: string, reason: StallReason | null): MtError {
+  return new MtError(
+    'NO_SEEDERS',
+    cannotFetch(fileName, reason ?? withCause('Nobody online has the missing pieces', 'no_source')),
+    withCommand(
+      'The download continues by itself when somebody who has the file can be reached. Watch it with: ',
+      'mt show_downloads --watch',
+    ),
+  );
+}
+
+/** For a folder, which retries by itself. */
+export class NoSeeders extends MtError {
+  /** Without the file's name. */
+  readonly why: Reason;
+
+  constructor(fileName: string, why = withCause('Nobody who has this file is online', 'no_source')) {
+    super('NO_SEEDERS', cannotFetch(fileName, why));
+    this.why = why;
+  }
+}
+
+function cannotFetch(fileName: string, why: Reason): Reason {
+  return { ...causeIn(why), message: `"${fileName}" cannot be fetched right now. ${why.message}` };
+}

@@ -1,0 +1,39 @@
+// Builds a download's row for listings. A pure function.
+
+import { causeIn } from '../../../codec/causes/causes.ts';
+import type { DownloadRow } from '../../../codec/control/control-api.ts';
+import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { StallReason } from './reasons.ts';
+
+/** A download's live figures: bytes on disk, bytes per second, and active sources. */
+export interface Seen {
+  readonly bytesVerified: number;
+  readonly rate: number;
+  readonly peers: number;
+  readonly via: 'direct' | 'relay' | null;
+  /** Why it is stalled; null if it is not. */
+  readonly reason: StallReason | null;
+  readonly newerVersion: number | null;
+}
+
+type Listed = Pick<DownloadRecord, 'groupId' | 'fileName' | 'destination' | 'phase' | 'sizeBytes'>;
+
+export function downloadRow(record: Listed, seen: Seen): DownloadRow {
+  const { groupId, fileName, destination, phase, sizeBytes } = record;
+  const isRunning = phase === 'downloading' || phase === 'finishing';
+  return {
+    group_id: groupId,
+    file_name: fileName,
+    state: phase === 'finishing' ? 'downloading' : phase,
+    bytes_done: phase === 'complete' ? sizeBytes : seen.bytesVerified,
+    size: sizeBytes,
+    rate: isRunning ? seen.rate : 0,
+    peers: isRunning ? seen.peers : 0,
+    destination,
+    newer_version: seen.newerVersion,
+    reason: seen.reason?.message ?? null,
+    reason_code: seen.reason?.code ?? null,
+    ...(seen.reason && causeIn(seen.reason)),
+    via: isRunning ? seen.via : null,
+  };
+}

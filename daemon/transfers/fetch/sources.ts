@@ -1,0 +1,366 @@
+// The peer connections of one download. It dials every peer that the trackers list, except itself and banned ones, and
+// retries failures. It also renews the ticket and records why connections failed.
+
+import { isDeepStrictEqual } from 'node:util';
+import { lifeOfTicket } from '../../../codec/auth/ticket.ts';
+import { backoffMs } from '../../../codec/backoff.ts';
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { formatAddress } from '../../../codec/ids.ts';
+import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
+import type { LocatedFile, VersionRef } from '../../network/flow/ports.ts';
+import type { PeerLink } from '../../network/peer/connection/peer-link.ts';
+import { dial } from '../../network/peer/dial.ts';
+import type { Swarm } from '../../network/peer/swarm/swarm.ts';
+import type { FetchContext } from './context.ts';
+
+/** Links per download. More sources add no speed. */
+const PEER_LINKS_MAX = 100;
+/** A smaller file arrives before parallel streams would help. */
+const BULK_BYTES_MIN = 4 * 1024 * 1024;
+/** The most concurrent dials. */
+const DIALS_MAX = 24;
+const RETRY_MS_MIN = 200;
+/** The longest retry delay while a source may only be restarting … */
+const RETRY_MS_SOON = 1_000;
+/** … until its lease has surely expired (LEASE_MS). The trackers report no return before that. */
+const SOON_ATTEMPTS = 40;
+const RETRY_MS_MAX = 15_000;
+/** How often a direct connection is retried for a source that is reached through a relay. */
+const BETTER_MS = 20_000;
+/** How long before its expiry a ticket is renewed, and the minimum interval. */
+const RENEW_AHEAD_MS = 60_000;
+const RENEW_PAUSE_MS = 1_000;
+/** With no peer to dial, the trackers are polled: an event may have been lost, and an outage should be reported. */
+const ASK_AGAIN_MS = 3_000;
+/** The polling backs off, since many downloads may wait for days. */
+const ASK_AGAIN_MS_MAX = 30_000;
+/** A tracker with a quorum answers in milliseconds; without one, it would wait for its own timeout. */
+const ASK_MS_MAX = 3_000;
+/** After a new epoch, ticket renewals are spread over this time. Seeders allow 10 s. */
+const RENEW_SPREAD_MS = 2_000;
+
+interface Source {
+  info: PeerInfo;
+  /** The trackers currently list it. */
+  isNamed: boolean;
+  state: 'idle' | 'dialling' | 'linked';
+  attempts: number;
+  /** By performance.now(). */
+  retryAtMs: number;
+  /** Why the last attempt or link failed. */
+  error: MtError | null;
+  cancel: (() => void) | null;
+  link: PeerLink | null;
+  /** The peer lost an address since `link` was opened, so the link may be silently dead. */
+  isLinkInDoubt: boolean;
+}
+
+/** The receiver of new links. */
+interface LinkTaker {
+  readonly isBanned: (fingerprint: string) => boolean;
+  /** A large transfer: use parallel streams for a lone source. */
+  readonly isBulk?: boolean;
+  /** As in `DialOptions`. */
+  readonly isForRanges?: boolean;
+  readonly takesRuns?: boolean;
+  /** The bitfield of local pieces. */
+  readonly have?: () => Uint8Array;
+  readonly onLink: (link: PeerLink) => void;
+  /** Passes a renewed ticket to the open links. */
+  readonly onTicket: (ticket: Uint8Array) => void;
+}
+
+/** Adds new links to this swarm as sources. */
+export function joining(swarm: Swarm): LinkTaker {
+  return {
+    isBanned: (fingerprint) => swarm.isBanned(fingerprint),
+    isBulk: swarm.file.content.manifest.size >= BULK_BYTES_MIN,
+    takesRuns: true,
+    have: () => swarm.bitfield,
+    onLink: (link) => swarm.addLink(link),
+    onTicket: (ticket) => {
+      for (const link of swarm.links('download')) link.sendTicket(ticket);
+    },
+  };
+}
+
+export interface SourcesOptions extends LinkTaker {
+  readonly file: VersionRef;
+  readonly manifestHash: Uint8Array;
+  /** If set, only this user's daemons are sources. */
+  readonly onlyUser: string | null;
+  /** Called if the file has a newer version. Without it, that is an error. */
+  readonly onReplaced?: (located: LocatedFile) => void;
+  /** The trackers refused permanently: the file or the membership is gone. */
+  readonly onRefused: (error: MtError) => void;
+}
+
+export class Sources {
+  readonly #context: FetchContext;
+  readonly #options: SourcesOptions;
+  readonly #sources = new Map<string, Source>();
+  readonly #stop = new AbortController();
+  #ticket: Uint8Array | null = null;
+  #renewing = false;
+  /** On the clock of performance.now(), since this computer's wall clock may be wrong. */
+  #renewAtMs = 0;
+  #renewedAtMs = -Infinity;
+  #locateError: MtError | null = null;
+  #askedAgainCount = 0;
+  readonly #timer: NodeJS.Timeout;
+
+  /** @param located the trackers' answer, if there is one already. */
+  constructor(context: FetchContext, options: SourcesOptions, located: LocatedFile | null) {
+    this.#context = context;
+    this.#options = options;
+    this.#timer = setInterval(() => this.#work(), RETRY_MS_MIN);
+    this.#timer.unref();
+    if (located) this.#take(located);
+    context.ports.trackers.watchFile(options.file, (event) => this.#onEvent(event), this.#stop.signal);
+    this.#work();
+  }
+
+  /** Peers that could be sources. */
+  get known(): number {
+    return this.#sources.size - this.banned;
+  }
+
+  /** Peers that the trackers list but that are banned. */
+  get banned(): number {
+    let count = 0;
+    for (const fingerprint of this.#sources.keys()) if (this.#options.isBanned(fingerprint)) count++;
+    return count;
+  }
+
+  /** Whether a peer that has not failed yet is being dialled. */
+  get isConnecting(): boolean {
+    return [...this.#sources.values()].some(({ state, error }) => state === 'dialling' && !error);
+  }
+
+  /** Whether the trackers have listed the peers yet. */
+  get isAsked(): boolean {
+    return this.#ticket !== null;
+  }
+
+  /** The error of the last failed ticket request. */
+  get locateError(): MtError | null {
+    return this.#locateError;
+  }
+
+  /** The sources that are not connected, with the reason. */
+  failures(): { userId: string; error: MtError }[] {
+    return [...this.#sources.values()].flatMap(({ state, error, info }) =>
+      state === 'linked' || !error || this.#options.isBanned(info.fingerprint) ? [] : [{ userId: info.user_id, error }],
+    );
+  }
+
+  /** A download link ended. */
+  lost(link: PeerLink, error: MtError): void {
+    const source = this.#sources.get(link.fingerprint);
+    // A better link may have replaced it.
+    if (!source || source.link !== link) return;
+    source.cancel?.(); // a direct route was being tried
+    source.link = null;
+    source.state = 'idle';
+    if (source.isNamed) this.#failed(source, error);
+    else this.#sources.delete(link.fingerprint);
+  }
+
+  /** Schedules an early renewal, since tickets of an older epoch expire within seconds. */
+  renewSoon(): void {
+    this.#renewAtMs = Math.min(this.#renewAtMs, performance.now() + Math.random() * RENEW_SPREAD_MS);
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#stop.abort();
+    for (const source of this.#sources.values()) source.cancel?.();
+    this.#sources.clear();
+  }
+
+  #onEvent(event: { reset: boolean; up: PeerInfo[]; down: string[]; removed: boolean }): void {
+    if (this.#stop.signal.aborted) return;
+    if (event.removed) {
+      this.#renew();
+      return;
+    }
+    if (event.reset) {
+      const named = new Set(event.up.map(({ fingerprint }) => fingerprint));
+      for (const fingerprint of [...this.#sources.keys()]) if (!named.has(fingerprint)) this.#forget(fingerprint);
+    }
+    for (const fingerprint of event.down) this.#forget(fingerprint);
+    for (const peer of event.up) this.#add(peer, true);
+    this.#work();
+  }
+
+  #add(info: PeerInfo, isAnnounced: boolean): void {
+    const { onlyUser } = this.#options;
+    const ownFingerprint = this.#context.ports.identity.fingerprint;
+    if (info.fingerprint === ownFingerprint || (onlyUser !== null && info.user_id !== onlyUser)) return;
+    const source = this.#sources.get(info.fingerprint);
+    if (!source) {
+      this.#sources.set(info.fingerprint, {
+        info,
+        isNamed: true,
+        state: 'idle',
+        attempts: 0,
+        retryAtMs: 0,
+        error: null,
+        cancel: null,
+        link: null,
+        isLinkInDoubt: false,
+      });
+      return;
+    }
+    const before = addressesOf(source.info).map(formatAddress);
+    const now = addressesOf(info).map(formatAddress);
+    const hasClosed = source.info.reach?.open !== false && info.reach?.open === false;
+    const hasMoved = hasClosed || !isDeepStrictEqual(before, now);
+    // A tracker that has just started knows the main address only.
+    const isGone = (address: string, at: number) => !now.includes(address) && (at === 0 || info.reach !== undefined);
+    if (source.link && before.some(isGone)) source.isLinkInDoubt = true;
+    source.info = info;
+    source.isNamed = true;
+    if (!isAnnounced && !hasMoved) return;
+    // The peer came online: dial at once, without its backoff.
+    source.attempts = 0;
+    source.retryAtMs = 0;
+    if (hasMoved && source.state === 'dialling') source.cancel?.();
+  }
+
+  /** Forgets a source that the trackers no longer list. An open link continues until the peer closes it. */
+  #forget(fingerprint: string): void {
+    const source = this.#sources.get(fingerprint);
+    if (!source) return;
+    source.isNamed = false;
+    if (source.state === 'linked') return;
+    source.cancel?.();
+    this.#sources.delete(fingerprint);
+  }
+
+  #work(): void {
+    if (this.#stop.signal.aborted) return;
+    const nowMs = performance.now();
+    if (!this.#ticket || this.#mustAskAgain() || nowMs >= this.#renewAtMs) this.#renew();
+    if (!this.#ticket) return;
+    const all = [...this.#sources.values()];
+    let dialling = all.filter(({ state }) => state === 'dialling').length;
+    const linked = all.filter(({ state }) => state === 'linked').length;
+    const mayDial = ({ state, link, cancel, isLinkInDoubt }: Source) =>
+      state === 'idle' || ((isLinkInDoubt || link?.isRelayed === true) && !cancel);
+    const due = all.filter((source) => source.retryAtMs <= nowMs && mayDial(source));
+    // Seeders first, since they have every missing piece.
+    due.sort((a, b) => Number(b.info.complete) - Number(a.info.complete));
+    for (const source of due) {
+      if (dialling >= DIALS_MAX || linked + dialling >= PEER_LINKS_MAX) return;
+      if (this.#options.isBanned(source.info.fingerprint)) continue;
+      dialling++;
+      this.#dial(source, this.#ticket);
+    }
+  }
+
+  #mustAskAgain(): boolean {
+    if (this.#sources.size > 0) {
+      this.#askedAgainCount = 0;
+      return false;
+    }
+    const pauseMs = backoffMs({ minMs: ASK_AGAIN_MS, maxMs: ASK_AGAIN_MS_MAX }, this.#askedAgainCount);
+    if (performance.now() - this.#renewedAtMs < pauseMs) return false;
+    this.#askedAgainCount++;
+    return true;
+  }
+
+  #dial(source: Source, ticket: Uint8Array): void {
+    const { file, manifestHash, onLink, isBulk = false, isForRanges = false, takesRuns = false, have } = this.#options;
+    const { dialler } = this.#context;
+    const peer = source.info;
+    // An open link stays in use while a direct route is tried.
+    const mayRelay = source.state !== 'linked' || (source.isLinkInDoubt && source.link?.isRelayed === true);
+    if (source.state !== 'linked') source.state = 'dialling';
+    source.isLinkInDoubt = false;
+    source.attempts++;
+    source.cancel = dial(
+      {
+        peer,
+        dialler,
+        ...file,
+        manifestHash,
+        isByContent: file.manifestHash !== undefined,
+        ticket,
+        ...(have && { have }),
+        mayRelay,
+        isForRanges,
+        takesRuns,
+        isBulk: isBulk && this.#sources.size === 1,
+      },
+      (link) => {
+        source.cancel = null;
+        if (this.#sources.get(peer.fingerprint) !== source) return link.close();
+        source.state = 'linked';
+        source.link = link;
+        source.error = null;
+        source.attempts = 0;
+        source.retryAtMs = performance.now() + BETTER_MS;
+        onLink(link);
+      },
+      (error) => {
+        source.cancel = null;
+        if (source.link) {
+          source.retryAtMs = performance.now() + BETTER_MS;
+          return;
+        }
+        source.state = 'idle';
+        this.#failed(source, error);
+      },
+    );
+  }
+
+  #failed(source: Source, error: MtError): void {
+    source.error = error;
+    const most = source.attempts < SOON_ATTEMPTS ? RETRY_MS_SOON : RETRY_MS_MAX;
+    const pauseMs = backoffMs({ minMs: RETRY_MS_MIN, maxMs: most }, source.attempts);
+    source.retryAtMs = performance.now() + pauseMs * (0.5 + Math.random() / 2);
+    // We may have missed a new epoch, or a newer version that this source has instead. Ask the trackers once.
+    const mayBeStale = isMtError(error, 'NO_SUCH_SHARE') && source.attempts <= 1;
+    if (mayBeStale || isMtError(error, 'FORBIDDEN')) this.#renewAtMs = 0;
+    const { fileName } = this.#options.file;
+    this.#context.log.debug({ file: fileName, user: source.info.user_id, code: error.code }, error.message);
+  }
+
+  #renew(): void {
+    if (this.#renewing || performance.now() - this.#renewedAtMs < RENEW_PAUSE_MS) return;
+    this.#renewing = true;
+    this.#renewedAtMs = performance.now();
+    const { file } = this.#options;
+    const { trackers } = this.#context.ports;
+    trackers
+      .locateFile(file, { signal: this.#stop.signal, timeoutMs: ASK_MS_MAX })
+      .then((located) => {
+        this.#locateError = null;
+        this.#take(located);
+      })
+      .catch((error: unknown) => {
+        if (this.#stop.signal.aborted) return;
+        this.#locateError = toMtError(error);
+        const isFinal = isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER');
+        if (isFinal) this.#options.onRefused(error);
+      })
+      .finally(() => {
+        this.#renewing = false;
+        this.#work();
+      });
+  }
+
+  #take(located: LocatedFile): void {
+    const { manifestHash, onRefused, onReplaced, onTicket, file } = this.#options;
+    if (Buffer.compare(located.file.manifest_hash, manifestHash) !== 0) {
+      if (onReplaced && (located.file.version ?? 1) > 1) return onReplaced(located);
+      onRefused(new MtError('NO_SUCH_FILE', `"${file.fileName}" was removed, and another file has its name now`));
+      return;
+    }
+    this.#ticket = located.ticket;
+    this.#renewAtMs = performance.now() + lifeOfTicket(located.ticket) - RENEW_AHEAD_MS;
+    for (const peer of located.peers) this.#add(peer, false);
+    onTicket(located.ticket);
+  }
+}

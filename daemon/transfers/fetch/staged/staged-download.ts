@@ -1,0 +1,261 @@
+// One attempt to fetch a specific content from the swarm into a folder's staging area. Unlike a user's download, it has
+// no row in the database, follows no newer version and does not retry: its caller handles errors.
+
+import { rm } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { decodeManifest } from '../../../../codec/content/manifest.ts';
+import type { DownloadRow } from '../../../../codec/control/control-api.ts';
+import { isMtError, MtError } from '../../../../codec/errors.ts';
+import { fileError, isErrno } from '../../../base/system/disk-error.ts';
+import type { StagedContent, StagingRequest } from '../../../network/flow/folder-ports.ts';
+import type { LocatedFile } from '../../../network/flow/ports.ts';
+import { BasisChanged } from '../../../storage/disk/referenced-content.ts';
+import type { OpenContext, SwarmRequest } from '../context.ts';
+import type { BasisFile } from '../delta/basis.ts';
+import { findSame } from '../delta/delta-transfer.ts';
+import { hasPeers, locate } from '../locating.ts';
+import { NoSeeders } from '../reasons.ts';
+import { downloadRow } from '../row.ts';
+import { findSpaceProblem } from '../space.ts';
+import { OpenDownload, type OpenDownloadEvents } from '../swarm/open-download.ts';
+import { isDirectory, roomToFinish } from '../swarm/packed-tree.ts';
+import type { PieceMap } from '../swarm/piece-map.ts';
+import { storedBytesOf } from '../swarm/zero-pieces.ts';
+import { areKeptPiecesIntact, finishDirectory, finishFile } from './finish-staged.ts';
+import { PART_SUFFIX, type StagingFiles } from './staging-files.ts';
+
+const CHECK_MS = 250;
+/** Without a useful source for this long, the download fails. A source that restarts is back by then. */
+const SOURCELESS_MS_MAX = 3_000;
+/** The same limit while the first connection attempt runs, which may need a relay. */
+const CONNECTING_MS_MAX = 20_000;
+/** A download that ends sooner helps no other peer, and saves the trackers a log entry. */
+const ANNOUNCE_AFTER_MS = 1_000;
+/** A larger download is announced at once. On a fast link, the seeder would send it to every member within that delay. */
+const DELAYED_BYTES_MAX = 32 * 1024 * 1024;
+const RETRACT_MS_MAX = 1_000;
+/** Verified pieces that change on the disk are fetched again, but not forever. */
+const PASSES_MAX = 3;
+
+export class StagedDownload {
+  readonly userId: string;
+  readonly request: StagingRequest;
+  readonly result: Promise<StagedContent>;
+  readonly #context: OpenContext;
+  readonly #files: StagingFiles;
+  readonly #stop = new AbortController();
+  /** null until the trackers have answered. */
+  #wanted: SwarmRequest | null = null;
+  #open: OpenDownload | null = null;
+  #bytesFound = 0;
+  #isPaused = false;
+  #isAnnounced = false;
+  #isCancelled = false;
+  /** Ends the current wait of the transfer loop. */
+  #wake: () => void = () => {};
+
+  /** @param after settles when no other download uses the destination. */
+  constructor(
+    context: OpenContext,
+    files: StagingFiles,
+    { userId, request, after }: { userId: string; request: StagingRequest; after: Promise<unknown> },
+  ) {
+    this.#context = context;
+    this.#files = files;
+    this.userId = userId;
+    this.request = request;
+    const onAbort = () => this.stop(new MtError('CANCELLED', 'The download was stopped'));
+    request.signal.addEventListener('abort', onAbort, { once: true });
+    if (request.signal.aborted) onAbort();
+    this.result = after.then(() => this.#run()).finally(() => request.signal.removeEventListener('abort', onAbort));
+  }
+
+  /** Ends it with this error, and keeps its verified pieces. */
+  stop(error: MtError): void {
+    this.#stop.abort(error);
+    this.#wake();
+  }
+
+  /** Cancels it on the user's command, and deletes what was fetched. */
+  async cancel(): Promise<void> {
+    this.#isCancelled = true;
+    this.stop(new MtError('CANCELLED', 'The download was cancelled'));
+    await this.result.catch(() => {});
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    this.#wake();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#wake();
+  }
+
+  renewTicket(): void {
+    this.#open?.renewTicket();
+  }
+
+  pieceMap(): PieceMap {
+    return this.#open?.pieceMap() ?? { users: [], cells: [] };
+  }
+
+  /** null while it does not transfer. */
+  get piecesVerified(): number | null {
+    return this.#open?.isConnected ? this.#open.swarm.stats.piecesVerified : null;
+  }
+
+  /** null until the trackers have answered. */
+  row(): DownloadRow | null {
+    if (!this.#wanted) return null;
+    const open = this.#open;
+    return downloadRow(
+      { ...this.#wanted, phase: this.#isPaused ? 'paused' : 'downloading' },
+      {
+        bytesVerified: open?.swarm.stats.bytesVerified ?? this.#bytesFound,
+        rate: open?.swarm.meter.rate() ?? 0,
+        ...(open?.sourcesNow ?? { peers: 0, via: null }),
+        reason: open?.stallReason() ?? null,
+        newerVersion: null,
+      },
+    );
+  }
+
+  async #run(): Promise<StagedContent> {
+    const { groupId, fileName, hash, destination } = this.request;
+    const { signal } = this.#stop;
+    const file = { groupId, fileName, manifestHash: Buffer.from(hash, 'hex') };
+    try {
+      signal.throwIfAborted();
+      const found = await locate(this.#context.ports.trackers, file, undefined, signal);
+      if (!file.manifestHash.equals(found.located.file.manifest_hash)) {
+        throw new MtError('NO_SUCH_FILE', `"${fileName}" in ${groupId} does not have that content`);
+      }
+      const { size: sizeBytes, publisher } = found.located.file;
+      this.#wanted = {
+        ...file,
+        versionRef: file,
+        manifest: found.manifest,
+        sizeBytes,
+        publisher,
+        kind: 'staged',
+        peer: null,
+        destination,
+        partPath: destination + PART_SUFFIX,
+        mapPath: this.#files.mapPath(destination),
+      };
+      for (let pass = 0; pass < PASSES_MAX; pass++) {
+        const content = await this.#pass(this.#wanted, found.located);
+        if (content) return content;
+      }
+      throw new MtError('DISK_FAILED', `"${destination}" keeps changing on the disk`, 'Check the disk.');
+    } catch (error) {
+      if (this.#isCancelled) await this.#files.discardOne(destination);
+      await this.#retract(file.manifestHash);
+      if (signal.aborted) throw signal.reason;
+      throw isErrno(error) && !isMtError(error) ? fileError(error, destination) : error;
+    }
+  }
+
+  /** @returns null if verified pieces turned out damaged. */
+  async #pass(wanted: SwarmRequest, located: LocatedFile): Promise<StagedContent | null> {
+    const { signal } = this.#stop;
+    const manifest = decodeManifest(wanted.manifest);
+    const { ports } = this.#context;
+    const isAlone = !hasPeers(located, ports.identity);
+    // A similar content is useful only with a peer.
+    const basis = (await findSame(ports, wanted)) ?? (isAlone ? null : await this.#findSimilar());
+    const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(wanted.destination));
+    if (isHopeless) throw new NoSeeders(wanted.fileName);
+    this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
+    await this.#files.inherit(wanted.destination, this.request.predecessors ?? [], manifest);
+    if (this.request.claimSpace) {
+      const missingBytes = (await storedBytesOf(manifest)) - (await this.#files.allocatedBytes(wanted.destination));
+      this.request.claimSpace(Math.max(0, missingBytes) + roomToFinish(wanted, null));
+    }
+    await this.#files.prepare(wanted.destination, manifest);
+    const open = await OpenDownload.open(this.#context, wanted, manifest, this.#events(), { signal, located, basis });
+    this.#open = open;
+    // A directory's part file is unpacked and deleted, so nothing waits for its flush.
+    open.file.writesBack = !isDirectory(wanted);
+    try {
+      if (!open.isWhole && isAlone) throw new NoSeeders(wanted.fileName);
+      await this.#transfer(wanted, open, located);
+      if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;
+      signal.throwIfAborted();
+      const tree = isDirectory(wanted) ? await finishDirectory(wanted, open, signal) : null;
+      if (!tree) await finishFile(wanted, open);
+      await rm(wanted.mapPath, { force: true });
+      return { manifest: wanted.manifest, attributes: open.attributes, tree };
+    } catch (error) {
+      if (error instanceof BasisChanged) return null;
+      throw error;
+    } finally {
+      this.#open = null;
+      this.#isAnnounced ||= open.isAnnounced;
+      await open.close();
+    }
+  }
+
+  /** Returns when every piece is verified. */
+  async #transfer(wanted: SwarmRequest, open: OpenDownload, located: LocatedFile): Promise<void> {
+    const missingBytes = await open.bytesToCome();
+    const problem = await findSpaceProblem(wanted.partPath, missingBytes + roomToFinish(wanted, null));
+    if (problem) throw problem;
+    let fresh: LocatedFile | null = located;
+    let sourcelessMs = 0;
+    const announceAfterMs = missingBytes > DELAYED_BYTES_MAX ? 0 : ANNOUNCE_AFTER_MS;
+    for (;;) {
+      await open.requireNames();
+      this.#stop.signal.throwIfAborted();
+      if (open.isWhole) return open.disconnect();
+      if (this.#isPaused && open.isConnected) open.disconnect();
+      if (!this.#isPaused && !open.isConnected) open.connect(fresh, announceAfterMs);
+      fresh = null;
+      // Counted in checks, not by the clock: a process that was frozen gives its sources the full time again.
+      const reason = open.swarm.stats.sources > 0 ? null : open.stallReason();
+      sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
+      if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
+        throw new NoSeeders(wanted.fileName, reason);
+      }
+      const woken = new AbortController();
+      this.#wake = () => woken.abort();
+      await sleep(CHECK_MS, null, { signal: woken.signal }).catch(() => {});
+    }
+  }
+
+  #events(): OpenDownloadEvents {
+    return {
+      takesAnything: true,
+      onOpened: async () => {},
+      onFound: (bytesVerified) => {
+        this.#bytesFound = bytesVerified;
+      },
+      onList: () => this.#wake(),
+      onWhole: () => this.#wake(),
+      onDiskError: (error) => this.stop(error),
+      onReplaced: () => {},
+      onRefused: (error) => this.stop(error),
+    };
+  }
+
+  async #findSimilar(): Promise<BasisFile | null> {
+    const { groupId, basis } = this.request;
+    if (!basis) return null;
+    const { copies } = this.#context.ports;
+    const { value: copy } = await copies.sources({ groupId, manifestHash: Buffer.from(basis, 'hex') }).next();
+    const manifest = copy?.manifest();
+    return copy && manifest ? { ...copy, manifest } : null;
+  }
+
+  /**
+   * Tells the trackers that this daemon is no longer a partial source. If that fails, peers are refused when they dial.
+   */
+  async #retract(manifestHash: Uint8Array): Promise<void> {
+    const { groupId, fileName } = this.request;
+    const file = { groupId, fileName };
+    if (!this.#isAnnounced || this.#context.serving.has(file, manifestHash)) return;
+    await this.#context.ports.trackers.dropCopy(file, manifestHash, { timeoutMs: RETRACT_MS_MAX }).catch(() => {});
+  }
+}

@@ -1,0 +1,106 @@
+// The running downloads of synced folders. Each has its own destination, so several versions of one file can be fetched
+// at once, even beside a user's download of that file.
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, realpathSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { DownloadRow } from '../../../../codec/control/control-api.ts';
+import { MtError, notLoggedIn } from '../../../../codec/errors.ts';
+import type { FileRef } from '../../../../codec/ids.ts';
+import type { FetchedContent, StagedContent, StagingRequest } from '../../../network/flow/folder-ports.ts';
+import type { Downloads } from '../../../network/flow/ports.ts';
+import type { OpenContext } from '../context.ts';
+import { StagedDownload } from './staged-download.ts';
+import { StagingFiles } from './staging-files.ts';
+
+export class StagedDownloads {
+  readonly #context: OpenContext;
+  readonly #directory: string;
+  readonly #files: StagingFiles;
+  readonly #running = new Set<StagedDownload>();
+  /**
+   * The latest cleanup. Downloads start after it, so it never deletes the files of a download that it does not know.
+   */
+  #cleanup: Promise<unknown>;
+  #isClosed = false;
+
+  /** @param directory a private directory for resume maps, and for the temporary files of `fetchToMemory`. */
+  constructor(context: OpenContext, directory: string) {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    this.#directory = realpathSync(directory);
+    this.#files = new StagingFiles(this.#directory);
+    this.#context = context;
+    this.#cleanup = this.#files.tidy().catch((err: unknown) => context.log.warn({ err }, 'old maps were not deleted'));
+  }
+
+  /** As FolderTransfers.fetchToStaging. */
+  async fetch(request: StagingRequest): Promise<StagedContent> {
+    const userId = this.#context.ports.identity.userId();
+    if (userId === null) throw notLoggedIn();
+    if (this.#isClosed) throw stopping();
+    const before = [...this.#running].filter((other) => other.request.destination === request.destination);
+    const after = Promise.allSettled([this.#cleanup, ...before.map(({ result }) => result)]);
+    const download = new StagedDownload(this.#context, this.#files, { userId, request, after });
+    this.#running.add(download);
+    return await download.result.finally(() => this.#running.delete(download));
+  }
+
+  /** For a small file whose sources know only the swarm protocol. */
+  async fetchToMemory(request: Omit<StagingRequest, 'destination'>): Promise<FetchedContent & { bytes: Buffer }> {
+    const destination = join(this.#directory, randomBytes(12).toString('hex'));
+    try {
+      const { manifest, attributes } = await this.fetch({ ...request, destination });
+      return { bytes: await readFile(destination), manifest, attributes };
+    } finally {
+      await rm(destination, { force: true, recursive: true });
+      await this.#files.discardOne(destination);
+    }
+  }
+
+  /** As FolderTransfers.discardStaging. Running downloads whose destination is not in `wanted` end with CANCELLED. */
+  async discard(directory: string, wanted: ReadonlySet<string>): Promise<void> {
+    const inside = [...this.#running].filter(({ request }) => dirname(request.destination) === directory);
+    const unwanted = inside.filter(({ request }) => !wanted.has(request.destination));
+    const done = Promise.all([this.#cleanup, ...unwanted.map((download) => download.cancel())]).then(() =>
+      this.#files.discardAll(directory, wanted),
+    );
+    this.#cleanup = done.catch(() => {});
+    await done;
+  }
+
+  find({ groupId, fileName }: FileRef): StagedDownload[] {
+    return [...this.#running].filter(({ request }) => request.groupId === groupId && request.fileName === fileName);
+  }
+
+  list(): DownloadRow[] {
+    return [...this.#running].flatMap((download) => download.row() ?? []);
+  }
+
+  partials(): ReturnType<Downloads['partials']> {
+    return [...this.#running].flatMap(({ request, piecesVerified: pieces }) =>
+      pieces === null ? [] : { group_id: request.groupId, file_name: request.fileName, pieces },
+    );
+  }
+
+  renewTickets(groupId: string): void {
+    for (const download of this.#running) if (download.request.groupId === groupId) download.renewTicket();
+  }
+
+  stopGroup(groupId: string, error: MtError): void {
+    for (const download of this.#running) if (download.request.groupId === groupId) download.stop(error);
+  }
+
+  onSession(userId: string | null): void {
+    for (const download of this.#running) if (download.userId !== userId) download.stop(notLoggedIn());
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const download of this.#running) download.stop(stopping());
+    await Promise.allSettled([this.#cleanup, ...[...this.#running].map(({ result }) => result)]);
+  }
+}
+
+function stopping(): MtError {
+  return new MtError('CANCELLED', 'The daemon is stopping');
+}

@@ -1,0 +1,335 @@
+// The runtime resources of a download: its part file, swarm and sources. They are rebuilt from the request and the
+// resume map, so closing them loses nothing. download.ts decides when they are open.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Manifest } from '../../../../codec/content/manifest.ts';
+import { isMtError, MtError, nullOn } from '../../../../codec/errors.ts';
+import type { FileAttributes } from '../../../base/system/attributes.ts';
+import { failAt, fileError } from '../../../base/system/disk-error.ts';
+import type { LocatedFile } from '../../../network/flow/ports.ts';
+import type { PeerLink } from '../../../network/peer/connection/peer-link.ts';
+import { Swarm } from '../../../network/peer/swarm/swarm.ts';
+import { Bitfield } from '../../../pieces/bitfield.ts';
+import { type PieceFile, partIsGone } from '../../../storage/disk/piece-file.ts';
+import { WholeHash } from '../../../storage/disk/whole-hash.ts';
+import type { OpenContext, SwarmRequest } from '../context.ts';
+import type { BasisFile } from '../delta/basis.ts';
+import type { BasisReferences } from '../delta/basis-references.ts';
+import { type Reused, reuseEarlier } from '../delta/delta-transfer.ts';
+import type { OnGained } from '../delta/piece-pipeline.ts';
+import { isAt, openPartFile, restorePart } from '../part-file.ts';
+import { explainStall, type StallReason } from '../reasons.ts';
+import { joining, Sources } from '../sources.ts';
+import { requireListedNames } from './packed-tree.ts';
+import { makePieceMap, type PieceMap } from './piece-map.ts';
+import { takeZeroPieces } from './zero-pieces.ts';
+
+/** A download counts as active for this long after content arrived. */
+const MOVING_MS = 3_000;
+/** How often to check that the part file is still at its path. */
+const CHECK_INTERVAL_MS = 5_000;
+/** The delay before a failed `begin_download` is retried. */
+const BEGIN_RETRY_MS = 2_000;
+
+export interface OpenDownloadEvents {
+  /** The user asked to continue even if the part file is missing or was replaced. */
+  readonly takesAnything: boolean;
+  /** The part file is open. The basis is searched next. */
+  onOpened(file: PieceFile): Promise<void>;
+  /** Progress while the basis is searched. */
+  onFound(bytesVerified: number): void;
+  /** A directory's tree document has arrived. */
+  onList(): void;
+  /** Every piece is verified. */
+  onWhole(): void;
+  /** A piece could not be written. */
+  onDiskError(error: MtError): void;
+  /** The file has a newer version now. */
+  onReplaced(located: LocatedFile): void;
+  /** The trackers refused permanently. */
+  onRefused(error: MtError): void;
+}
+
+export class OpenDownload {
+  readonly file: PieceFile;
+  /** null for a folder's download, which relies on the pieces' SHA-256 alone. */
+  readonly hash: WholeHash | null;
+  /** The pieces of an earlier run that this one has not hashed. */
+  readonly unhashed: readonly number[];
+  readonly swarm: Swarm;
+  /** For a directory: the pieces that are referenced in its basis. */
+  readonly references: BasisReferences | null;
+  /** As reported by a source; null if none did. */
+  attributes: FileAttributes | null = null;
+  /** The trackers may know this daemon as a partial source. */
+  isAnnounced = false;
+  readonly #context: OpenContext;
+  readonly #request: SwarmRequest;
+  readonly #events: OpenDownloadEvents;
+  #sources: Sources | null = null;
+  /** The missing pieces of a directory's tree document. */
+  readonly #listPieces: Set<number>;
+  #isListKnown = false;
+  #announcing: AbortController | null = null;
+  #looking: NodeJS.Timeout | null = null;
+  readonly #fetchedBefore: number;
+
+  private constructor(
+    context: OpenContext,
+    request: SwarmRequest,
+    events: OpenDownloadEvents,
+    opened: {
+      file: PieceFile;
+      hash: WholeHash | null;
+      verified: readonly number[];
+      unhashed: readonly number[];
+      reused: Reused;
+    },
+  ) {
+    this.#context = context;
+    this.#request = request;
+    this.#events = events;
+    this.file = opened.file;
+    const { treeSize = 0, pieceSize } = opened.file.content.manifest;
+    this.#listPieces = new Set(Array.from({ length: Math.ceil(treeSize / pieceSize) }, (_, piece) => piece));
+    for (const piece of opened.verified) this.#listPieces.delete(piece);
+    this.hash = opened.hash;
+    this.unhashed = opened.unhashed;
+    this.references = opened.reused.references;
+    this.#fetchedBefore = opened.reused.bytesFetched;
+    this.swarm = this.#makeSwarm(opened.verified);
+    context.serving.add(request, this.swarm, request.manifestHash);
+  }
+
+  /**
+   * Opens the `.part` file and rehashes the pieces that its resume map is unsure of. It serves at once, but dials no
+   * peer yet.
+   * @throws MtError DISK_FULL, PERMISSION, PATH_NOT_FOUND
+   */
+  static async open(
+    context: OpenContext,
+    request: SwarmRequest,
+    manifest: Manifest,
+    events: OpenDownloadEvents,
+    { signal, located, basis }: { signal: AbortSignal; located: LocatedFile | null; basis: BasisFile | null },
+  ): Promise<OpenDownload> {
+    const content = { manifest, manifestHash: request.manifestHash };
+    const { disk } = context.resources;
+    const part = await openPartFile(disk, request, content, events.takesAnything);
+    const { file, unhashed } = part;
+    file.onFlushFailed = (cause) => events.onDiskError(fileError(cause, request.partPath));
+    try {
+      await events.onOpened(file);
+      // A directory's update links its unchanged files, which needs all their pieces from the basis.
+      const zeros = basis?.tree ? [] : await takeZeroPieces(disk, part).catch(failAt(request.partPath));
+      const verified = part.verified.concat(zeros);
+      // The hash runs while the basis is searched.
+      const hash = request.kind === 'staged' ? null : new WholeHash(file, disk, verified, basis !== null);
+      const gained: number[] = [];
+      let bytesVerified = verified.reduce((sum, piece) => sum + file.place(piece).size, 0);
+      const onGained: OnGained = (piece, slot, done) => {
+        gained.push(piece);
+        bytesVerified += file.place(piece).size;
+        events.onFound(bytesVerified);
+        if (hash) hash.onVerified(piece, slot, done);
+        else done();
+      };
+      // If an earlier version is built entirely from the newer one, the trackers would otherwise not learn of the
+      // download.
+      if (request.kind === 'earlier') await announceOnce(context, request, signal);
+      const reused = await reuseEarlier(context, request, { file, verified }, { basis, onGained, signal, located });
+      return new OpenDownload(context, request, events, {
+        file,
+        hash,
+        reused,
+        unhashed,
+        verified: verified.concat(gained),
+      });
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+
+  /** Bytes of content that came from peers since it was opened. */
+  get bytesFetched(): number {
+    return this.#fetchedBefore + this.swarm.meter.total;
+  }
+
+  get isWhole(): boolean {
+    const { piecesVerified, piecesTotal } = this.swarm.stats;
+    return piecesVerified === piecesTotal;
+  }
+
+  /** Which pieces are present, and who sent them. */
+  pieceMap(): PieceMap {
+    const { bitfield, stats, pieceReceiver } = this.swarm;
+    return makePieceMap(bitfield, stats.piecesTotal, pieceReceiver!.suppliers);
+  }
+
+  /** Checks the names in a directory's tree document, once it has arrived. @throws MtError INVALID_NAME, INTEGRITY */
+  async requireNames(): Promise<void> {
+    if (this.#isListKnown || this.#listPieces.size > 0) return;
+    if (this.file.content.manifest.treeSize !== undefined) await requireListedNames(this.#request);
+    this.#isListKnown = true;
+  }
+
+  /** Whether the open file is still the one at its path. */
+  async isInPlace(): Promise<boolean> {
+    return await isAt(this.#request.partPath, this.file);
+  }
+
+  /**
+   * If the open part file was deleted, copies its verified pieces into a new file at the same path.
+   * @returns false if it was not deleted.
+   * @throws MtError DISK_FULL, PATH_NOT_FOUND …
+   */
+  async restore(): Promise<boolean> {
+    return await restorePart(this.#request.partPath, this.file);
+  }
+
+  get isConnected(): boolean {
+    return this.#sources !== null;
+  }
+
+  /** Whether the first answer of the trackers, or of a peer, is still due. */
+  get isConnecting(): boolean {
+    return this.#sources !== null && (!this.#sources.isAsked || this.#sources.isConnecting);
+  }
+
+  /** The peers that sent content recently, and how sources are reached; null if there is none. */
+  get sourcesNow(): { readonly peers: number; readonly via: 'direct' | 'relay' | null } {
+    const links = [...this.swarm.links('download')];
+    const via = links.every(({ isRelayed }) => isRelayed) ? 'relay' : 'direct';
+    return { peers: this.swarm.sourcesWithin(MOVING_MS), via: links.length === 0 ? null : via };
+  }
+
+  /** The missing bytes for which no disk blocks are allocated yet. */
+  async bytesToCome(): Promise<number> {
+    const { size } = this.file.content.manifest;
+    const { blocks } = await this.file.stat();
+    const missing = size - this.swarm.stats.bytesVerified;
+    return Math.max(0, Math.min(missing, size - Number(blocks) * 512));
+  }
+
+  /** Dials, and after `announceAfterMs` tells the trackers that this daemon is a partial source. */
+  connect(located: LocatedFile | null, announceAfterMs = 0): void {
+    const { manifestHash, peer, kind } = this.#request;
+    this.swarm.step({ type: 'resume' });
+    this.#sources = new Sources(
+      this.#context,
+      {
+        file: this.#request.versionRef,
+        manifestHash,
+        onlyUser: peer,
+        ...joining(this.swarm),
+        onLink: (link: PeerLink) => this.#join(link),
+        ...(kind === 'newest' && { onReplaced: (newer: LocatedFile) => this.#events.onReplaced(newer) }),
+        onRefused: (error) => this.#events.onRefused(error),
+      },
+      located,
+    );
+    this.#looking = setInterval(() => void this.#checkPartFile(), CHECK_INTERVAL_MS);
+    this.#looking.unref();
+    this.#announcing = new AbortController();
+    void this.#announce(this.#announcing.signal, announceAfterMs);
+  }
+
+  #join(link: PeerLink): void {
+    const { modified_at, executable = false } = link.welcome;
+    if (modified_at !== undefined) this.attributes ??= { modifiedAtMs: modified_at, isExecutable: executable };
+    this.swarm.addLink(link);
+  }
+
+  /** Stops fetching, and keeps serving. */
+  disconnect(): void {
+    clearInterval(this.#looking ?? undefined);
+    this.#announcing?.abort();
+    this.#sources?.close();
+    this.#sources = null;
+    this.swarm.step({ type: 'pause' });
+    for (const link of [...this.swarm.links('download')]) link.close();
+  }
+
+  renewTicket(): void {
+    this.#sources?.renewSoon();
+  }
+
+  /** Why it is stalled; null if it is not. */
+  stallReason(): StallReason | null {
+    if (!this.#sources || this.sourcesNow.peers > 0) return null;
+    return explainStall(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#request.peer);
+  }
+
+  async close(): Promise<void> {
+    this.disconnect();
+    this.#context.serving.remove(this.#request, this.swarm);
+    this.swarm.close();
+    await this.file.close();
+  }
+
+  #makeSwarm(verified: readonly number[]): Swarm {
+    const { resources, serving, log, ports } = this.#context;
+    const request = this.#request;
+    const have = new Bitfield(this.file.content.manifest.pieceCount);
+    for (const piece of verified) have.set(piece);
+    return new Swarm({
+      ...resources,
+      downLimiter: request.kind === 'staged' ? resources.keepLimiter : resources.downLimiter,
+      file: this.file,
+      have: have.toBytes(),
+      hash: {
+        onVerified: (piece, slot, done) => {
+          if (this.hash) this.hash.onVerified(piece, slot, done);
+          else done();
+          this.#noteListed(piece);
+        },
+      },
+      events: {
+        onComplete: () => this.#events.onWhole(),
+        onSourceLost: (link, error) => this.#sources?.lost(link, error),
+        onDiskError: (cause) => this.#events.onDiskError(fileError(cause, request.partPath)),
+        onBanned: ({ userId, fingerprint }, reason) => {
+          const { groupId, fileName } = request;
+          log.warn(
+            { group: groupId, file: fileName, user: userId, fingerprint, reason },
+            'a peer was banned for a file',
+          );
+          ports.trackers.reportPeer(request, { userId, fingerprint }, reason);
+        },
+        onTicket: (link, ticket) => serving.renewTicket(request, request.manifestHash, link, ticket),
+      },
+    });
+  }
+
+  #noteListed(piece: number): void {
+    if (this.#listPieces.delete(piece) && this.#listPieces.size === 0) this.#events.onList();
+  }
+
+  /** Detects a deleted or moved part file before the last piece arrives. */
+  async #checkPartFile(): Promise<void> {
+    const { partPath } = this.#request;
+    if (!(await this.isInPlace()) && this.isConnected) this.#events.onDiskError(partIsGone(partPath));
+  }
+
+  async #announce(signal: AbortSignal, afterMs: number): Promise<void> {
+    const { trackers } = this.#context.ports;
+    const { groupId, fileName, manifestHash } = this.#request;
+    if (afterMs > 0) await sleep(afterMs, null, { signal, ref: false }).catch(() => {});
+    while (!signal.aborted) {
+      try {
+        this.isAnnounced = true;
+        return await trackers.beginDownload({ groupId, fileName }, manifestHash, { signal });
+      } catch (error) {
+        if (signal.aborted || isMtError(error, 'ALREADY_SHARED')) return;
+        if (isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER')) return this.#events.onRefused(error);
+        if (!(error instanceof MtError)) throw error;
+      }
+      await new Promise((resolve) => setTimeout(resolve, BEGIN_RETRY_MS).unref());
+    }
+  }
+}
+
+async function announceOnce({ ports }: OpenContext, request: SwarmRequest, signal: AbortSignal): Promise<void> {
+  await ports.trackers.beginDownload(request, request.manifestHash, { signal }).catch(nullOn());
+}

@@ -1,0 +1,28 @@
+// Summarises a download for display: which ranges are present, and which user sent them.
+import { Bitfield } from '../../../pieces/bitfield.ts';
+
+/** As many as fit on a screen. */
+const PIECE_CELLS_MAX = 1_000;
+
+export interface PieceMap {
+  readonly users: string[];
+  /** -1: missing; 0: present from the start; n: sent by `users[n - 1]`. */
+  readonly cells: number[];
+}
+
+/** @param have the bitfield of verified pieces. @param suppliers piece → the user who sent its last block. */
+export function makePieceMap(have: Uint8Array, pieceCount: number, suppliers: ReadonlyMap<number, string>): PieceMap {
+  const field = Bitfield.fromBytes(have, pieceCount)!;
+  const perCell = Math.ceil(pieceCount / PIECE_CELLS_MAX);
+  const users: string[] = [];
+  const cells = Array.from({ length: Math.ceil(pieceCount / perCell) }, (_, cell) => {
+    const first = cell * perCell;
+    const end = Math.min(first + perCell, pieceCount);
+    for (let piece = first; piece < end; piece++) if (!field.has(piece)) return -1;
+    const user = suppliers.get(first);
+    if (user === undefined) return 0;
+    if (!users.includes(user)) users.push(user);
+    return users.indexOf(user) + 1;
+  });
+  return { users, cells };
+}

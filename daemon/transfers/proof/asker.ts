@@ -1,0 +1,137 @@
+// The asking side of fresh proof: opens a link to one holder, sends it the copies in frames, and closes the link again.
+
+import { closing } from '../../../codec/closing.ts';
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { CONFIRM_BYTES_MAX, CONFIRM_ITEM_BYTES } from '../../../codec/tracker/proof.ts';
+import type { RemoteHolder } from '../../network/flow/folder-ports.ts';
+import type { Detail } from '../../network/peer/connection/link-messages.ts';
+import type { LinkOwner, PeerLink } from '../../network/peer/connection/peer-link.ts';
+import { dial } from '../../network/peer/dial.ts';
+import type { Claim } from '../../storage/local-content/holder.ts';
+import type { FetchContext } from '../fetch/context.ts';
+import type { ProofPorts } from './gather.ts';
+
+/** For one frame. The holder checks a few hundred files, or walks a bundle. */
+const ANSWER_MS_MAX = 20_000;
+
+/** As `ProofPorts.ask`. What was confirmed before a failure counts. @param ticket for the holder's opener, if the caller has one. */
+export async function askForProof(
+  context: FetchContext,
+  groupId: string,
+  holder: RemoteHolder,
+  copies: readonly Claim[],
+  signal: AbortSignal,
+  ticket?: Uint8Array,
+): ReturnType<ProofPorts['ask']> {
+  const answers: boolean[] = [];
+  using conversation = closing(new Conversation(signal));
+  try {
+    if (!(await conversation.open(context, groupId, holder, ticket))) return 'older';
+    for (const frame of framesOf(copies)) answers.push(...(await conversation.confirm(frame)));
+  } catch (error) {
+    // Release 0.1.0 refuses the hello, and reports no `reach`.
+    if (isMtError(error, 'PROTOCOL') && !holder.peer.reach) return 'older';
+    context.log.debug(
+      { code: toMtError(error).code, user: holder.peer.user_id },
+      'a daemon did not confirm its copies',
+    );
+  }
+  return answers;
+}
+
+function framesOf(copies: readonly Claim[]): Claim[][] {
+  const frames: Claim[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const copy of copies) {
+    const size = CONFIRM_ITEM_BYTES + Buffer.byteLength(copy.path ?? '');
+    bytes += size;
+    if (bytes > CONFIRM_BYTES_MAX) {
+      frames.push([]);
+      bytes = size;
+    }
+    frames.at(-1)!.push(copy);
+  }
+  return frames;
+}
+
+class Conversation implements LinkOwner {
+  readonly #signal: AbortSignal;
+  #link: PeerLink | null = null;
+  #stopDialling: (() => void) | null = null;
+  /** What the conversation waits for. */
+  #pending: PromiseWithResolvers<readonly boolean[]> | null = null;
+
+  constructor(signal: AbortSignal) {
+    this.#signal = signal;
+  }
+
+  /** @returns false if the peer cannot confirm. @throws MtError */
+  async open(
+    { ports, dialler }: FetchContext,
+    groupId: string,
+    { peer, file_name, manifest_hash }: RemoteHolder,
+    given: Uint8Array | undefined,
+  ): Promise<boolean> {
+    const opener = { groupId, fileName: file_name, manifestHash: manifest_hash };
+    const ticket = given ?? (await ports.trackers.locateFile(opener, { signal: this.#signal })).ticket;
+    const opened = this.#next();
+    const onLink = (link: PeerLink): void => {
+      link.owner = this;
+      [this.#link, this.#stopDialling] = [link, null];
+      this.#pending?.resolve([]);
+    };
+    const options = {
+      peer: { reach: { addresses: [] }, ...peer },
+      dialler,
+      ...opener,
+      ticket,
+      isForGroup: true,
+      isByContent: true,
+    };
+    this.#stopDialling = dial(options, onLink, (error) => this.#pending?.reject(error));
+    await opened;
+    return this.#link!.welcome.confirms === true;
+  }
+
+  /** @throws MtError */
+  async confirm(copies: readonly Claim[]): Promise<readonly boolean[]> {
+    const answer = this.#next();
+    this.#link!.tell({
+      type: 'confirm',
+      piece: 0,
+      copies: copies.map(({ hash, path }) => [Buffer.from(hash, 'hex'), path]),
+    });
+    const confirmed = await answer;
+    if (confirmed.length !== copies.length)
+      throw new MtError('PROTOCOL', `confirmed: expected ${copies.length} answers, got ${confirmed.length}`);
+    return confirmed;
+  }
+
+  close(): void {
+    this.#stopDialling?.();
+    this.#link?.close();
+  }
+
+  async #next(): Promise<readonly boolean[]> {
+    this.#signal.throwIfAborted();
+    const pending = Promise.withResolvers<readonly boolean[]>();
+    const stop = (): void => pending.reject(new MtError('TIMEOUT', 'The peer does not answer'));
+    const timer = setTimeout(stop, ANSWER_MS_MAX).unref();
+    this.#signal.addEventListener('abort', stop);
+    this.#pending = pending;
+    try {
+      return await pending.promise;
+    } finally {
+      clearTimeout(timer);
+      this.#signal.removeEventListener('abort', stop);
+    }
+  }
+
+  onDetail(_link: PeerLink, detail: Detail): void {
+    if (detail.type === 'confirmed') this.#pending?.resolve(detail.answers);
+  }
+
+  onClose(_link: PeerLink, error: MtError): void {
+    this.#pending?.reject(error);
+  }
+}

@@ -1,0 +1,104 @@
+// Gathers fresh proof (codec/tracker/proof.ts): asks the listed holders, in batches, to check their copies. It deletes nothing. The caller sends
+// the result with a commit, and may delete a content once the log has accepted its eviction.
+
+import { NO_PATH } from '../../../codec/control/folder-api.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Commit } from '../../../codec/tracker/tree-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
+import type { RemoteHolder } from '../../network/flow/folder-ports.ts';
+import type { Claim } from '../../storage/local-content/holder.ts';
+
+/** For one group. */
+export interface ProofPorts {
+  /** Unix ms. Unlike a monotonic clock, it counts the time that a computer sleeps. */
+  nowMs(): number;
+  /** @returns null if the trackers are of an older release. @throws MtError */
+  locate(hashes: readonly string[]): Promise<Result<TrackerApi, 'locate_holders'> | null>;
+  /** As `ProofTransfers.askForProof`. */
+  ask(holder: RemoteHolder, copies: readonly Claim[]): Promise<readonly boolean[] | 'older'>;
+}
+
+export interface Need {
+  readonly hash: string;
+  /** Each of these must be confirmed by `others` daemons. */
+  readonly paths: readonly (string | null)[];
+  readonly others: number;
+}
+
+/** `last_copy`: the trackers list no other holder, online or not. */
+export type NoProof = 'last_copy' | 'unconfirmed' | 'older_daemon' | 'older_trackers';
+
+export interface Proof {
+  /** The field `proof` of the commit. */
+  readonly commit: NonNullable<Commit['proof']>;
+  /** By hash: the field `by` of its eviction, or why there is no proof. */
+  readonly verdicts: ReadonlyMap<string, number[] | NoProof>;
+  /** By hash, the name of a snapshot that has the content. Only an archive or a keeper has then been asked. */
+  readonly snapshots: ReadonlyMap<string, string>;
+  /** False once the oldest confirmation is too old to act on. Check it again after the commit. */
+  isFresh(): boolean;
+}
+
+/** The log guards against other daemons; this only bounds how long ago their disks were checked. */
+const PROOF_MS_MAX = 60_000;
+
+/** @param needs at most BATCH_ITEMS_MAX, each content once. @throws MtError if the trackers cannot be asked. */
+export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Promise<Proof> {
+  const located = await ports.locate(needs.map(({ hash }) => hash));
+  if (!located) {
+    return {
+      commit: { asked_at: 0, confirmers: [] },
+      verdicts: new Map(needs.map(({ hash }) => [hash, 'older_trackers'])),
+      snapshots: new Map(),
+      isFresh: () => true,
+    };
+  }
+  const tallies = needs.map((need) => ({
+    ...need,
+    counts: need.paths.map(() => 0),
+    by: new Set<number>(),
+    olderCount: 0,
+  }));
+  const confirmers: string[] = [];
+  let oldestMs: number | undefined;
+  for (const holder of located.holders) {
+    const archivedItems = holder.archived_items ?? [];
+    const archived = new Set(archivedItems.map((item) => tallies[item]));
+    const open = [...holder.items, ...archivedItems]
+      .flatMap((item) => tallies[item] ?? [])
+      .flatMap((tally) =>
+        tally.paths.flatMap((path, at) => (tally.counts[at]! < tally.others ? { tally, path, at } : [])),
+      );
+    if (open.length === 0) continue;
+    const askedAtMs = ports.nowMs();
+    // No folder has a file at NO_PATH, so a daemon of any release answers from its archive alone.
+    const answer = await ports.ask(
+      holder,
+      open.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? NO_PATH : path })),
+    );
+    if (answer === 'older') for (const tally of new Set(open.map((one) => one.tally))) tally.olderCount++;
+    if (answer === 'older' || !answer.includes(true)) continue;
+    for (const { tally, at } of open.filter((_, index) => answer[index])) {
+      tally.counts[at]!++;
+      tally.by.add(confirmers.length);
+    }
+    oldestMs ??= askedAtMs;
+    confirmers.push(holder.peer.fingerprint);
+  }
+  const verdictOf = (
+    { counts, others, by, olderCount }: (typeof tallies)[number],
+    index: number,
+  ): number[] | NoProof => {
+    if (located.copies[index] === 0) return 'last_copy';
+    if (counts.every((count) => count >= others)) return [...by];
+    return olderCount > 0 ? 'older_daemon' : 'unconfirmed';
+  };
+  return {
+    commit: { asked_at: located.index, confirmers },
+    verdicts: new Map(tallies.map((tally, index) => [tally.hash, verdictOf(tally, index)])),
+    snapshots: new Map(
+      needs.flatMap(({ hash }, index) => (located.snapshots?.[index] ? [[hash, located.snapshots[index]]] : [])),
+    ),
+    isFresh: () => oldestMs === undefined || Math.abs(ports.nowMs() - oldestMs) <= PROOF_MS_MAX,
+  };
+}

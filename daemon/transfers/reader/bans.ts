@@ -1,0 +1,20 @@
+// The daemons that sent wrong bytes of a content. A ban outlives the read, so that the next range request does not ask them again.
+
+import { LRUCache } from 'lru-cache';
+import { upTo } from '../../../codec/maps.ts';
+
+/** A seeder's scrub may have repaired its copy by then. */
+const BAN_MS = 10 * 60_000;
+const BANS_MAX = 10_000;
+
+export class Bans {
+  readonly #bans = new LRUCache<string, true>({ ...upTo(BANS_MAX), ttl: BAN_MS });
+
+  add(hash: string, fingerprint: string): void {
+    this.#bans.set(hash + fingerprint, true);
+  }
+
+  has(hash: string, fingerprint: string): boolean {
+    return this.#bans.has(hash + fingerprint);
+  }
+}

@@ -1,0 +1,237 @@
+// A group at one revision, or as it is at each call, as a `FileTree` (codec/content/file-tree.ts). A bundle is a directory. A symlink is what it leads to,
+// and does not exist if it dangles, leaves the root, or leads to a directory that contains it, since a tree with a cycle has no end.
+import { posix } from 'node:path';
+import {
+  type ByteRange,
+  type ByteSink,
+  contentGone,
+  type FileNode,
+  type FileTree,
+  type ListCursor,
+  type TreeNode,
+  type TreePage,
+} from '../../../codec/content/file-tree.ts';
+import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
+import { fileNameOfPath, isBelow, parentOf, pathProblem } from '../../../codec/group-path.ts';
+import { printable } from '../../../codec/ids.ts';
+import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { BundleEntry, BundleIndex, Bundles } from './bundles.ts';
+import type { ContentRef, ReadAccess, Wait } from './ports.ts';
+import type { Reader } from './reader.ts';
+
+/** The symlinks that one path may lead through, as in Linux. */
+const SYMLINKS_MAX = 40;
+const SYMLINKS_AT_ONCE = 16;
+/** About as many as a page of the trackers has. */
+const BUNDLE_PAGE_NODES = 1_000;
+
+export interface GroupTreeOptions {
+  readonly reader: Reader;
+  readonly bundles: Bundles;
+  readonly access: ReadAccess;
+  readonly groupId: string;
+  /** null: the newest. */
+  readonly revision: number | null;
+  /** The group's path of the tree's top, which nothing leads out of. Default: the whole group. */
+  readonly root?: string;
+  readonly timeoutMs: number;
+}
+
+/** One resolution of a path. */
+interface Walk {
+  readonly wait: Wait;
+  /** Fixed by the first answer. */
+  revision: number | null;
+  symlinksLeft: number;
+}
+
+/** Where a path has led: to an entry that is no symlink, and for a bundle to a path inside it. */
+interface Place {
+  readonly row: PathRow;
+  readonly inner: string;
+  /** The symlinks on the way. */
+  readonly symlinks: readonly string[];
+}
+
+const TOP: PathRow = { path: '', kind: 'directory', size: 0, changed_at: 0 };
+
+export class GroupTree implements FileTree {
+  readonly #options: GroupTreeOptions;
+  readonly #root: string;
+
+  constructor(options: GroupTreeOptions) {
+    this.#options = options;
+    this.#root = options.root ?? '';
+  }
+
+  async find(path: string, signal: AbortSignal): Promise<TreeNode> {
+    const walk = this.#walk(signal, this.#options.revision);
+    const place = await this.#resolveTyped(path, walk);
+    return (place && (await this.#nodeAt(place, path, walk.wait))) ?? this.#notFound(path);
+  }
+
+  /** As `find`, for a numbered version of the file or bundle. The file may have been removed since. */
+  async findVersion(path: string, version: number, signal: AbortSignal): Promise<TreeNode> {
+    const { access, reader, groupId } = this.#options;
+    const walk = this.#walk(signal, null);
+    const place = await this.#resolveTyped(path, walk);
+    if (place?.row.kind === 'directory') return { kind: 'directory', path, changed_at: place.row.changed_at };
+    if (!place && pathProblem(path) !== null) this.#notFound(path);
+    const real = place?.row.path ?? join(this.#root, path);
+    const named = { groupId, fileName: fileNameOfPath(real), version };
+    const { file } = await access.fetching.ports.trackers.locateFile(named, walk.wait);
+    const row: PathRow = {
+      path: real,
+      kind: 'file',
+      size: file.size,
+      changed_at: file.published_at,
+      hash: file.manifest_hash,
+    };
+    const { treeSize } = await reader.manifest(access, this.#contentOf(row), walk.wait);
+    const kind = treeSize === undefined ? 'file' : 'bundle';
+    const then = { row: { ...row, kind }, inner: place?.inner ?? '', symlinks: [] } as const;
+    return (await this.#nodeAt(then, path, walk.wait)) ?? this.#notFound(path, ` in version ${version}`);
+  }
+
+  async list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
+    const { access, groupId } = this.#options;
+    const walk = this.#walk(signal, cursor?.revision ?? this.#options.revision);
+    const place = await this.#resolveTyped(path, walk);
+    if (!place || (await this.#nodeAt(place, path, walk.wait))?.kind !== 'directory') return this.#notFound(path);
+    const { row, inner } = place;
+    const pathOf = (child: { path: string }) => join(path, posix.basename(child.path));
+    if (row.kind === 'bundle') {
+      const index = await this.#indexOf(row, walk.wait);
+      const children = index.children.get(inner) ?? [];
+      const first = (cursor && index.entries.get(join(inner, posix.basename(cursor.from)))?.rank) ?? 0;
+      const next = children[first + BUNDLE_PAGE_NODES];
+      return {
+        nodes: children.slice(first, first + BUNDLE_PAGE_NODES).map((child) => this.#node(row, pathOf(child), child)),
+        next: next ? { revision: walk.revision!, from: posix.basename(next.path) } : null,
+      };
+    }
+    const at = { groupId, path: row.path, revision: walk.revision };
+    const { entries, next } = await access.paths.listDirectory(at, cursor?.from ?? null, walk.wait);
+    const nodes = entries.map((child) => (child.kind === 'link' ? null : this.#node(child, pathOf(child))));
+    const symlinks = [...entries.entries()].filter(([, { kind }]) => kind === 'link');
+    await forEachConcurrently(symlinks, SYMLINKS_AT_ONCE, async ([index, symlink]) => {
+      nodes[index] = await this.#targetNode(symlink, place, pathOf(symlink), this.#walk(signal, walk.revision));
+    });
+    return {
+      nodes: nodes.filter((node) => node !== null),
+      next: next === null ? null : { revision: walk.revision!, from: next },
+    };
+  }
+
+  async read(file: FileNode, { first, length }: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void> {
+    const { reader, access, groupId, timeoutMs } = this.#options;
+    if (first + length > file.size) throw new MtError('INVALID_ARGUMENT', `The range is outside "${file.path}"`);
+    const ref = { groupId, fileName: file.file_name, hash: file.hash };
+    const wait = { signal, timeoutMs };
+    if (file.availability === 'gone') throw contentGone(file.path);
+    // The cache may have only the beginning, and a failure before the first byte can still be explained.
+    if (file.availability === 'offline' && length > 1) {
+      await reader.read(access, ref, { first: file.offset + first + length - 1, length: 1 }, async () => {}, wait);
+    }
+    await reader.read(access, ref, { first: file.offset + first, length }, sink, wait);
+  }
+
+  #walk(signal: AbortSignal, revision: number | null): Walk {
+    return { wait: { signal, timeoutMs: this.#options.timeoutMs }, revision, symlinksLeft: SYMLINKS_MAX };
+  }
+
+  /** @param path untrusted, below the root. */
+  async #resolveTyped(path: string, walk: Walk): Promise<Place | null> {
+    return path === '' || pathProblem(path) === null ? await this.#resolve(join(this.#root, path), [], walk) : null;
+  }
+
+  /** @param path in the group. */
+  async #resolve(path: string, symlinks: readonly string[], walk: Walk): Promise<Place | null> {
+    const { access, groupId } = this.#options;
+    if (path !== '' && pathProblem(path) !== null) return null;
+    const { revision, entry } = await access.paths.findEntry({ groupId, path, revision: walk.revision }, walk.wait);
+    walk.revision = revision;
+    const row = path === '' ? TOP : entry;
+    if (!row) return null;
+    const rest = path.slice(row.path.length + 1);
+    if (row.kind !== 'link') return { row, inner: rest, symlinks };
+    const target = await this.#follow(row, symlinks, walk);
+    if (!target || rest === '') return target;
+    return await this.#resolve(join(join(target.row.path, target.inner), rest), target.symlinks, walk);
+  }
+
+  async #follow(symlink: PathRow, before: readonly string[], walk: Walk): Promise<Place | null> {
+    const target = symlink.target!.normalize();
+    const joined = posix.join('.', parentOf(symlink.path), target).replace(/\/$/, '');
+    const path = joined === '.' ? '' : joined;
+    const isInside = !target.startsWith('/') && (path === this.#root || isBelow(path, this.#root));
+    const place = isInside && walk.symlinksLeft-- > 0 ? await this.#resolve(path, [], walk) : null;
+    const symlinks = [...before, symlink.path];
+    return place && !symlinks.some((passed) => isBelow(passed, place.row.path)) ? { ...place, symlinks } : null;
+  }
+
+  /**
+   * A symlink into a bundle that is unavailable is left out, so that its directory can still be listed. A detailed listing, from which
+   * copies are made, shows it as a directory that cannot be opened.
+   */
+  async #targetNode(symlink: PathRow, { symlinks }: Place, path: string, walk: Walk): Promise<TreeNode | null> {
+    const target = await this.#follow(symlink, symlinks, walk);
+    try {
+      return target && (await this.#nodeAt(target, path, walk.wait));
+    } catch (error) {
+      if (!isMtError(error, 'NO_SEEDERS', 'PATH_NOT_FOUND')) throw error;
+      if (target?.row.availability === undefined) return null;
+      const availability = error.code === 'NO_SEEDERS' ? 'offline' : 'gone';
+      return { kind: 'directory', path, changed_at: symlink.changed_at, availability };
+    }
+  }
+
+  async #nodeAt({ row, inner }: Place, path: string, wait: Wait): Promise<TreeNode | null> {
+    if (inner === '') return this.#node(row, path);
+    // The trackers may no longer know that a content that is gone was a bundle.
+    if (row.kind !== 'bundle' && row.availability !== 'gone') return null;
+    const entry = (await this.#indexOf(row, wait)).entries.get(inner);
+    return entry ? this.#node(row, path, entry) : null;
+  }
+
+  async #indexOf(bundle: PathRow, wait: Wait): Promise<BundleIndex> {
+    const { access, bundles } = this.#options;
+    if (availabilityOf(bundle) === 'gone') throw contentGone(bundle.path);
+    return await bundles.indexOf(access, this.#contentOf(bundle), wait);
+  }
+
+  /** @param inner the entry of the bundle `row`, if the node is inside it. */
+  #node(row: PathRow, path: string, inner?: BundleEntry): TreeNode {
+    const { changed_at, thinned = false } = row;
+    const availability = availabilityOf(row);
+    const common = { path, changed_at, ...(availability && { availability }) };
+    if (inner ? inner.kind === 'directory' : row.kind !== 'file') return { kind: 'directory', ...common };
+    const { fileName: file_name, hash } = this.#contentOf(row);
+    const size = inner?.size ?? row.size;
+    const offset = inner?.offset ?? 0;
+    const executable = inner ? inner.kind === 'executable' : row.executable === true;
+    const sha1 = !inner && row.sha1 && { sha1: hexOf(row.sha1) };
+    return { kind: 'file', size, executable, file_name, hash, offset, thinned, ...common, ...sha1 };
+  }
+
+  #contentOf({ path, source, hash }: PathRow): ContentRef {
+    return { groupId: this.#options.groupId, fileName: source ?? fileNameOfPath(path), hash: hexOf(hash!) };
+  }
+
+  #notFound(path: string, when = this.#options.revision === null ? '' : ' at that moment'): never {
+    const { groupId } = this.#options;
+    const message = `${groupId} has no file "${printable(path)}"${when}`;
+    throw new MtError('NO_SUCH_FILE', message, withCommand('See its files with: ', `mt list_files ${groupId}`));
+  }
+}
+
+/** The version that was asked for is gone if an older one stands in for it. */
+function availabilityOf({ availability, thinned }: PathRow): PathRow['availability'] {
+  return availability && thinned ? 'gone' : availability;
+}
+
+function join(directory: string, path: string): string {
+  return directory === '' || path === '' ? directory + path : `${directory}/${path}`;
+}

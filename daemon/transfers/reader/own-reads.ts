@@ -1,0 +1,76 @@
+// The reader as the daemon uses it: for the one user who is logged in, with a cache in the data directory that follows that user's
+// memberships.
+import type { Logger } from 'pino';
+import { MtError, notLoggedIn } from '../../../codec/errors.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import type { SettingsStore } from '../../storage/database/settings-store.ts';
+import { Bundles } from './bundles.ts';
+import { GroupTree, type GroupTreeOptions } from './group-tree.ts';
+import type { ReadAccess, Wait } from './ports.ts';
+import { dropPurged } from './purged-slices.ts';
+import { Reader } from './reader.ts';
+import { CACHE_BYTES_DEFAULT, SliceCache } from './slice-cache.ts';
+import { Thumbnails } from './thumbnails.ts';
+
+export interface OwnReadsParts {
+  readonly access: ReadAccess;
+  readonly client: TrackerClient;
+  readonly directory: string;
+  readonly settings: SettingsStore;
+  readonly log: Logger;
+}
+
+export class OwnReads {
+  readonly reader: Reader;
+  readonly #bundles: Bundles;
+  readonly #thumbnails: Thumbnails;
+  readonly #parts: OwnReadsParts;
+
+  constructor(parts: OwnReadsParts) {
+    const { directory, settings, log } = parts;
+    const sizeBytesMax = settings.get('cache_bytes') ?? CACHE_BYTES_DEFAULT;
+    this.#parts = parts;
+    this.reader = new Reader(new SliceCache({ directory, sizeBytesMax, log }));
+    this.#bundles = new Bundles(this.reader);
+    this.#thumbnails = new Thumbnails(this.reader, log);
+  }
+
+  tree(options: Pick<GroupTreeOptions, 'groupId' | 'revision' | 'timeoutMs'>): GroupTree {
+    return new GroupTree({ ...options, reader: this.reader, bundles: this.#bundles, access: this.#parts.access });
+  }
+
+  /** Of the file's current version. @returns null if it has none. */
+  async thumbnail(groupId: string, path: string, wait: Wait & { isLarge: boolean }): Promise<Buffer | null> {
+    const file = await this.tree({ groupId, revision: null, timeoutMs: wait.timeoutMs }).find(path, wait.signal);
+    return await this.#thumbnails.of(file, { access: this.#parts.access, groupId, requester: groupId, ...wait });
+  }
+
+  close(): void {
+    this.reader.close();
+    this.#thumbnails.close();
+  }
+
+  /** The size applies at once, even if the disk is too full to remember it. */
+  async resizeCache(sizeBytes: number): Promise<void> {
+    await this.reader.cache.resize(sizeBytes);
+    try {
+      this.#parts.settings.set('cache_bytes', sizeBytes);
+    } catch (error) {
+      this.#parts.log.warn({ err: error }, 'the size of the cache could not be stored');
+    }
+  }
+
+  onLogout(): void {
+    void this.reader.drop(() => true, notLoggedIn());
+  }
+
+  onPurged(groupId: string): void {
+    void dropPurged(this.reader, this.#parts.client, groupId);
+  }
+
+  /** @param isMember of the user's groups as the trackers have just reported them. */
+  onMemberships(isMember: (groupId: string) => boolean): void {
+    const error = new MtError('NOT_MEMBER', 'You are no longer a member of the group');
+    void this.reader.drop(({ groupId }) => !isMember(groupId), error);
+  }
+}

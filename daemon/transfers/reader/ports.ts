@@ -1,0 +1,43 @@
+// What the reader needs from the process around it. Everything that depends on who reads is in `ReadAccess`, so that one reader, with one
+// cache and one memory budget, can serve many sessions.
+import type { PathRow, RemoteHolderRow } from '../../../codec/tracker/path-rpc.ts';
+import type { VersionRef } from '../../network/flow/ports.ts';
+import type { FetchContext } from '../fetch/context.ts';
+
+export interface Wait {
+  readonly signal: AbortSignal;
+  /** For each answer of the trackers, and for each wait for a seeder. */
+  readonly timeoutMs: number;
+}
+
+export interface GroupPath {
+  readonly groupId: string;
+  readonly path: string;
+  /** null: the newest. */
+  readonly revision: number | null;
+}
+
+/** The reads of codec/tracker/path-rpc.ts. */
+export interface PathPort {
+  findEntry(at: GroupPath, wait: Wait): Promise<{ revision: number; entry: PathRow | null }>;
+  listDirectory(at: GroupPath, from: string | null, wait: Wait): Promise<{ entries: PathRow[]; next: string | null }>;
+  listHolders(file: VersionRef, wait: Wait): Promise<RemoteHolderRow[]>;
+}
+
+/** One session's view: its tracker calls, its key for dialling peers, and its local copies. Reads share links only within one such object. */
+export interface ReadAccess {
+  readonly paths: PathPort;
+  readonly fetching: FetchContext;
+}
+
+/** A content, and the name under which the trackers locate it. */
+export interface ContentRef {
+  readonly groupId: string;
+  readonly fileName: string;
+  /** The manifest hash, in hex. */
+  readonly hash: string;
+}
+
+export function versionRefOf({ groupId, fileName, hash }: ContentRef): VersionRef & { manifestHash: Uint8Array } {
+  return { groupId, fileName, manifestHash: Buffer.from(hash, 'hex') };
+}

@@ -1,0 +1,199 @@
+// The verified range reader: given a content and a byte range, it passes on bytes whose piece has matched its SHA-256. `mt cat`, `mt mount`
+// and previews all read through it. Every read asks the trackers first, so nobody gets cached bytes without being allowed to have them now.
+//
+//   read ──▶ read-ahead ──▶ slice-loader ──▶ local copy, else slice-cache, else open-content ──▶ seeders ──▶ seeder-link
+
+import type { ByteRange, ByteSink } from '../../../codec/content/file-tree.ts';
+import { decodeManifest, type Manifest } from '../../../codec/content/manifest.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import { locate } from '../fetch/locating.ts';
+import { Bans } from './bans.ts';
+import { LocalFiles } from './local-files.ts';
+import { OpenContent } from './open-content.ts';
+import { type ContentRef, type ReadAccess, versionRefOf, type Wait } from './ports.ts';
+import { ReadAhead } from './read-ahead.ts';
+import type { CachedContent, SliceCache } from './slice-cache.ts';
+import { SliceLoader } from './slice-loader.ts';
+import { sliceSizeOf, slicesOf } from './slices.ts';
+
+/** An unused content keeps its manifest and links this long, for the next range request. */
+const LINGER_MS = 5_000;
+/** A program that reads thousands of small files must not leave a connection open for each. */
+const LINGERING_MAX = 8;
+/** The share of the timeout that a read waits for a seeder. The rest is for naming the holders, so that it fails within the timeout. */
+const PATIENCE_SHARE = 0.8;
+/** A range of more than half the cache would only evict everything else, and then itself. This much of its start is cached. */
+const SCAN_CACHED_BYTES = 16 * 1024 * 1024;
+/** Starting the verifying thread costs as much as hashing this many bytes. */
+const LONG_READ_BYTES_MIN = 64 * 1024 * 1024;
+
+interface ReadRange extends ByteRange {
+  /** Nothing that is fetched for it is cached. */
+  readonly skipsCache?: boolean;
+}
+
+interface Opened {
+  readonly content: OpenContent;
+  readonly loader: SliceLoader;
+  users: number;
+  linger: NodeJS.Timeout | null;
+}
+
+export class Reader {
+  readonly cache: SliceCache;
+  readonly #memory = new ReadAhead();
+  readonly #bans = new Bans();
+  /** Least recently used first. */
+  readonly #opened = new Set<Opened>();
+  /** Reads that wait for the trackers' permission. */
+  readonly #opening = new Set<{ readonly ref: ContentRef; refusal: MtError | null }>();
+
+  constructor(cache: SliceCache) {
+    this.cache = cache;
+  }
+
+  /** As `FileTree.read` (codec/content/file-tree.ts), for a range of a content. */
+  read(access: ReadAccess, ref: ContentRef, range: ReadRange, sink: ByteSink, wait: Wait): Promise<void> {
+    return this.#using(access, ref, wait, async (opened) => {
+      if (range.first + range.length > opened.content.manifest.size) {
+        throw new MtError('INVALID_ARGUMENT', 'The range is outside the file');
+      }
+      if (range.length > 0) await this.#stream(opened, range, sink, wait);
+    });
+  }
+
+  /** @throws MtError unless the session may read the content now. */
+  manifest(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<Manifest> {
+    return this.#using(access, ref, wait, async ({ content }) => content.manifest);
+  }
+
+  /** Runs `work` if the session may read the content now. Its signal is aborted when that right ends, or the content is dropped. */
+  whileAllowed<T>(
+    access: ReadAccess,
+    ref: ContentRef,
+    wait: Wait,
+    work: (allowed: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    return this.#using(access, ref, wait, ({ content }) => work(content.signal));
+  }
+
+  /** Ends the reads of the matching contents with `error`, in all sessions, and deletes their cached slices. */
+  async drop(matches: (content: CachedContent) => boolean, error: MtError): Promise<void> {
+    this.#end(matches, error);
+    await this.cache.drop(matches);
+  }
+
+  /** The hashes of the group's contents that are cached or being read. */
+  hashesOf(groupId: string): string[] {
+    const read = [...[...this.#opening].map(({ ref }) => ref), ...[...this.#opened].map(({ content }) => content.ref)];
+    return [
+      ...new Set([...this.cache.contents(), ...read].flatMap((one) => (one.groupId === groupId ? one.hash : []))),
+    ];
+  }
+
+  close(): void {
+    this.#end(() => true, new MtError('CLOSED', 'The daemon is stopping'));
+  }
+
+  #end(matches: (content: CachedContent) => boolean, error: MtError): void {
+    for (const opening of this.#opening) if (matches(opening.ref)) opening.refusal = error;
+    for (const { content } of this.#opened) if (matches(content.ref)) content.end(error);
+  }
+
+  async #stream({ content, loader }: Opened, range: ReadRange, sink: ByteSink, wait: Wait): Promise<void> {
+    const { first, length, skipsCache } = range;
+    const local = new LocalFiles(content.openLocal());
+    const done = new AbortController();
+    const signal = AbortSignal.any([wait.signal, content.signal, done.signal]);
+    const sliceSize = sliceSizeOf(content.manifest);
+    const halfCache = skipsCache ? 0 : this.cache.sizeBytesMax / 2;
+    const cachedEnd = first + (length <= halfCache ? length : Math.min(halfCache, SCAN_CACHED_BYTES));
+    const isCached = (index: number) => halfCache > 0 && index * sliceSize < cachedEnd;
+    const plan = {
+      local,
+      patienceMs: PATIENCE_SHARE * wait.timeoutMs,
+      signal,
+      isCached,
+      isLong: length >= LONG_READ_BYTES_MIN,
+    };
+    try {
+      await this.#memory.run({
+        ...slicesOf(content.manifest, { start: first, end: first + length }),
+        sliceSize,
+        signal,
+        load: (index, demand) => loader.load(index, plan, demand),
+        consume: (index, bytes) => {
+          const start = first - index * sliceSize;
+          return sink(bytes.subarray(Math.max(0, start), start + length));
+        },
+      });
+    } finally {
+      done.abort();
+      await local.close();
+    }
+  }
+
+  async #using<T>(access: ReadAccess, ref: ContentRef, wait: Wait, use: (opened: Opened) => Promise<T>): Promise<T> {
+    const opened = await this.#acquire(access, ref, wait);
+    try {
+      return await use(opened);
+    } finally {
+      if (--opened.users === 0) this.#linger(opened);
+    }
+  }
+
+  /** Asks the trackers whether the session may have the content, and counts one more user of it. */
+  async #acquire(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<Opened> {
+    const { trackers } = access.fetching.ports;
+    const opening = { ref, refusal: null };
+    this.#opening.add(opening);
+    try {
+      const file = versionRefOf(ref);
+      const known = this.#find(access, ref)?.content.manifest;
+      const { located, manifest } = known
+        ? { located: await trackers.locateFile(file, wait), manifest: known }
+        : await locate(trackers, file, wait.timeoutMs, wait.signal);
+      if (opening.refusal) throw opening.refusal;
+      if (hexOf(located.file.manifest_hash) !== ref.hash) {
+        throw new MtError('NO_SUCH_FILE', `This version of "${ref.fileName}" is no longer in ${ref.groupId}`);
+      }
+      const decoded = manifest instanceof Uint8Array ? decodeManifest(manifest) : manifest;
+      const opened =
+        this.#find(access, ref) ??
+        this.#add(new OpenContent({ access, ref, manifest: decoded, located, bans: this.#bans }));
+      opened.content.renew(located);
+      opened.users++;
+      clearTimeout(opened.linger ?? undefined);
+      return opened;
+    } finally {
+      this.#opening.delete(opening);
+    }
+  }
+
+  #find(access: ReadAccess, { groupId, fileName, hash }: ContentRef): Opened | undefined {
+    return [...this.#opened].find(({ content: { access: other, ref } }) => {
+      return other === access && ref.hash === hash && ref.groupId === groupId && ref.fileName === fileName;
+    });
+  }
+
+  #add(content: OpenContent): Opened {
+    const loader = new SliceLoader(content, { cache: this.cache, memory: this.#memory });
+    const opened: Opened = { content, loader, users: 0, linger: null };
+    this.#opened.add(opened);
+    content.signal.addEventListener('abort', () => {
+      clearTimeout(opened.linger ?? undefined);
+      this.#opened.delete(opened);
+    });
+    return opened;
+  }
+
+  #linger(opened: Opened): void {
+    if (!this.#opened.delete(opened)) return;
+    this.#opened.add(opened);
+    const end = ({ content }: Opened) => content.end(new MtError('CANCELLED', 'Nobody reads this content any more'));
+    opened.linger = setTimeout(() => end(opened), LINGER_MS);
+    const lingering = [...this.#opened].filter(({ users }) => users === 0);
+    if (lingering.length > LINGERING_MAX) end(lingering[0]!);
+  }
+}

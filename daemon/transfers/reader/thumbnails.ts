@@ -1,0 +1,118 @@
+// Thumbnails, made on demand. Each is stored in the reader's cache under its picture's content, so it has that cache's rules: the trackers
+// are asked at each request, and it goes with the content's slices after a purge or the end of a membership.
+import { hash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
+import type { Logger } from 'pino';
+import { contentGone, type FileNode, type TreeNode, versionTagOf } from '../../../codec/content/file-tree.ts';
+import type { ThumbnailAnswer } from '../../../codec/control/read-api.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { mayHaveThumbnail } from '../../../codec/http/pictures.ts';
+import { upTo } from '../../../codec/maps.ts';
+import { FairSemaphore } from './fair-semaphore.ts';
+import { findHeicDecoder } from './heic.ts';
+import type { ContentRef, ReadAccess, Wait } from './ports.ts';
+import type { Reader } from './reader.ts';
+import type { Part } from './slice-cache.ts';
+import { Decoder } from './thumbnail-decoder.ts';
+import { FAILURE_MS, FAILURES_MAX, TURNS } from './thumbnail-limits.ts';
+
+/** The cache flushes nothing, so a stored thumbnail begins with its SHA-256. */
+const CHECKSUM_SIZE = 32;
+
+export interface ThumbnailRequest extends Wait {
+  readonly access: ReadAccess;
+  readonly groupId: string;
+  /** Who takes turns with others: a user, or a link. */
+  readonly requester: string;
+  /** An uncropped copy for the viewer. */
+  readonly isLarge: boolean;
+}
+
+export class Thumbnails {
+  readonly #reader: Reader;
+  readonly #decoder: Decoder;
+  readonly #turns = new FairSemaphore(TURNS);
+  /** By `tagOf`, as is `#making`. */
+  readonly #failed = new LRUCache<string, true>({ ...upTo(FAILURES_MAX), ttl: FAILURE_MS });
+  readonly #making = new Map<string, Promise<unknown>>();
+
+  constructor(reader: Reader, log: Logger) {
+    this.#reader = reader;
+    this.#decoder = new Decoder(log);
+  }
+
+  /** @returns null if the file has none. @throws MtError as `FileTree.read` does, or INTERNAL. */
+  async of(file: TreeNode, request: ThumbnailRequest): Promise<Buffer | null> {
+    if (file.kind !== 'file' || !mayHaveThumbnail(file)) return null;
+    // It would be fetched for nothing.
+    if (/\.hei[cf]$/i.test(file.path) && findHeicDecoder() === null) return null;
+    if (file.availability === 'gone') throw contentGone(file.path);
+    const ref = { groupId: request.groupId, fileName: file.file_name, hash: file.hash };
+    const tag = tagOf(file, request);
+    return await this.#reader.whileAllowed(request.access, ref, request, async (allowed) => {
+      const known = await this.#known(ref, file, request);
+      if (known !== undefined) return known;
+      // A wait for a holder would only take a turn from pictures that can be read.
+      if (file.availability === 'offline') throw new MtError('NO_SEEDERS', 'No computer that has this file is online');
+      return await this.#turns.use(request.requester, AbortSignal.any([request.signal, allowed]), async () => {
+        while (this.#making.has(tag)) await this.#making.get(tag)!.catch(() => {});
+        const making = this.#make(ref, file, request, allowed).finally(() => this.#making.delete(tag));
+        this.#making.set(tag, making);
+        return await making;
+      });
+    });
+  }
+
+  close(): void {
+    this.#decoder.close();
+  }
+
+  /** @returns undefined if it has yet to be made. */
+  async #known(ref: ContentRef, file: FileNode, request: ThumbnailRequest): Promise<Buffer | null | undefined> {
+    if (this.#failed.has(tagOf(file, request))) return null;
+    const stored = await this.#reader.cache.getWhole(ref, partOf(file, request));
+    const thumbnail = stored?.subarray(CHECKSUM_SIZE);
+    return thumbnail && checksumOf(thumbnail).equals(stored!.subarray(0, CHECKSUM_SIZE)) ? thumbnail : undefined;
+  }
+
+  /** A picture that has been read is decoded and stored even if its requester has gone, so that leaving early repeats no work. */
+  async #make(ref: ContentRef, file: FileNode, request: ThumbnailRequest, allowed: AbortSignal) {
+    const known = await this.#known(ref, file, request);
+    if (known !== undefined) return known;
+    const picture = Buffer.alloc(file.size);
+    let filled = 0;
+    const sink = async (bytes: Uint8Array): Promise<void> => {
+      picture.set(bytes, filled);
+      filled += bytes.length;
+    };
+    // A few hundred photos would evict every thumbnail from the cache.
+    const range = { first: file.offset, length: file.size, skipsCache: true };
+    await this.#reader.read(request.access, ref, range, sink, request);
+    const thumbnail = await this.#decoder.decode(picture, request.isLarge);
+    if (thumbnail === null) this.#failed.set(tagOf(file, request), true);
+    // A content is ended before it is dropped from the cache, so no late thumbnail brings it back.
+    allowed.throwIfAborted();
+    if (thumbnail === null) return null;
+    // On a full disk it is still shown.
+    await this.#reader.cache
+      .put(ref, partOf(file, request), Buffer.concat([checksumOf(thumbnail), thumbnail]))
+      .catch(() => {});
+    return thumbnail;
+  }
+}
+
+export function thumbnailAnswerOf(image: Buffer | null, isLarge: boolean): ThumbnailAnswer {
+  return { image: image?.toString('base64') ?? null, ...(isLarge && { has_heic_decoder: findHeicDecoder() !== null }) };
+}
+
+function partOf({ offset }: FileNode, { isLarge }: ThumbnailRequest): Part {
+  return `${isLarge ? 'l' : 't'}${offset}`;
+}
+
+function tagOf(file: FileNode, request: ThumbnailRequest): string {
+  return `${versionTagOf(file)} ${partOf(file, request)}`;
+}
+
+function checksumOf(bytes: Buffer): Buffer {
+  return hash('sha256', bytes, 'buffer');
+}

@@ -1,0 +1,188 @@
+// Reconciles this daemon's shares with the trackers after a login or an outage. It announces those that they lack, and
+// drops those that were removed from their group. It runs in the background, after the outbox.
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as fastq from 'fastq';
+import type { Logger } from 'pino';
+import { decodeManifest, type Manifest } from '../../../codec/content/manifest.ts';
+import { isMtError, toMtError } from '../../../codec/errors.ts';
+import { sameBytes } from '../../base/system/same-bytes.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import { isForAnother } from '../../network/trackers/group-identity.ts';
+import { rowsIn } from '../../network/trackers/listing.ts';
+import { hasVersion } from '../../network/trackers/tracker-port.ts';
+import type { EarlierCopy } from '../../storage/database/earlier-store.ts';
+import type { StoredSession } from '../../storage/database/settings-store.ts';
+import type { ShareRecord } from '../../storage/database/share-store.ts';
+import type { LostVersions } from './lost-versions.ts';
+import type { Shares } from './registry.ts';
+
+/** Concurrent commands: enough for thousands of shares in seconds, without loading the trackers. */
+const CONCURRENCY = 16;
+const RETRY_MS = 2_000;
+/** Shares compared with a listing in one turn. */
+const COMPARED_AT_ONCE = 200;
+
+export interface AnnouncerParts {
+  readonly client: TrackerClient;
+  readonly shares: Shares;
+  readonly log: Logger;
+  /** Absent where the cluster is never restored from a backup. */
+  readonly lostVersions?: Pick<LostVersions, 'publish'>;
+}
+
+/** Announces until everything is known or `signal` aborts. */
+export async function announceShares(
+  parts: AnnouncerParts,
+  session: StoredSession,
+  signal: AbortSignal,
+): Promise<void> {
+  const { shares } = parts;
+  await parts.lostVersions?.publish(signal);
+  // The periodic check covers them from then on.
+  for (const record of unannounced(shares)) await shares.checkFile(record);
+  while (!signal.aborted) {
+    const left = unannounced(shares);
+    if (left.length === 0) return;
+    const waiting = left.filter((record) => !shares.files.problemOf(record));
+    const queue = fastq.promise((record: ShareRecord) => announce(parts, session, record, signal), CONCURRENCY);
+    const done = await Promise.all(waiting.map((record) => queue.push(record)));
+    if (done.every(Boolean) && waiting.length === left.length) return;
+    await sleep(RETRY_MS * (0.5 + Math.random()), null, { signal, ref: false }).catch(() => {});
+  }
+}
+
+/** Shares that the trackers do not know under the current session; some may be on a disk that is not mounted yet. */
+function unannounced(shares: Shares): ShareRecord[] {
+  return shares.records().filter((record) => record.announced !== shares.session?.token);
+}
+
+/** Shares that the trackers know under the current session. */
+function announcedOf(shares: Shares): ShareRecord[] {
+  return shares.records().filter((record) => record.announced === shares.session?.token);
+}
+
+/** Forgets shares that were removed from their group while events were missed, and records the newest versions. */
+export async function forgetRemoved(parts: AnnouncerParts, signal: AbortSignal): Promise<void> {
+  const { client, shares, log } = parts;
+  await parts.lostVersions?.publish(signal);
+  // A snapshot: a file shared while the listing is in flight may be missing from it.
+  const announced = announcedOf(shares);
+  let isComplete = true;
+  for (const groupId of new Set([...announced.map((record) => record.groupId), ...shares.versions.groups()])) {
+    const unlisted = new Set(announced.filter((record) => record.groupId === groupId));
+    const copies = Map.groupBy(shares.versions.of(groupId), ({ fileName }) => fileName);
+    try {
+      for await (const page of client.pages('list_files', { group_id: groupId, manifest_hashes: true }, { signal })) {
+        for (const [i, file] of rowsIn(page).entries()) {
+          // Yield to the event loop: there may be 100,000 shares, each with a manifest to read.
+          if (i % COMPARED_AT_ONCE === 0) await new Promise((resolve) => setImmediate(resolve));
+          const record = shares.record({ groupId, fileName: file.file_name });
+          // A share added while the listing was in flight is newer than the listing.
+          if (record && !unlisted.has(record)) continue;
+          const here = { share: record, copies: copies.get(file.file_name) ?? [] };
+          if ((await compareVersions(parts, here, file, signal)) && record) unlisted.delete(record);
+        }
+      }
+      for (const record of unlisted) if (shares.record(record) === record) shares.drop(record);
+    } catch (error) {
+      if (signal.aborted) return;
+      if (isMtError(error, 'NO_SUCH_GROUP', 'NOT_MEMBER')) shares.dropGroup(groupId);
+      else {
+        isComplete = false;
+        log.debug({ code: toMtError(error).code, group: groupId }, 'could not compare shares with the trackers');
+      }
+    }
+  }
+  shares.versions.isCompared = isComplete;
+}
+
+interface Listed {
+  readonly size: number;
+  readonly sha1: Uint8Array;
+  readonly version?: number | undefined;
+  readonly manifest_hash?: Uint8Array | undefined;
+}
+
+/**
+ * Records which local version is the newest. A removed file or an earlier version may have been restored.
+ * @returns whether `share` is still a version of the listed file.
+ */
+async function compareVersions(
+  { client, shares }: AnnouncerParts,
+  { share, copies }: { share: ShareRecord | null; copies: readonly EarlierCopy[] },
+  listed: Listed,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { version = 1, manifest_hash } = listed;
+  const isNewest = ({ manifestHash }: ShareRecord | EarlierCopy, read: () => Uint8Array | null | undefined) => {
+    // Prefer the hash: reading the manifests of 100,000 shares takes seconds.
+    if (manifest_hash) return sameBytes(manifestHash, manifest_hash);
+    const manifest = read();
+    return Boolean(manifest && isContent(decodeManifest(manifest), listed));
+  };
+  if (share && isNewest(share, () => shares.manifestOf(share))) {
+    shares.versions.forget(share.userId, share);
+    return true;
+  }
+  for (const copy of copies) {
+    if (!isNewest(copy, () => shares.versions.find(copy, copy.manifestHash)?.manifest)) continue;
+    shares.versions.note(copy, version, copy.manifestHash);
+    return true;
+  }
+  // Otherwise it is a different file: the earlier one was removed, or the group's name was reused.
+  const manifest = version > 1 && share && shares.manifestOf(share);
+  if (!manifest || !(await hasVersion(client, share, decodeManifest(manifest), { signal }))) return false;
+  shares.versions.note(share, version, new Uint8Array());
+  return true;
+}
+
+function isContent({ size, sha1 }: Manifest, listed: Listed): boolean {
+  return size === listed.size && Buffer.compare(sha1, listed.sha1) === 0;
+}
+
+/** @returns whether the share needs no further announcement. */
+async function announce(
+  { client, shares, log }: AnnouncerParts,
+  session: StoredSession,
+  record: ShareRecord,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (signal.aborted) return true;
+  const ofFile = { group_id: record.groupId, file_name: record.fileName };
+  const settings = { session: session.token, signal };
+  try {
+    if (record.published) {
+      const manifest_hash = record.manifestHash as Uint8Array<ArrayBuffer>;
+      await client.command('record_share', { ...ofFile, manifest_hash }, settings);
+    } else {
+      const manifest = shares.manifestOf(record);
+      if (manifest && (await isForAnother(client, record, settings))) {
+        log.warn(
+          { group: record.groupId, file: record.fileName },
+          'a file was meant for an earlier group of that name',
+        );
+        shares.release(record);
+        return true;
+      }
+      if (manifest) await client.command('share_file', { ...ofFile, manifest }, settings);
+    }
+    shares.markAnnounced(record, session.token);
+    return true;
+  } catch (error) {
+    const { code, message } = toMtError(error);
+    if (code === 'ALREADY_SHARED') {
+      shares.markAnnounced(record, session.token);
+      return true;
+    }
+    const isGroupGone = code === 'NO_SUCH_GROUP' || code === 'NOT_MEMBER';
+    if (isGroupGone || code === 'NO_SUCH_FILE' || code === 'FILE_EXISTS') {
+      log.warn({ group: record.groupId, file: record.fileName, code }, 'a share of an earlier session has ended');
+      if (isGroupGone) shares.dropGroup(record.groupId);
+      else shares.drop(record);
+      return true;
+    }
+    if (!signal.aborted)
+      log.info({ group: record.groupId, file: record.fileName, code, message }, 'share not announced');
+    return signal.aborted || code === 'NOT_LOGGED_IN';
+  }
+}

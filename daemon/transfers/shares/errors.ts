@@ -1,0 +1,34 @@
+// Errors about shares that do not exist, or that the trackers do not know about yet.
+
+import { withCause } from '../../../codec/causes/causes.ts';
+import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
+
+/** The errors that mean that the file, or this user, is no longer in the group. */
+export const FILE_IS_GONE = ['NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER', 'FILE_EXISTS'] as const;
+
+export function notSharedHere({ groupId, fileName }: FileRef): MtError {
+  return new MtError(
+    'NO_SUCH_SHARE',
+    `You do not share "${fileName}" in ${groupId} from here`,
+    withCommand('List your shares with: ', 'mt show_shares'),
+  );
+}
+
+/** The error for a share that ended locally while the trackers could not be told. */
+export function unreportedStopError(caught: unknown): MtError {
+  const error = toMtError(caught);
+  return new MtError(
+    error.code,
+    withCause(`You no longer share it, but the trackers do not know it yet: ${error.message}`, 'unshare_pending'),
+    'The daemon will tell them as soon as they answer.',
+  );
+}
+
+/** The warning for a finished download that the trackers did not record. @param isShare it will be retried. */
+export function lateWarning(isShare: boolean, caught: unknown): string {
+  const why = caught instanceof MtError ? caught.message : 'the trackers did not answer';
+  return isShare
+    ? `The file is complete. The trackers do not know yet that others can fetch it from you (${why}); the daemon will tell them.`
+    : `The file is complete, but others cannot fetch it from you: ${why}.`;
+}

@@ -1,0 +1,24 @@
+// The interface through which the share registry queries the user's folders. The trackers count one copy per daemon,
+// whether the registry or a folder has the file.
+import type { FileRef } from '../../../codec/ids.ts';
+
+export interface FolderPort {
+  /** Whether a folder of the group syncs this absolute path. */
+  owns(groupId: string, path: string): boolean;
+  /** Whether a folder of the group has this content, under any name. */
+  holds(groupId: string, manifestHash: Uint8Array): boolean;
+  /** Whether a folder has an unchanged version of this file. */
+  has(file: FileRef): boolean;
+  /** A share is served from this path now. If the path is in a folder, that folder takes it over. */
+  onShared(groupId: string, path: string): void;
+  /** The registry has lost a content, which the trackers may count under a name that a folder gave it. */
+  onLost(groupId: string, manifestHash: Uint8Array): void;
+}
+
+export const NO_FOLDERS: FolderPort = {
+  owns: () => false,
+  holds: () => false,
+  has: () => false,
+  onShared: () => {},
+  onLost: () => {},
+};

@@ -1,0 +1,28 @@
+// Tells an edit that kept size and mtime (`touch -r`, a tag editor) from corruption. A write always sets the ctime, and a failing disk never
+// does. A rename or chmod sets it too, so it only counts for content that is known to differ.
+import { lstat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ShareChange, ShareRecord } from '../../storage/database/share-store.ts';
+import { readTreeIndex, withIdentity } from '../../storage/disk/tree/tree-index.ts';
+
+/**
+ * Looks for a file of the share whose ctime is later than its mtime and than the last full comparison.
+ * @param range the part of the content that is in doubt.
+ * @returns the change after which the share counts as edited, also after a restart; null if there is no such file.
+ */
+export async function findHiddenEdit(
+  record: ShareRecord,
+  range: { readonly position: number; readonly size: number } = { position: 0, size: record.sizeBytes },
+): Promise<ShareChange | null> {
+  if (record.scrubbedAtMs === 0) return null;
+  const files = record.tree ? readTreeIndex(record.tree).files : [{ ...record, path: '', position: 0 }];
+  for (const [number, file] of files.entries()) {
+    if (file.position >= range.position + range.size || file.position + file.sizeBytes <= range.position) continue;
+    const stats = await lstat(join(record.path, file.path), { bigint: true }).catch(() => null);
+    if (!stats || stats.ctimeNs <= stats.mtimeNs || stats.ctimeMs <= record.scrubbedAtMs) continue;
+    // The registry stores no ctime. An mtime that the file does not have makes every later comparison fail.
+    const mtimeNs = file.mtimeNs - 1n;
+    return record.tree ? { tree: withIdentity(record.tree, number, { ...file, mtimeNs }) } : { mtimeNs };
+  }
+  return null;
+}

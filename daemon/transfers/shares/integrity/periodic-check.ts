@@ -1,0 +1,80 @@
+// Periodically stats each share, a few at a time, so that the trackers stop listing a missing or changed file within
+// seconds. It reads no content.
+
+import type { Logger } from 'pino';
+import { every, type Ticker } from '../../../base/system/ticks.ts';
+import type { ShareRecord } from '../../../storage/database/share-store.ts';
+import { statUnchanged } from '../bulk-stat.ts';
+import type { Shares } from '../registry.ts';
+import type { Finder } from './finder.ts';
+
+const TICK_MS = 1_000;
+/** Stats per tick: a few milliseconds. With more shares than this times ROUND_TICKS, a round takes longer. */
+const STATS_PER_TICK_MAX = 250;
+/** Ticks per round, while there are few shares. */
+const ROUND_TICKS = 2;
+/** The check interval for copies of earlier versions and removed files. */
+const COPIES_MS = 2_000;
+/** The fraction of time that checking the files of a large directory may take. */
+const CHECK_TIME_FRACTION = 1 / 20;
+
+export interface PeriodicCheckParts {
+  readonly shares: Shares;
+  readonly finder: Finder;
+  /** A lower bound on the current time, in Unix ms. */
+  readonly nowMs: () => number;
+  readonly log: Logger;
+}
+
+export class PeriodicCheck {
+  readonly #parts: PeriodicCheckParts;
+  readonly #timer: Ticker;
+  /** When each directory is checked next, on the clock of performance.now(). */
+  readonly #restUntilMs = new WeakMap<ShareRecord, number>();
+  #next = 0;
+  #copiesAtMs = 0;
+  #isWalking = false;
+
+  constructor(parts: PeriodicCheckParts) {
+    this.#parts = parts;
+    this.#timer = every(TICK_MS, () => {
+      if (this.#isWalking) return;
+      this.#isWalking = true;
+      this.#walk()
+        .catch((error: unknown) => parts.log.error({ err: error }, 'the periodic check of shares failed'))
+        .finally(() => {
+          this.#isWalking = false;
+        });
+    });
+  }
+
+  close(): void {
+    this.#timer.stop();
+  }
+
+  async #walk(): Promise<void> {
+    const { shares, finder, nowMs } = this.#parts;
+    if (performance.now() >= this.#copiesAtMs) {
+      const beganMs = performance.now();
+      for (const copy of await shares.versions.check(nowMs())) void finder.considerCopy(copy);
+      this.#copiesAtMs = beganMs + Math.max(COPIES_MS, (performance.now() - beganMs) / CHECK_TIME_FRACTION);
+    }
+    const records = shares.records();
+    const count = Math.min(STATS_PER_TICK_MAX, Math.ceil(records.length / ROUND_TICKS));
+    const due: ShareRecord[] = [];
+    for (let i = 0; i < count; i++) {
+      if (this.#next >= records.length) this.#next = 0;
+      due.push(records[this.#next++]!);
+    }
+    const intact = await statUnchanged(due.filter((record) => shares.files.problemOf(record) === null));
+    for (const record of due) {
+      if (intact.has(record)) continue;
+      const beganMs = performance.now();
+      if (beganMs < (this.#restUntilMs.get(record) ?? 0)) continue;
+      const problem = await shares.checkFile(record);
+      if (record.tree) this.#restUntilMs.set(record, beganMs + (performance.now() - beganMs) / CHECK_TIME_FRACTION);
+      if (problem) void finder.consider(record, problem, performance.now());
+      else finder.forget(record);
+    }
+  }
+}

@@ -1,0 +1,68 @@
+// `mt relocate`: points a share at a new path. The size and every hash are verified first, and the file must not change
+// meanwhile.
+
+import { closing } from '../../../../codec/closing.ts';
+import { encodeManifest, manifestHash } from '../../../../codec/content/manifest.ts';
+import { MtError, withCommand } from '../../../../codec/errors.ts';
+import type { FileRef } from '../../../../codec/ids.ts';
+import type { LocalVersion } from '../../../storage/database/share-store.ts';
+import type { FileHasher } from '../../../storage/disk/hash.ts';
+import { notSharedHere } from '../errors.ts';
+import type { Shares } from '../registry.ts';
+import { openUpload, type UploadSource } from '../upload-source.ts';
+
+export interface RelocateRequest {
+  readonly file: FileRef;
+  /** Absolute, with symlinks unresolved. */
+  readonly path: string;
+  /** The version that a folder has or had under that name. */
+  readonly inFolder?: LocalVersion | undefined;
+  readonly signal: AbortSignal;
+  readonly onProgress: (bytesDone: number, size: number) => void;
+}
+
+/**
+ * Serves the share from `path` from now on.
+ * @returns that path, symbolic links resolved.
+ * @throws MtError NO_SUCH_SHARE, PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT; INTEGRITY when it is another content.
+ */
+export async function relocate(
+  { shares, hasher }: { shares: Shares; hasher: FileHasher },
+  request: RelocateRequest,
+): Promise<string> {
+  const { file, path: typed, signal } = request;
+  const record = shares.record(file) ?? request.inFolder;
+  if (!record) throw notSharedHere(file);
+  await using source = closing(await openUpload(typed, signal));
+  const { path, identity, tree } = source;
+  const is = identity.sizeBytes;
+  const was = record.sizeBytes;
+  if (is !== was) throw otherContent(typed, record, `it has ${is} bytes instead of ${was}`);
+  const manifest = await manifestOf(source, hasher, request);
+  if (Buffer.compare(manifestHash(manifest), record.manifestHash) !== 0)
+    throw otherContent(typed, record, 'its hashes differ');
+  await source.requireUnchanged();
+  if (shares.record(file)) shares.relocate(file, path, identity, tree);
+  else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, path, ...identity, tree, manifest });
+  else throw notSharedHere(file);
+  return path;
+}
+
+async function manifestOf(
+  { content, identity, treeSize }: UploadSource,
+  hasher: FileHasher,
+  { signal, onProgress }: RelocateRequest,
+): Promise<Uint8Array> {
+  const { sizeBytes } = identity;
+  const progress = (bytesDone: number) => onProgress(bytesDone, sizeBytes);
+  const manifest = await hasher.hash({ handle: content, sizeBytes, signal, onProgress: progress });
+  return encodeManifest(treeSize === undefined ? manifest : { ...manifest, treeSize });
+}
+
+function otherContent(typed: string, { fileName, groupId }: FileRef, why: string): MtError {
+  return new MtError(
+    'INTEGRITY',
+    `${typed} is not the same file as "${fileName}" in ${groupId}: ${why}`,
+    withCommand('Name the file that you shared. To share a different one, use ', 'mt upload_file', '.'),
+  );
+}

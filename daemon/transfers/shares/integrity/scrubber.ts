@@ -1,0 +1,151 @@
+// Rereads this user's files periodically, one at a time and at a limited rate. Single shares and folders take turns. Each chooses its own
+// files, and repairs them in its own way.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import type { ControlApi } from '../../../../codec/control/control-api.ts';
+import type { FileRef } from '../../../../codec/ids.ts';
+import type { Result } from '../../../../codec/wire/rpc.ts';
+import { nextTick } from '../../../base/system/ticks.ts';
+import { notSharedHere } from '../errors.ts';
+import type { Pace } from './check-pieces.ts';
+import { Pacer, rateNow, type ScrubSettings } from './scrub-plan.ts';
+
+/** How often to check whether a file is due. */
+const POLL_MS = 1_000;
+/** How often a source saves its position, which bounds the work that a restart repeats. */
+export const CURSOR_MS = 30_000;
+
+export type ScrubStatus = Result<ControlApi, 'scrub_status'>;
+export type Damage = Pick<ScrubStatus, 'pieces_damaged' | 'pieces_repaired' | 'repairing'>;
+
+export interface ScrubCall {
+  readonly pace: Pace;
+  readonly signal: AbortSignal;
+  readonly onProgress: (bytesDone: number, size: number) => void;
+}
+
+export interface Scrubbed {
+  readonly pieces: number;
+  readonly damaged: number;
+}
+
+export interface DueFile extends FileRef {
+  readonly sizeBytes: number;
+  scrub(call: ScrubCall): Promise<unknown>;
+}
+
+export interface ScrubSource {
+  next(settings: ScrubSettings): DueFile | null | Promise<DueFile | null>;
+  /** @returns null if it has no file of that name. @throws MtError PATH_NOT_FOUND, INTEGRITY if the file was edited. */
+  scrubNow(file: FileRef, call: ScrubCall): Promise<Scrubbed | null>;
+  /** Makes all its files due. */
+  askForAll(): void;
+  rows(): ScrubStatus['shares'] | Promise<ScrubStatus['shares']>;
+  /** Since the daemon started. */
+  damage(): Damage;
+}
+
+interface ScrubberParts {
+  /** The first one that has a name decides whether a scrub on request fails. */
+  readonly sources: readonly ScrubSource[];
+  /** The current transfer rates, in bytes per second. */
+  readonly rates: () => { upload: number; download: number };
+  readonly log: Logger;
+}
+
+export class Scrubber {
+  /** A change applies from the next read on. */
+  settings: ScrubSettings;
+  readonly #parts: ScrubberParts;
+  readonly #closing = new AbortController();
+  readonly #pacer = new Pacer();
+  readonly #loop: Promise<void>;
+  #running: ScrubStatus['running'] = null;
+  #bytesChecked = 0;
+
+  constructor(parts: ScrubberParts, settings: ScrubSettings) {
+    this.#parts = parts;
+    this.settings = settings;
+    this.#loop = this.#run();
+  }
+
+  /** Reads every copy of a file at full speed. @returns the worst result. @throws MtError NO_SUCH_SHARE, or as a source does. */
+  async scrubNow(file: FileRef, call: Omit<ScrubCall, 'pace'>): Promise<Scrubbed> {
+    const pace: Pace = (bytes) => {
+      call.signal.throwIfAborted();
+      this.#bytesChecked += bytes;
+    };
+    const outcomes: PromiseSettledResult<Scrubbed | null>[] = [];
+    for (const source of this.#parts.sources)
+      outcomes.push(...(await Promise.allSettled([source.scrubNow(file, { ...call, pace })])));
+    const first = outcomes.find((outcome) => outcome.status === 'rejected' || outcome.value);
+    if (!first) throw notSharedHere(file);
+    if (first.status === 'rejected') throw first.reason;
+    const damaged = outcomes.map((outcome) => (outcome.status === 'fulfilled' && outcome.value?.damaged) || 0);
+    return { pieces: first.value!.pieces, damaged: Math.max(...damaged) };
+  }
+
+  askForAll(): void {
+    for (const source of this.#parts.sources) source.askForAll();
+  }
+
+  /** Since the daemon started. */
+  counters(): Damage & { bytes_checked: number } {
+    const all = this.#parts.sources.map((source) => source.damage());
+    const sum = (name: keyof Damage): number => all.reduce((total, damage) => total + damage[name], 0);
+    const pieces = { pieces_damaged: sum('pieces_damaged'), pieces_repaired: sum('pieces_repaired') };
+    return { repairing: sum('repairing'), bytes_checked: this.#bytesChecked, ...pieces };
+  }
+
+  async status(): Promise<ScrubStatus> {
+    const { bytesPerS, intervalMs } = this.settings;
+    const now = { rate: bytesPerS, interval_ms: intervalMs, running: this.#running, ...this.counters() };
+    return { ...now, shares: (await Promise.all(this.#parts.sources.map((source) => source.rows()))).flat() };
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#loop;
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      let isIdle = true;
+      for (const source of this.#parts.sources) {
+        const due = signal.aborted ? null : await source.next(this.settings);
+        if (due) await this.#inBackground(due);
+        isIdle &&= !due;
+      }
+      if (isIdle) await nextTick(POLL_MS, signal);
+    }
+  }
+
+  async #inBackground({ groupId, fileName, sizeBytes, scrub }: DueFile): Promise<void> {
+    const { signal } = this.#closing;
+    const onProgress = (bytes_done: number, size: number): void => {
+      this.#running = { group_id: groupId, file_name: fileName, bytes_done, size };
+    };
+    onProgress(0, sizeBytes);
+    await scrub({ pace: (bytes) => this.#pace(bytes), signal, onProgress }).catch((err: unknown) => {
+      if (!signal.aborted)
+        this.#parts.log.warn({ err, group: groupId, file: fileName }, 'a file could not be scrubbed');
+    });
+    this.#running = null;
+  }
+
+  /** Waits until the background rate allows reading this many bytes. */
+  async #pace(bytes: number): Promise<void> {
+    const { signal } = this.#closing;
+    for (;;) {
+      const { upload, download } = this.#parts.rates();
+      const waitMs = this.#pacer.waitMs(rateNow(this.settings, upload + download), performance.now());
+      if (waitMs === 0) break;
+      await sleep(waitMs, null, { signal, ref: false });
+    }
+    this.#pacer.spend(bytes);
+    signal.throwIfAborted();
+    this.#bytesChecked += bytes;
+  }
+}

@@ -1,0 +1,55 @@
+// Background maintenance of shares. It wires together the periodic check, the search for moved files, the scrub and
+// the repairer.
+import type { Logger } from 'pino';
+import type { DataPlane } from '../../../network/flow/ports.ts';
+import { FileHasher } from '../../../storage/disk/hash.ts';
+import type { HashPool } from '../../../storage/disk/hash-pool.ts';
+import type { Shares } from '../registry.ts';
+import { PieceChecker } from './check-pieces.ts';
+import { Finder } from './finder.ts';
+import { PeriodicCheck } from './periodic-check.ts';
+import { type RelocateRequest, relocate } from './relocate.ts';
+import { Repairer } from './repairer.ts';
+import { ShareScrub } from './share-scrub.ts';
+
+export interface ShareMaintenanceParts {
+  readonly shares: Shares;
+  readonly pool: HashPool;
+  readonly dataPlane: Pick<DataPlane, 'fetchPieces'>;
+  /** Where pieces are stored while a file is repaired. */
+  readonly directory: string;
+  /** A lower bound on the current time, in Unix ms. */
+  readonly nowMs: () => number;
+  readonly log: Logger;
+}
+
+export class ShareMaintenance {
+  /** For the scrubber. */
+  readonly scrub: ShareScrub;
+  readonly #shares: Shares;
+  readonly #hasher: FileHasher;
+  readonly #finder: Finder;
+  readonly #check: PeriodicCheck;
+  readonly #repairer: Repairer;
+
+  constructor({ shares, pool, dataPlane, directory, nowMs, log }: ShareMaintenanceParts) {
+    const checker = new PieceChecker(pool);
+    this.#shares = shares;
+    // A separate hasher, so that a search never delays an upload.
+    this.#hasher = new FileHasher(pool);
+    this.#finder = new Finder({ shares, checker, hasher: this.#hasher, log });
+    this.#check = new PeriodicCheck({ shares, finder: this.#finder, nowMs, log });
+    this.#repairer = new Repairer({ shares, checker, dataPlane, directory, log });
+    this.scrub = new ShareScrub({ shares, checker, repairer: this.#repairer, log });
+  }
+
+  /** Points a share at the path that the user gave. */
+  relocate(request: RelocateRequest): Promise<string> {
+    return relocate({ shares: this.#shares, hasher: this.#hasher }, request);
+  }
+
+  async close(): Promise<void> {
+    this.#check.close();
+    await Promise.all([this.#finder.close(), this.#repairer.close()]);
+  }
+}

@@ -1,0 +1,410 @@
+// The registry of single shares. They are stored in SQLite per user, and announced to the trackers in each session. A
+// file is served only while its user is logged in and the file is unchanged.
+import type { Logger } from 'pino';
+import { isMtError, notLoggedIn } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
+import { SHORTFALLS_MAX } from '../../../codec/limits.ts';
+import type { FileIdentity } from '../../base/system/file-identity.ts';
+import { sameBytes } from '../../base/system/same-bytes.ts';
+import type { SharePort, VersionStanding } from '../../network/flow/ports.ts';
+import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../../network/trackers/outbox.ts';
+import { type EarlierCopy, EarlierStore } from '../../storage/database/earlier-store.ts';
+import type { OutboxRow } from '../../storage/database/outbox-store.ts';
+import type { StoredSession } from '../../storage/database/settings-store.ts';
+import type {
+  LocalVersion,
+  ServableShare,
+  ShareChange,
+  ShareRecord,
+  ShareStore,
+} from '../../storage/database/share-store.ts';
+import { type Sqlite, withoutFsync } from '../../storage/database/store.ts';
+import { FILE_IS_GONE, lateWarning, notSharedHere, unreportedStopError } from './errors.ts';
+import { type Problem, ShareFiles } from './files.ts';
+import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
+import { freshlyRead, isEarlierCopy, movedTo, newRecord, ShareRecords } from './records.ts';
+import { ShareVersions, type VersionsOwner } from './versions.ts';
+
+/** How long a finished download waits for the trackers before it is reported with a warning instead. */
+const RECORD_MS_MAX = 5_000;
+
+export interface SharesParts {
+  readonly db: Sqlite;
+  readonly store: ShareStore;
+  readonly outbox: Outbox;
+  readonly log: Logger;
+  /** Ends the file's uploads, except those of the content whose manifest hash is `but`. */
+  readonly onStopped: (file: FileRef, but?: Uint8Array) => void;
+}
+
+export class Shares implements SharePort, OutboxOwner, VersionsOwner {
+  readonly #parts: SharesParts;
+  readonly #records: ShareRecords;
+  /** The state of each share's file. */
+  readonly files: ShareFiles;
+  /** Earlier versions, and copies of removed files. */
+  readonly versions: ShareVersions;
+  /** The current session. With null, nothing is served. */
+  session: StoredSession | null = null;
+  /** Set once the folders exist, which need the registry. */
+  folders: FolderPort = NO_FOLDERS;
+
+  constructor(parts: SharesParts) {
+    this.#parts = parts;
+    this.files = new ShareFiles((record) => parts.store.manifest(record.userId, record));
+    this.versions = new ShareVersions(this, new EarlierStore(parts.db));
+    this.#records = new ShareRecords(parts.store.all());
+  }
+
+  /** The logged-in user's share of that name, unless its file is known to be missing or changed. */
+  find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null {
+    const record = this.record(file);
+    if (manifestHash && !(record && sameBytes(record.manifestHash, manifestHash))) {
+      return this.versions.find(file, manifestHash);
+    }
+    return record && this.files.isServable(record) ? this.copyOf(file) : null;
+  }
+
+  copyOf(file: FileRef): ServableShare | null {
+    const record = this.record(file);
+    const manifest = record && this.manifestOf(record);
+    return manifest && { ...record, manifest };
+  }
+
+  /** The names in this group under which this daemon has, or had, that content. */
+  namesOf(groupId: string, manifestHash: Uint8Array): string[] {
+    const userId = this.session?.userId ?? '';
+    // This runs for every file that a folder sends or fetches, and most groups with a folder have no single share.
+    if (!this.#records.hasAnyIn(userId, groupId) && this.versions.isEmpty) return [];
+    return this.#parts.store.namesOf(userId, groupId, manifestHash);
+  }
+
+  /** The group's directories among the shares and earlier copies. */
+  bundles(groupId: string): LocalVersion[] {
+    const own = [...this.#records.bundles].filter(({ userId }) => userId === this.session?.userId);
+    return [...own, ...this.versions.of(groupId)].filter((one) => one.tree && one.groupId === groupId);
+  }
+
+  copiesAt(file: FileRef, path: string): ServableShare[] {
+    const share = this.copyOf(file);
+    return [...(share?.path === path ? [share] : []), ...this.versions.at(file, path)];
+  }
+
+  /** The logged-in user's share of that name, whatever the state of its file. */
+  record(file: FileRef): ShareRecord | null {
+    const user = this.session?.userId;
+    return (user !== undefined && this.#records.get(user, file)) || null;
+  }
+
+  newerVersion(file: FileRef): number | null {
+    return this.versions.newer(file);
+  }
+
+  reportChanged(file: FileRef, state: Problem, manifestHash?: Uint8Array): void {
+    const record = this.record(file);
+    const isCopy = manifestHash && !(record && sameBytes(record.manifestHash, manifestHash));
+    // The periodic check tells a deleted copy from an unmounted disk.
+    if (isCopy) this.versions.check(0).catch(() => {});
+    if (isCopy || !record) return;
+    this.files.setProblem(record, state);
+    this.#parts.log.warn({ group: file.groupId, file: file.fileName, state }, 'a shared file is no longer served');
+  }
+
+  /** Shares of the logged-in user. */
+  records(): readonly ShareRecord[] {
+    return this.session ? this.#records.of(this.session.userId) : [];
+  }
+
+  /** Stats a share's file. A missing or changed one is no longer served. */
+  async checkFile({ userId, ...file }: ShareRecord): Promise<Problem | null> {
+    const current = () => this.#records.get(userId, file);
+    let record = current();
+    let [problem, before]: [Problem | null, Problem | null] = [null, null];
+    // If it was moved or repaired during the check, the result is about the old file.
+    for (let seen: ShareRecord | null = null; record && record !== seen; record = current()) {
+      const checked: ShareRecord = record;
+      seen = checked;
+      before = this.files.problemOf(checked);
+      problem = await this.files.checkFile(checked, () => current() === checked);
+    }
+    if (record && problem && !before && this.record(record)) {
+      this.reportChanged(record, problem);
+      this.#parts.onStopped(record);
+    }
+    return problem;
+  }
+
+  /** Stops serving the file and ignores its timestamps until the returned function is called. */
+  hold(record: ShareRecord): () => void {
+    this.files.hold(record);
+    this.#parts.onStopped(record);
+    return () => this.files.release(record);
+  }
+
+  /** Records the result of a scrub, repair or search. Uploads restart if the servable pieces changed. */
+  change(record: ShareRecord, change: ShareChange): ShareRecord | null {
+    const known = this.#records.get(record.userId, record);
+    if (!known) return null;
+    const next = this.#parts.store.change(known, change);
+    this.#records.set(next);
+    const isOther = change.path !== undefined || change.corrupt !== undefined;
+    if (isOther && this.record(next)) this.#parts.onStopped(next);
+    return next;
+  }
+
+  /**
+   * For heartbeats: the shares and removed files that cannot be served completely, with their servable piece counts.
+   * A row names no version, so a file that is being replaced is left out: the trackers would apply the row to the new version.
+   */
+  shortfalls(): ReturnType<ShareFiles['shortfalls']> {
+    const isReported = (file: FileRef): boolean => !this.folders.has(file) && !this.versions.isReplacing(file);
+    return [...this.files.shortfalls(this.records()), ...this.versions.shortfalls()]
+      .filter(({ group_id, file_name }) => isReported({ groupId: group_id, fileName: file_name }))
+      .slice(0, SHORTFALLS_MAX);
+  }
+
+  /** The shares of all users of this daemon. */
+  everyRecord(): readonly ShareRecord[] {
+    return this.#records.all();
+  }
+
+  /**
+   * Registers an uploaded file as a share. It is stored first, so that trackers and daemon agree after a crash at any
+   * point.
+   * @returns whether the group had no such file. @throws MtError as the trackers decided; then it is no share.
+   */
+  async publish(share: ServableShare, timeoutMs?: number): Promise<{ newFile: boolean }> {
+    const row = this.#add(share, 'share_file');
+    try {
+      const answer = await this.#parts.outbox.wait(row, { timeoutMs, withdrawable: true });
+      return { newFile: (answer as { new_file: boolean }).new_file };
+    } catch (error) {
+      if (isMtError(error, 'ALREADY_SHARED')) return { newFile: false };
+      throw error;
+    }
+  }
+
+  /** Makes this version the share under its name, after the trackers accepted it. */
+  becomeVersion(share: ServableShare, session: string): void {
+    const record = newRecord(share, { userId: this.#requireSession().userId, published: true, announced: session });
+    const before = this.versions.keepAsEarlier(share, share);
+    if (before) this.tell('record_share', before, before.manifestHash);
+    // No fsync: after a power loss, the record from before publishing restores it.
+    withoutFsync(this.#parts.db, () => {
+      this.#parts.store.put(record, share.manifest, Date.now());
+      this.#records.set(record);
+      this.versions.release(share, share.manifestHash);
+    });
+    this.versions.forget(record.userId, record);
+    this.files.forget(record);
+    this.#parts.onStopped(share, share.manifestHash); // others may be fetching it already
+    this.folders.onShared(share.groupId, share.path);
+  }
+
+  prepare(): void {
+    this.#parts.outbox.prepare();
+  }
+
+  async addDownloaded(share: ServableShare, standing?: VersionStanding): Promise<string | null> {
+    const known = this.record(share);
+    const isSame = known !== null && sameBytes(known.manifestHash, share.manifestHash);
+    // The same content at another path. Announcing it again would make the trackers forget the local earlier versions.
+    if (isSame && known.path !== share.path && known.announced === this.session?.token) {
+      this.files.forget(known);
+      this.change(known, movedTo(share));
+      this.folders.onShared(share.groupId, share.path);
+      return null;
+    }
+    const isBeside = isEarlierCopy(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
+    if (isBeside) this.versions.add(share);
+    // It may have overwritten the newest version on disk.
+    if (isBeside && known?.path === share.path) await this.checkFile(known);
+    const before = isBeside ? null : this.versions.keepAsEarlier(share, share);
+    const row = isBeside ? this.tell('record_share', share, share.manifestHash) : this.#add(share, 'record_share');
+    // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
+    if (before) this.tell('record_share', before, before.manifestHash);
+    try {
+      await this.#parts.outbox.wait(row, { timeoutMs: RECORD_MS_MAX, withdrawable: false });
+      return null;
+    } catch (error) {
+      return isMtError(error, 'ALREADY_SHARED') ? null : lateWarning(this.record(share) !== null, error);
+    } finally {
+      this.folders.onShared(share.groupId, share.path);
+    }
+  }
+
+  /** Serves the share from a new path, or with new stat data, after its content was verified. */
+  relocate(file: FileRef, path: string, identity: FileIdentity, tree: Uint8Array | null = null): void {
+    const record = this.record(file);
+    if (!record) return;
+    this.files.forget(record);
+    this.change(record, { path, ...identity, tree, ...freshlyRead() });
+    this.folders.onShared(file.groupId, path);
+  }
+
+  /**
+   * `mt stop_share`: ends the share at once and durably. The trackers are told as soon as they are reachable.
+   * @param wasInFolder a folder has just stopped sharing it.
+   * @throws MtError NO_SUCH_SHARE; or what keeps the trackers from hearing it within `timeoutMs`.
+   */
+  async stop(file: FileRef, timeoutMs?: number, wasInFolder = false): Promise<void> {
+    this.#requireSession();
+    const record = this.record(file);
+    if (!record && !wasInFolder) throw notSharedHere(file);
+    const row = this.#parts.db.transaction(() => {
+      if (record) this.#parts.store.delete(record.userId, record);
+      return this.#enqueue('stop_share', file, null);
+    })();
+    if (record) this.#forget(record);
+    else this.#parts.onStopped(file);
+    await this.#parts.outbox.wait(row, { timeoutMs, withdrawable: false }).catch((caught: unknown) => {
+      if (isMtError(caught, 'NO_SUCH_SHARE', 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER', 'NOT_LOGGED_IN')) return;
+      throw unreportedStopError(caught);
+    });
+  }
+
+  giveUp(file: FileRef, manifestHash: Uint8Array): void {
+    if (!this.session || this.isBack({ file, manifestHash })) return;
+    if (this.record(file) || this.folders.has(file)) this.tell('drop_copy', file, manifestHash);
+    else this.tell('stop_share', file, null);
+  }
+
+  tellLost(file: FileRef, manifestHash: Uint8Array): void {
+    if (this.folders.holds(file.groupId, manifestHash)) return;
+    this.tell('drop_copy', file, manifestHash);
+    this.folders.onLost(file.groupId, manifestHash);
+  }
+
+  /** Whether the content is a share again, even if its disk is unmounted. */
+  isBack({ file, manifestHash }: Pick<OutboxRow, 'file' | 'manifestHash'>): boolean {
+    const record = file && this.record(file);
+    if (!file || !manifestHash) return record !== null;
+    const isShared = record !== null && sameBytes(record.manifestHash, manifestHash);
+    const isCopy = this.versions.find(file, manifestHash) !== null;
+    return isShared || isCopy || this.folders.holds(file.groupId, manifestHash);
+  }
+
+  /** Ends a share whose file was removed from the group. The file can be restored while the copy exists. */
+  drop(file: FileRef): void {
+    const record = this.record(file);
+    if (!record) return;
+    // No fsync: there may be 10,000 at once, and the trackers repeat the event after a power loss.
+    withoutFsync(this.#parts.db, () => {
+      if (record.published) this.versions.keepAsEarlier(record, null);
+      this.#parts.store.delete(record.userId, record);
+    });
+    this.#forget(record);
+  }
+
+  /** The manifest of a share or an earlier copy; null if the registry no longer has that content under its name. */
+  contentOf(single: ShareRecord | EarlierCopy): Uint8Array | null {
+    const record = this.record(single);
+    if (record && sameBytes(record.manifestHash, single.manifestHash)) return this.manifestOf(record);
+    return this.versions.find(single, single.manifestHash)?.manifest ?? null;
+  }
+
+  /** Forgets shares and earlier copies that a folder serves from now on. The trackers are not told, and uploads continue. */
+  handOver(singles: readonly (ShareRecord | EarlierCopy)[]): void {
+    this.#parts.db.transaction(() => {
+      for (const single of singles) {
+        const { manifestHash, path } = single;
+        if (this.versions.find(single, manifestHash)?.path === path) this.versions.release(single, manifestHash);
+        const record = this.record(single);
+        if (record?.path !== path || !sameBytes(record.manifestHash, manifestHash)) continue;
+        this.#parts.store.delete(record.userId, record);
+        this.#remove(record);
+      }
+    })();
+  }
+
+  /** Called when the user has left the group. */
+  dropGroup(groupId: string): void {
+    withoutFsync(this.#parts.db, () => {
+      for (const record of this.records()) if (record.groupId === groupId) this.release(record);
+      this.versions.dropGroup(groupId);
+    });
+  }
+
+  manifestOf(record: ShareRecord): Uint8Array<ArrayBuffer> | null {
+    return this.#parts.store.manifest(record.userId, record) as Uint8Array<ArrayBuffer> | null;
+  }
+
+  /** Records that the share was announced in this session. */
+  markAnnounced(record: FileRef & { userId: string }, session: string): void {
+    const known = this.#records.get(record.userId, record);
+    if (!known) return;
+    this.#parts.store.markAnnounced(record.userId, record, session);
+    this.#records.set({ ...known, published: true, announced: session });
+    this.folders.onShared(known.groupId, known.path);
+  }
+
+  payload(row: OutboxRow): OutboxPayload | null {
+    const record = row.file && this.#records.get(row.userId, row.file);
+    const manifest = record && this.manifestOf(record);
+    if (!manifest) return null;
+    return { manifest, manifestHash: record.manifestHash as Uint8Array<ArrayBuffer>, groupMadeAt: record.groupMadeAt };
+  }
+
+  delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void {
+    // An answer about an earlier version needs no bookkeeping, whether or not the trackers still know it.
+    if (!row.file || row.manifestHash || (row.method !== 'share_file' && row.method !== 'record_share')) return;
+    const record = this.#records.get(row.userId, row.file);
+    const isUnheard = !isAwaited && 'error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN');
+    if (!record || isUnheard) return; // the next login shares it again
+    if (!('error' in delivery) || isMtError(delivery.error, 'ALREADY_SHARED')) {
+      this.markAnnounced(record, row.session);
+    } else if (!record.published || isMtError(delivery.error, ...FILE_IS_GONE)) {
+      // For example, the file was removed during its download.
+      if (record.published && isMtError(delivery.error, 'NO_SUCH_FILE')) this.drop(record);
+      else this.release(record);
+    }
+  }
+
+  #add(share: ServableShare, method: 'share_file' | 'record_share'): OutboxRow {
+    const { userId } = this.#requireSession();
+    const record = newRecord(share, { userId, published: method === 'record_share', announced: null });
+    const remember = this.#parts.db.transaction(() => {
+      this.#parts.store.put(record, share.manifest, Date.now());
+      return this.#enqueue(method, share, null);
+    });
+    // The outbox flushes before it sends anything.
+    const row = withoutFsync(this.#parts.db, remember);
+    this.#records.set(record);
+    this.versions.forget(record.userId, record);
+    this.files.forget(record);
+    return row;
+  }
+
+  #enqueue(method: OutboxRow['method'], { groupId, fileName }: FileRef, manifestHash: Uint8Array | null): OutboxRow {
+    const { token, userId } = this.#requireSession();
+    return this.#parts.outbox.add({ session: token, method, userId, file: { groupId, fileName }, manifestHash });
+  }
+
+  tell(method: 'record_share' | 'drop_copy' | 'stop_share', file: FileRef, manifestHash: Uint8Array | null): OutboxRow {
+    const row = this.#enqueue(method, file, manifestHash);
+    this.#parts.outbox.kick();
+    return row;
+  }
+
+  /** Forgets a share whose end the trackers already know. */
+  release(record: ShareRecord): void {
+    this.#parts.store.delete(record.userId, record);
+    this.#forget(record);
+  }
+
+  #remove(record: ShareRecord): void {
+    this.#records.delete(record);
+    this.versions.forget(record.userId, record);
+    this.files.forget(record);
+  }
+
+  #forget(record: ShareRecord): void {
+    this.#remove(record);
+    if (record.userId === this.session?.userId) this.#parts.onStopped(record);
+  }
+
+  #requireSession(): StoredSession {
+    if (!this.session) throw notLoggedIn();
+    return this.session;
+  }
+}

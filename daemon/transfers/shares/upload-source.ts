@@ -1,0 +1,168 @@
+// Opens the file or directory to be shared. It is opened once and checked again after hashing, so that a swap or an
+// edit is detected.
+import { constants } from 'node:fs';
+import { type FileHandle, lstat, open, realpath } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import { isKeyBackup, KEY_BACKUP_HEAD_SIZE } from '../../../codec/system/files/key-backups.ts';
+import { isRefusedName } from '../../../codec/system/files/names.ts';
+import { CAN_HOLD, pathOf } from '../../../codec/system/files/open-files.ts';
+import { DirectoryHandle } from '../../base/system/directory-handle.ts';
+import { transientError } from '../../base/system/disk-error.ts';
+import { type FileIdentity, identityOf, sameFile } from '../../base/system/file-identity.ts';
+import {
+  findOpenDirectory,
+  followOwnSymlinks,
+  mayBePlanted,
+  othersMayWrite,
+  planted,
+} from '../../base/system/other-users.ts';
+import { FILE_SIZE_MAX } from '../../pieces/geometry.ts';
+import type { HashSource } from '../../storage/disk/hash.ts';
+import { scanTree } from '../../storage/disk/tree/scan.ts';
+import { findChangedFile, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
+import { TreeSource } from '../../storage/disk/tree/tree-source.ts';
+
+export interface UploadSource {
+  /** Absolute, without symbolic links. */
+  readonly path: string;
+  /** For a directory: its inode and the size of its content. */
+  readonly identity: FileIdentity;
+  /** A directory's index (disk/tree/tree-index.ts), or null. */
+  readonly tree: Uint8Array | null;
+  /** The size of a directory's tree document. */
+  readonly treeSize?: number;
+  readonly content: HashSource;
+  /** @throws MtError INVALID_ARGUMENT */
+  requireUnchanged(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/**
+ * Opens the path, following symlinks. A FIFO or device never blocks the call.
+ * @param typed absolute.
+ * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT, INVALID_NAME, TOO_LARGE, CANCELLED
+ */
+export async function openUpload(typed: string, signal: AbortSignal): Promise<UploadSource> {
+  if (isRefusedName(basename(typed))) throw noFilesName(typed);
+  let handle: FileHandle | undefined;
+  try {
+    const path = (await realpath(typed)) === typed ? typed : await followOwnSymlinks(typed);
+    const shared = CAN_HOLD ? null : await findOpenDirectory(path);
+    if (shared !== null) throw othersMayWrite(shared);
+    handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    // An ancestor may have become a symlink meanwhile. A case-insensitive file system may report either spelling.
+    if (CAN_HOLD && (await pathOf(handle.fd)).toLowerCase() !== path.toLowerCase()) throw changed(typed);
+    const stats = await handle.stat({ bigint: true });
+    if (!stats.isFile() && !stats.isDirectory()) {
+      throw neitherFileNorDirectory(typed);
+    }
+    if (stats.isFile()) {
+      if (mayBePlanted(stats, await lstat(dirname(path), { bigint: true }))) throw planted(path);
+      const head = await handle.read(Buffer.alloc(KEY_BACKUP_HEAD_SIZE), { position: 0 });
+      if (isKeyBackup(head.buffer)) throw containsKey(path);
+      return openedFile(path, handle, identityOf(stats));
+    }
+    const directory = await DirectoryHandle.again({ path, inode: stats.ino });
+    await handle.close();
+    return await openedDirectory(typed, directory, signal);
+  } catch (error) {
+    await handle?.close();
+    throw error instanceof MtError ? error : pathError(typed, error as NodeJS.ErrnoException);
+  }
+}
+
+function containsKey(path: string): MtError {
+  const advice = 'Whoever has it can pose as your trackers. To share it anyway, encrypt it first.';
+  return new MtError('INVALID_ARGUMENT', `${path} is a backup with the cluster key`, advice);
+}
+
+function noFilesName(path: string): MtError {
+  return new MtError('INVALID_NAME', `${path} is not a file on this system, but a device or a part of another file`);
+}
+
+function requireSize(path: string, sizeBytes: number): void {
+  if (sizeBytes > FILE_SIZE_MAX) throw new MtError('TOO_LARGE', `${path} is larger than 8 TiB`);
+}
+
+function openedFile(path: string, handle: FileHandle, identity: FileIdentity): UploadSource {
+  requireSize(path, identity.sizeBytes);
+  return {
+    path,
+    identity,
+    tree: null,
+    content: handle,
+    requireUnchanged: async () => {
+      const opened = identityOf(await handle.stat({ bigint: true }));
+      const atPath = await lstat(path, { bigint: true }).catch(() => null);
+      if (!sameFile(opened, identity) || !atPath || !sameFile(identityOf(atPath), identity)) throw changed(path);
+    },
+    close: () => handle.close(),
+  };
+}
+
+async function openedDirectory(typed: string, directory: DirectoryHandle, signal: AbortSignal): Promise<UploadSource> {
+  const { path, inode } = directory;
+  let tree: Uint8Array;
+  try {
+    tree = await scanTree(directory, signal);
+    requireSize(typed, readTreeIndex(tree).sizeBytes);
+  } catch (error) {
+    await directory.close();
+    throw error;
+  }
+  const index = readTreeIndex(tree);
+  const content = new TreeSource(directory, index);
+  return {
+    path,
+    identity: { inode, sizeBytes: index.sizeBytes, mtimeNs: 0n },
+    tree,
+    treeSize: index.document.length,
+    content,
+    requireUnchanged: async () => {
+      // Entries may have been added or removed meanwhile, so scan again.
+      if (Buffer.compare(await scanTree(directory, signal), tree) === 0) return;
+      const other = await findChangedFile(path, index);
+      throw changed(other ? `${path}/${other.path}` : path);
+    },
+    close: async () => {
+      await content.close();
+      await directory.close();
+    },
+  };
+}
+
+function pathError(path: string, cause: NodeJS.ErrnoException): MtError {
+  switch (cause.code) {
+    case 'ENOENT':
+    case 'ENOTDIR':
+      return new MtError('PATH_NOT_FOUND', `The file ${path} does not exist`);
+    case 'EACCES':
+    case 'EPERM':
+      return new MtError('PERMISSION', `You are not allowed to read ${path}`);
+    // open() returns this for a socket.
+    case 'ENXIO':
+      return neitherFileNorDirectory(path);
+    default:
+      return (
+        transientError(cause, path) ??
+        new MtError('INVALID_ARGUMENT', `${path} cannot be opened as a file (${cause.code ?? 'unknown error'})`)
+      );
+  }
+}
+
+function neitherFileNorDirectory(path: string): MtError {
+  return new MtError(
+    'INVALID_ARGUMENT',
+    `${path} is neither a file nor a directory`,
+    'Only regular files and directories can be shared.',
+  );
+}
+
+function changed(path: string): MtError {
+  return new MtError(
+    'INVALID_ARGUMENT',
+    `${path} changed while it was read`,
+    'Share it again when nothing writes to it any more.',
+  );
+}

@@ -1,0 +1,235 @@
+// `mt upload_file`: validates the path, hashes the file or directory, and registers the share. The content stays on
+// this computer.
+
+import { basename } from 'node:path';
+import { LRUCache } from 'lru-cache';
+import { closing } from '../../../codec/closing.ts';
+import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../../codec/content/manifest.ts';
+import { MtError, notLoggedIn, nullOn, withCommand } from '../../../codec/errors.ts';
+import { type FileRef, requireFileName } from '../../../codec/ids.ts';
+import { PIECE_SIZE_MIN } from '../../../codec/limits.ts';
+import { shellWord } from '../../../codec/system/base/shell-word.ts';
+import type { FileInfo } from '../../../codec/tracker/tracker-rpc.ts';
+import { sameFile } from '../../base/system/file-identity.ts';
+import { sameBytes } from '../../base/system/same-bytes.ts';
+import { COMMAND_MS_DEFAULT, type TrackerClient } from '../../network/trackers/client.ts';
+import { groupMadeAt } from '../../network/trackers/group-identity.ts';
+import type { LocalVersion, ServableShare, ShareRecord } from '../../storage/database/share-store.ts';
+import type { FileHasher } from '../../storage/disk/hash.ts';
+import { compareShare } from '../../storage/disk/tree/tree-index.ts';
+import { findHiddenEdit } from './hidden-edits.ts';
+import type { Shares } from './registry.ts';
+import { openUpload, type UploadSource } from './upload-source.ts';
+
+export interface UploadRequest {
+  /** Absolute, with symlinks unresolved. */
+  readonly path: string;
+  readonly groupId: string;
+  /** Its name in the group. Default: its name on disk. */
+  readonly fileName?: string;
+  /** `replace`: publish it as a new version. `force`: even over a version that this daemon never had. */
+  readonly mode: 'add' | 'replace' | 'force';
+  /** The version that a folder has under that name. */
+  readonly inFolder?: LocalVersion | undefined;
+  /** Succeed if the file is already shared from here. */
+  readonly orKnown?: boolean;
+  /** Applies to the tracker calls only, not to hashing. */
+  readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal;
+  readonly onProgress: (bytesDone: number, size: number) => void;
+}
+
+export interface Uploaded {
+  readonly fileName: string;
+  readonly manifest: Manifest;
+  /** False: the group had a file of this name. */
+  readonly newFile: boolean;
+  readonly version: number;
+}
+
+/** Cached manifests, up to 400 KB each, for files that get one version after another. */
+const HASHED_MAX = 8;
+
+export class Uploads {
+  readonly #shares: Shares;
+  readonly #hasher: FileHasher;
+  readonly #client: TrackerClient;
+  /** Serialises the uploads of each name, so that the second sees the result of the first. */
+  readonly #underWay = new Map<string, Promise<unknown>>();
+  /**
+   * The last manifest hashed here, by name. Downloaded ones are not used, since their piece SHA-1s were never verified.
+   */
+  readonly #hashed = new LRUCache<string, Manifest>({ max: HASHED_MAX });
+
+  constructor(parts: { shares: Shares; hasher: FileHasher; client: TrackerClient }) {
+    this.#shares = parts.shares;
+    this.#hasher = parts.hasher;
+    this.#client = parts.client;
+  }
+
+  /** The number of uploads that are queued, being hashed or being published. */
+  get underWay(): number {
+    return this.#underWay.size;
+  }
+
+  /**
+   * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT (neither file nor directory, a symlink in it, or changed meanwhile),
+   * INVALID_NAME, TOO_LARGE, ALREADY_SHARED, FILE_EXISTS, VERSION_CONFLICT, FORBIDDEN, NOT_MEMBER; or as the trackers cannot be asked.
+   */
+  async upload(request: UploadRequest): Promise<Uploaded> {
+    if (!this.#shares.session) throw notLoggedIn();
+    const fileName = request.fileName ?? requireFileName(basename(request.path));
+    return this.#serialized({ groupId: request.groupId, fileName }, () => this.#upload(request, fileName));
+  }
+
+  /** The manifest that `upload` would publish. @throws MtError as `upload` for the path. */
+  async describe(request: UploadRequest): Promise<Manifest> {
+    const source = await openUpload(request.path, request.signal);
+    return await this.#hash(source, request, source.path).finally(() => source.close());
+  }
+
+  /** Serialises work on one file name. */
+  async #serialized<T>({ groupId, fileName }: FileRef, work: () => Promise<T>): Promise<T> {
+    const key = `${groupId}/${fileName}`;
+    const before = this.#underWay.get(key);
+    const turn = (before ?? Promise.resolve()).catch(() => {}).then(work);
+    this.#underWay.set(key, turn);
+    try {
+      return await turn;
+    } finally {
+      if (this.#underWay.get(key) === turn) this.#underWay.delete(key);
+    }
+  }
+
+  async #upload(request: UploadRequest, fileName: string): Promise<Uploaded> {
+    const { groupId, timeoutMs } = request;
+    const file: FileRef = { groupId, fileName };
+    const userId = this.#shares.session?.userId;
+    await using source = closing(await openUpload(request.path, request.signal));
+    const known = this.#shares.record(file);
+    const isReplacing = request.mode !== 'add';
+    const isKnown = known !== null && isSameSource(known, source);
+    const mayBeKnown = isReplacing || request.orKnown;
+    const { inFolder } = request;
+    if ((isKnown || (inFolder && isSameSource(inFolder, source))) && !mayBeKnown) throw alreadyShared(file);
+    const { path, identity, tree } = source;
+    const [listed, madeAt] = await Promise.all([this.#askGroup(file, request), this.#askMadeAt(request)]);
+    if (!isReplacing && listed && listed.size !== identity.sizeBytes) throw fileExists(file, path);
+    const version = listed?.version ?? 1;
+    const copy = isKnown && mayBeKnown ? this.#shares.copyOf(file) : null;
+    const isListed = listed && copy && sameBytes(copy.manifestHash, listed.manifest_hash);
+    if (isListed && !(await findHiddenEdit(known!))) {
+      return { fileName, manifest: decodeManifest(copy.manifest), newFile: false, version };
+    }
+    const manifest = await this.#hash(source, request, `${groupId}/${fileName}`);
+    await source.requireUnchanged();
+    const encoded = encodeManifest(manifest);
+    const hash = manifestHash(encoded);
+    if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
+    const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
+    // Another user may have logged in meanwhile, and must not get this share.
+    if (this.#shares.session?.userId !== userId) throw notLoggedIn();
+    // The share of this name may have been added or removed during hashing.
+    const nowKnown = this.#shares.record(file);
+    if (listed && sameBytes(listed.manifest_hash, hash)) {
+      // The newest version arrived by other means, while an earlier one is still shared from here.
+      const isUpdate = nowKnown !== null && !sameBytes(nowKnown.manifestHash, hash);
+      if (isUpdate) return { fileName, manifest, ...(await this.#replace(share, hash, request)) };
+    } else if (listed && isReplacing) {
+      const last = ((inFolder?.path === path ? inFolder : known) ?? inFolder)?.manifestHash ?? listed.manifest_hash;
+      return { fileName, manifest, ...(await this.#replace(share, request.mode === 'force' ? null : last, request)) };
+    }
+    if (nowKnown && (sameBytes(nowKnown.manifestHash, hash) || !isReplacing)) {
+      return { ...(await this.#again(nowKnown, { source, hash, manifest })), version };
+    }
+    const { newFile } = await this.#shares.publish(share, timeoutMs);
+    this.#shares.versions.dropReplaced(nowKnown, share);
+    return { fileName, manifest, newFile, version };
+  }
+
+  /** The group's file of this name, or null. */
+  async #askGroup({ groupId, fileName }: FileRef, request: UploadRequest): Promise<FileInfo | null> {
+    const wait = request.timeoutMs === undefined ? {} : { timeoutMs: request.timeoutMs };
+    const ofFile = { group_id: groupId, file_name: fileName };
+    const located = this.#client.read('locate_file', ofFile, { ...wait, signal: request.signal });
+    return (await located.catch(nullOn('NO_SUCH_FILE')))?.file ?? null;
+  }
+
+  #askMadeAt({ groupId, timeoutMs, signal }: UploadRequest): Promise<number | null> {
+    return groupMadeAt(this.#client, groupId, { ...(timeoutMs !== undefined && { timeoutMs }), signal });
+  }
+
+  /** @param replaces the manifest hash of the version to replace; null for whichever is the newest. */
+  async #replace(
+    share: ServableShare,
+    replaces: Uint8Array | null,
+    { timeoutMs = COMMAND_MS_DEFAULT, signal }: UploadRequest,
+  ): Promise<{ newFile: boolean; version: number }> {
+    const session = this.#shares.session?.token;
+    if (session === undefined) throw notLoggedIn();
+    const params = {
+      group_id: share.groupId,
+      file_name: share.fileName,
+      manifest: share.manifest as Uint8Array<ArrayBuffer>,
+      replaces: replaces as Uint8Array<ArrayBuffer> | null,
+    };
+    const settings = { timeoutMs, signal, session };
+    const publish = () => this.#client.command('replace_file', params, settings);
+    const answer = await this.#shares.versions.whilePublishing(share, publish);
+    const before = this.#shares.record(share);
+    if (before && !sameBytes(before.manifestHash, share.manifestHash)) this.#shares.versions.noteReplaced(before);
+    this.#shares.becomeVersion(share, session);
+    if (answer.new_file) this.#shares.versions.dropReplaced(before, share);
+    return { newFile: answer.new_file, version: answer.version };
+  }
+
+  /** Handles an upload under a name that is already shared from here. */
+  async #again(
+    known: ShareRecord,
+    found: { source: UploadSource; hash: Uint8Array; manifest: Manifest },
+  ): Promise<Omit<Uploaded, 'version'>> {
+    if (!Buffer.from(known.manifestHash).equals(found.hash)) throw fileExists(known, found.source.path);
+    const { path, identity, tree } = found.source;
+    if (known.path === path && (await compareShare(known)) === 'intact') throw alreadyShared(known);
+    this.#shares.relocate(known, path, identity, tree);
+    return { fileName: known.fileName, manifest: found.manifest, newFile: false };
+  }
+
+  async #hash({ content, identity, treeSize }: UploadSource, request: UploadRequest, key: string): Promise<Manifest> {
+    const { sizeBytes } = identity;
+    const onProgress = (bytesDone: number) => request.onProgress(bytesDone, sizeBytes);
+    const before = this.#hashed.get(key);
+    const manifest = await this.#hasher.hash({
+      handle: content,
+      sizeBytes,
+      before,
+      signal: request.signal,
+      onProgress,
+    });
+    // Small files are not cached: they hash quickly, and there are many of them.
+    if (sizeBytes > PIECE_SIZE_MIN) this.#hashed.set(key, manifest);
+    return treeSize === undefined ? manifest : { ...manifest, treeSize };
+  }
+}
+
+/** Whether it is already shared from here and unchanged since. */
+function isSameSource(known: LocalVersion, { path, identity, tree }: UploadSource): boolean {
+  if (known.path !== path || !sameFile(known, identity)) return false;
+  return tree && known.tree ? sameBytes(known.tree, tree) : !tree && !known.tree;
+}
+
+function alreadyShared({ groupId, fileName }: FileRef): MtError {
+  return new MtError('ALREADY_SHARED', `You already share "${fileName}" in ${groupId} from here`);
+}
+
+function fileExists({ groupId, fileName }: FileRef, path: string): MtError {
+  return new MtError(
+    'FILE_EXISTS',
+    `The group ${groupId} already has a different file named "${fileName}"`,
+    withCommand(
+      'To make yours its new version: ',
+      `mt upload_file ${shellWord(path)} ${groupId} --replace`,
+      '. Otherwise rename it.',
+    ),
+  );
+}

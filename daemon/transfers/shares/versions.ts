@@ -1,0 +1,275 @@
+// Tracks which shares are outdated, and the local copies of earlier versions and removed files. Those copies are served
+// to ticket holders, so that an earlier version can be fetched and a removed file restored. `mt show_shares` does not
+// list them.
+import { isMtError } from '../../../codec/errors.ts';
+import { type FileRef, userFileKey } from '../../../codec/ids.ts';
+import { RETIRED_MS } from '../../../codec/limits.ts';
+import type { FileIdentity } from '../../base/system/file-identity.ts';
+import { sameBytes } from '../../base/system/same-bytes.ts';
+import type { EarlierCopy, EarlierStore } from '../../storage/database/earlier-store.ts';
+import type { StoredSession } from '../../storage/database/settings-store.ts';
+import type { ServableShare, ShareRecord } from '../../storage/database/share-store.ts';
+import { type CopyState, copyStateOf } from './copy-state.ts';
+
+/** The part of the share registry that this file uses. */
+export interface VersionsOwner {
+  readonly session: StoredSession | null;
+  record(file: FileRef): ShareRecord | null;
+  copyOf(file: FileRef): ServableShare | null;
+  becomeVersion(share: ServableShare, session: string): void;
+  /** Tells the trackers that this content is no longer here. */
+  tellLost(file: FileRef, manifestHash: Uint8Array): void;
+}
+
+/** No running fetch can be unaware of a replacement that is older than this. */
+const FETCH_MS_MAX = 60 * 60_000;
+
+export class ShareVersions {
+  readonly #owner: VersionsOwner;
+  readonly #store: EarlierStore;
+  /** By user, file and content. */
+  readonly #copies = new Map<string, EarlierCopy>();
+  /** The newest version of files of which this daemon shares an earlier one. */
+  readonly #newer = new Map<string, number>();
+  /** Copies that cannot be read now. */
+  #unreadable: ReadonlySet<EarlierCopy> = new Set();
+  #checking: Promise<EarlierCopy[]> | null = null;
+  /** The keys of contents that were published without an answer, and so may have become the newest version. */
+  readonly #publishing = new Set<string>();
+  /** The files whose new version waits for the trackers' answer. */
+  readonly #replacing = new Set<string>();
+  /** When versions were replaced from here, on the clock of performance.now(). */
+  readonly #replacedAtMs = new Map<string, number>();
+  /**
+   * Whether the shares were compared with the trackers' listing in this session. Until then a copy may belong to a
+   * listed file, which dropping it would remove from the group.
+   */
+  isCompared = false;
+  /** Copies of versions that the trackers just replaced or removed, which belong to no listed file. */
+  readonly #fresh = new WeakSet<EarlierCopy>();
+
+  constructor(owner: VersionsOwner, store: EarlierStore) {
+    this.#owner = owner;
+    this.#store = store;
+    for (const copy of store.all()) this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), copy);
+  }
+
+  /** Records the group's current version of a file. */
+  note(file: FileRef, version: number, manifestHash: Uint8Array): void {
+    const session = this.#owner.session;
+    if (!session) return;
+    // A local copy has become current: its removed file or earlier version was restored.
+    const copy = this.find(file, manifestHash);
+    if (copy) this.#owner.becomeVersion(copy, session.token);
+    const record = this.#owner.record(file);
+    if (!record || sameBytes(record.manifestHash, manifestHash)) this.forget(session.userId, file);
+    else this.#newer.set(userFileKey(session.userId, file), version);
+  }
+
+  /** The group's newest version, when the one that is shared from here is an earlier one. */
+  newer(file: FileRef): number | null {
+    if (this.#newer.size === 0) return null;
+    const user = this.#owner.session?.userId;
+    return (user !== undefined && this.#newer.get(userFileKey(user, file))) || null;
+  }
+
+  /** Records that a version published from here replaces this one. */
+  noteReplaced(before: ShareRecord): void {
+    const nowMs = performance.now();
+    for (const [key, atMs] of this.#replacedAtMs) if (nowMs - atMs > FETCH_MS_MAX) this.#replacedAtMs.delete(key);
+    this.#replacedAtMs.set(copyKey(before.userId, before, before.manifestHash), nowMs);
+  }
+
+  /** Whether a newer version was published from here while this one was still being fetched. */
+  isReplaced(share: ServableShare, seenAtMs = Number.POSITIVE_INFINITY): boolean {
+    const user = this.#owner.session?.userId;
+    const atMs = user === undefined ? undefined : this.#replacedAtMs.get(copyKey(user, share, share.manifestHash));
+    return atMs !== undefined && seenAtMs < atMs;
+  }
+
+  /** Clears the record of a newer version, because the share is now current or has ended. */
+  forget(userId: string, file: FileRef): void {
+    this.#newer.delete(userFileKey(userId, file));
+  }
+
+  find(file: FileRef, manifestHash: Uint8Array): ServableShare | null {
+    const copy = this.#record(file, manifestHash);
+    const manifest = copy && this.#store.manifest(copy);
+    return manifest && { ...copy, manifest };
+  }
+
+  /**
+   * Keeps the current share as an earlier copy before another content takes its name, unless the path or the content is
+   * the same.
+   * @returns the kept copy, which must be announced.
+   */
+  keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): ServableShare | null {
+    const before = this.#owner.copyOf(file);
+    if (!before || (next && (before.path === next.path || sameBytes(before.manifestHash, next.manifestHash))))
+      return null;
+    this.add(before);
+    return before;
+  }
+
+  /**
+   * Drops the copy of a removed file whose path now holds a new one. The trackers would otherwise send peers here for
+   * it.
+   */
+  dropReplaced(known: ShareRecord | null, { path, manifestHash }: ServableShare): void {
+    if (known?.path !== path || sameBytes(known.manifestHash, manifestHash)) return;
+    this.#owner.tellLost(known, known.manifestHash);
+  }
+
+  add(share: ServableShare, isUnanswered = false): void {
+    const { manifest, tree = null, groupId, fileName, path } = share;
+    const { manifestHash, inode, sizeBytes, mtimeNs } = share;
+    const { userId } = this.#owner.session!;
+    const identity = { path, manifestHash, inode, sizeBytes, mtimeNs, tree };
+    const copy: EarlierCopy = { userId, groupId, fileName, ...identity, addedAtMs: Date.now(), isUnanswered };
+    this.#delete(this.#record(copy, manifestHash));
+    this.#store.put(copy, manifest);
+    this.#copies.set(copyKey(userId, copy, manifestHash), copy);
+    this.#fresh.add(copy);
+  }
+
+  /**
+   * Publishes a new version, recording the intent first. If the answer is lost or the daemon exits, a later listing
+   * shows whether it became the newest version (`note`).
+   */
+  async whilePublishing<T>(share: ServableShare, publish: () => Promise<T>): Promise<T> {
+    const isNoted = this.#record(share, share.manifestHash) !== null;
+    const key = copyKey(this.#owner.session!.userId, share, share.manifestHash);
+    this.#publishing.add(key);
+    this.#replacing.add(userFileKey('', share));
+    try {
+      // The flush may take a while, since the disk may still be writing the file that was just saved.
+      if (!isNoted) await this.#store.durably(() => this.add(share, true));
+      return await publish();
+    } catch (error) {
+      if (isMtError(error, 'OUTCOME_UNKNOWN', 'CANCELLED', 'CLOSED')) throw error;
+      this.#publishing.delete(key);
+      if (!isNoted) this.release(share, share.manifestHash);
+      throw error;
+    } finally {
+      this.#replacing.delete(userFileKey('', share));
+    }
+  }
+
+  isReplacing(file: FileRef): boolean {
+    return this.#replacing.has(userFileKey('', file));
+  }
+
+  /**
+   * Checks every copy. Those that are changed, deleted or expired are forgotten, and the trackers are told.
+   * @param nowMs a lower bound on the current time, in Unix ms.
+   * @returns the copies whose inode changed. Only their content can show whether they are the same.
+   */
+  check(nowMs: number): Promise<EarlierCopy[]> {
+    // Concurrent callers share one run, since every failed peer request triggers one.
+    this.#checking ??= this.#check(nowMs).finally(() => {
+      this.#checking = null;
+    });
+    return this.#checking;
+  }
+
+  async #check(nowMs: number): Promise<EarlierCopy[]> {
+    const renumbered: EarlierCopy[] = [];
+    const unreadable = new Set<EarlierCopy>();
+    for (const copy of this.#own()) {
+      const fate = await copyStateOf(copy);
+      // Moved during the check.
+      if (this.#record(copy, copy.manifestHash) !== copy) continue;
+      if (fate === 'renumbered') renumbered.push(copy);
+      if (fate !== 'intact') unreadable.add(copy);
+      if (this.#isOver(copy, fate, nowMs)) {
+        this.#delete(copy);
+        this.#owner.tellLost(copy, copy.manifestHash);
+      }
+    }
+    this.#unreadable = unreadable;
+    return renumbered;
+  }
+
+  #isOver(copy: EarlierCopy, fate: CopyState, nowMs: number): boolean {
+    const isUnderWay = this.#publishing.has(copyKey(copy.userId, copy, copy.manifestHash));
+    if (!(this.isCompared || this.#fresh.has(copy)) || isUnderWay) return false;
+    return fate === 'changed' || fate === 'absent' || nowMs - copy.addedAtMs > RETIRED_MS;
+  }
+
+  /** For heartbeats: the removed files that this daemon cannot serve now. */
+  shortfalls(): { group_id: string; file_name: string; pieces: number }[] {
+    if (this.#unreadable.size === 0) return [];
+    const copies = this.#own().filter((copy) => !this.#owner.record(copy));
+    const readable = new Set(copies.filter((copy) => !this.#unreadable.has(copy)).map((copy) => userFileKey('', copy)));
+    const lacking = new Map(copies.map((copy) => [userFileKey('', copy), copy]));
+    return [...lacking]
+      .filter(([key]) => !readable.has(key))
+      .map(([, { groupId, fileName }]) => ({ group_id: groupId, file_name: fileName, pieces: 0 }));
+  }
+
+  get isEmpty(): boolean {
+    return this.#copies.size === 0;
+  }
+
+  /** Groups of which there are copies. */
+  groups(): string[] {
+    return this.#own().map(({ groupId }) => groupId);
+  }
+
+  /** Copies in this group. */
+  of(groupId: string): EarlierCopy[] {
+    return this.#own().filter((copy) => copy.groupId === groupId);
+  }
+
+  /** The versions of this file that were recorded at this path. */
+  at(file: FileRef, path: string): ServableShare[] {
+    const copies = this.#own().filter((copy) => copy.path === path && userFileKey('', copy) === userFileKey('', file));
+    return copies.flatMap((copy) => this.find(copy, copy.manifestHash) ?? []);
+  }
+
+  /** Records a copy's new path, or the identity of another file with the same content. */
+  moved(copy: EarlierCopy, path: string, identity: FileIdentity = copy): void {
+    const { inode, sizeBytes, mtimeNs } = identity;
+    this.#change(copy, { path, inode, sizeBytes, mtimeNs });
+  }
+
+  #change(copy: EarlierCopy, change: Partial<EarlierCopy>): void {
+    const manifest = this.#store.manifest(copy);
+    if (!manifest) return;
+    const next = { ...copy, ...change };
+    this.#store.put(next, manifest);
+    this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), next);
+  }
+
+  /** Forgets a copy whose loss the trackers already know. */
+  release(file: FileRef, manifestHash: Uint8Array): void {
+    this.#delete(this.#record(file, manifestHash));
+  }
+
+  /** Called when the user has left the group. */
+  dropGroup(groupId: string): void {
+    for (const copy of this.#own()) if (copy.groupId === groupId) this.#delete(copy);
+  }
+
+  #own(): EarlierCopy[] {
+    const user = this.#owner.session?.userId;
+    return [...this.#copies.values()].filter(({ userId }) => userId === user);
+  }
+
+  #record(file: FileRef, manifestHash: Uint8Array): EarlierCopy | null {
+    const user = this.#owner.session?.userId;
+    return (user !== undefined && this.#copies.get(copyKey(user, file, manifestHash))) || null;
+  }
+
+  #delete(copy: EarlierCopy | null): void {
+    if (!copy) return;
+    const key = copyKey(copy.userId, copy, copy.manifestHash);
+    this.#store.delete(copy);
+    this.#copies.delete(key);
+    this.#publishing.delete(key);
+  }
+}
+
+function copyKey(userId: string, file: FileRef, manifestHash: Uint8Array): string {
+  return `${userFileKey(userId, file)}/${Buffer.from(manifestHash).toString('hex')}`;
+}

@@ -1,0 +1,18 @@
+// Which directories only this computer writes to.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { isLocal } from '../../../../daemon/base/system/local-disks.ts';
+import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
+
+const test = suite('local disks');
+
+testOrSkip(
+  test,
+  'memory is a disk of this computer; what is unknown may be anybody’s',
+  onlyOnLinux('/dev/shm and /proc'),
+  async () => {
+    assert.equal([await isLocal('/dev/shm'), await isLocal('/proc')], [true, false]);
+  },
+);
+
+test.run();

@@ -1,0 +1,42 @@
+// A sharer that cannot be dialled is called through the trackers, and dials. What goes on there is the same as on any other link.
+import { randomBytes } from 'node:crypto';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { World } from '../../../data-plane-world.ts';
+
+const test = suite('connection reversal');
+
+test('a sharer that nobody can dial is called, and serves on what it dials, whatever its own clock says', async () => {
+  const world = new World();
+  world.aheadMs = 3_600_000;
+  try {
+    const alice = await world.daemon('alice');
+    const bob = await world.daemon('bob');
+    const content = randomBytes(3_000_000);
+    world.closed.add('alice');
+    alice.share('file', content);
+    await bob.download('file').answer;
+    assert.ok(bob.read('file').equals(content));
+    assert.is(world.calls, 1);
+  } finally {
+    await world.close();
+  }
+});
+
+test('of many small files each is called for once', async () => {
+  const world = new World();
+  try {
+    const alice = await world.daemon('alice');
+    const bob = await world.daemon('bob');
+    world.closed.add('alice');
+    const names = Array.from({ length: 80 }, (_, at) => `file-${at}`);
+    for (const name of names) alice.share(name, randomBytes(1_000));
+    await Promise.all(names.map((name) => bob.download(name).answer));
+    // A call that is refused would be repeated.
+    assert.is(world.calls, names.length);
+  } finally {
+    await world.close();
+  }
+});
+
+test.run();

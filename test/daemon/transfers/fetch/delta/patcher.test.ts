@@ -1,0 +1,85 @@
+// Pieces are made of the basis and the few bytes that differ, whether or not they fit the memory for arriving content.
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { encodeSignatures } from '../../../../../codec/content/chunk-signatures.ts';
+import type { Parts } from '../../../../../daemon/network/peer/connection/link-messages.ts';
+import { PieceDisk } from '../../../../../daemon/storage/disk/piece-disk.ts';
+import { SLOT_SIZE_MAX, SlotPool } from '../../../../../daemon/storage/disk/slots.ts';
+import { Patcher } from '../../../../../daemon/transfers/fetch/delta/patcher.ts';
+import type { OnGained } from '../../../../../daemon/transfers/fetch/delta/piece-pipeline.ts';
+import { makeFile } from '../../../../harness/files.ts';
+import { openUpdate } from './updates.ts';
+
+const KIB = 1024;
+/** Chunks of a piece that holds an edit, at most. */
+const NEW_BYTES_MAX = 3 * 4 * KIB;
+const test = suite('patcher');
+
+/** What is said of the first piece, from its new and its old bytes, and which pieces count then. */
+const CASES: { what: string; told: (now: Buffer, old: Buffer) => Buffer; right: number[] }[] = [
+  { what: 'one edited in its middle, one moved, and the last one shorter', told: (now) => now, right: [0, 1, 2] },
+  { what: 'signatures that hide the edit make no piece', told: (_now, old) => old, right: [1, 2] },
+  {
+    what: 'nor one with chunks in a false order',
+    told: (now) => Buffer.concat([now.subarray(4 * KIB), now.subarray(0, 4 * KIB)]),
+    right: [1, 2],
+  },
+  { what: 'nor one that is too short', told: (now) => now.subarray(now.length / 2), right: [1, 2] },
+];
+
+for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
+  for (const { what, told, right } of CASES) {
+    test(`pieces of ${pieceSize / KIB} KiB: ${what}`, async () => {
+      const dir = mkdtempSync(join(tmpdir(), 'mt-patching-'));
+      const pool = new SlotPool(4 * SLOT_SIZE_MAX);
+      const disk = new PieceDisk(pool, (error) => {
+        throw error;
+      });
+      const path = join(dir, 'old');
+      makeFile(path, 3 * pieceSize - 5_000, 'patching');
+      const before = readFileSync(path);
+      const edited = Buffer.from(before.subarray(0, pieceSize));
+      edited.write('changed', pieceSize / 2);
+      const after = Buffer.concat([edited, Buffer.from('0123456789'), before.subarray(pieceSize)]);
+      const { file, old, partPath } = await openUpdate(disk, { dir, path, after, pieceSize });
+      const bytesOf = (piece: number) => after.subarray(piece * pieceSize, (piece + 1) * pieceSize);
+      let received = 0;
+      const links = {
+        describe: async (piece: number) =>
+          encodeSignatures(piece === 0 ? told(edited, before.subarray(0, pieceSize)) : bytesOf(piece), pieceSize),
+        receive: async (piece: number, into: Buffer, parts: Parts) => {
+          // Who is given up may still write there.
+          assert.is.not(into.buffer, pool.memory);
+          for (const [offset, size] of parts) received += bytesOf(piece).copy(into, offset, offset, offset + size);
+          return true;
+        },
+      } as never;
+      const gained: number[] = [];
+      try {
+        const { signal } = new AbortController();
+        const patcher = new Patcher({ links, old, file, disk, pool, signal });
+        const onGained: OnGained = (piece, _slot, done) => {
+          gained.push(piece);
+          done();
+        };
+        const made = await patcher.patch([0, 1, 2], [], onGained);
+        assert.equal([made.sort(), gained.sort()], [right, right]);
+        assert.ok(received <= NEW_BYTES_MAX, `${received} bytes were asked for`);
+        // A lie costs no more than that piece as a whole.
+        if (!made.includes(0)) await patcher.fetch([0], onGained);
+        assert.ok(readFileSync(partPath).equals(after));
+        assert.is(pool.usedBytes, 0);
+      } finally {
+        await old.close();
+        await file.close();
+        await disk.close();
+        rmSync(dir, { recursive: true, force: true });
+      }
+    });
+  }
+}
+
+test.run();
