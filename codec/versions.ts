@@ -6,7 +6,7 @@
  * (cluster/node/membership/upgrade.ts), so that no tracker meets an entry that it cannot apply. The first change after
  * a release raises the number, and later changes share it.
  */
-export const RULES_VERSION = 7;
+export const RULES_VERSION = 8;
 
 /** The first log rules with each feature. */
 export const RULES_SINCE = {
@@ -63,7 +63,10 @@ export const RULES_SINCE = {
   store: 7,
 } as const;
 
-/** The protocol versions that this program speaks. A connection uses the highest that both ends know. */
+/**
+ * The protocol versions that this program speaks, which each hello carries. Version 1 refuses whatever it does not know;
+ * later ones ignore unknown error codes, fields and values (codec/wire/lenient.ts).
+ */
 export const PROTOCOL_VERSION_MIN = 1;
 export const PROTOCOL_VERSION_MAX = 8;
 
