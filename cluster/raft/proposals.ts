@@ -1,6 +1,6 @@
 /**
- * What enters the log at a leader: commands, and changes of membership. Owns every reason to refuse one. Nothing that was
- * refused is in the log; everything accepted ends committed, or unknown when leadership is lost first.
+ * Appends commands and membership changes to the leader's log, or refuses them. A refused proposal is never in the log.
+ * An accepted proposal commits, or is reported as unknown if leadership is lost first.
  */
 import { applyChange, encodeMembership } from './membership.ts';
 import { majority } from './quorum.ts';
@@ -8,7 +8,7 @@ import { syncPeers } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { Entry, EntryKind, MembershipChange, NodeId, Proposal, Ref, RefusalReason } from './types.ts';
 
-/** A learner this many entries behind the commit index would stall the first commit that needs it. */
+/** The most entries by which a learner may lag at its promotion. More would stall the first commit that needs it. */
 const PROMOTE_LAG_MAX = 1_000;
 
 export function propose(s: RaftState, proposals: readonly Proposal[]): void {
@@ -37,7 +37,10 @@ function append(s: RaftState, ref: Ref, kind: EntryKind, data: Uint8Array, sizeB
   return entry;
 }
 
-/** One change at a time, by a leader whose commit index is known to be the cluster's (scenarios 25, 26). */
+/**
+ * Proposes a membership change. Only one may be in flight, and the leader must have committed an entry of its own term
+ * (scenarios 25, 26).
+ */
 export function changeMembership(s: RaftState, ref: Ref, change: MembershipChange): void {
   const next = applyChange(s.membership, change);
   const reason = refusal(s, 0) ?? (next === null ? 'invalid_change' : changeRefusal(s, change));
@@ -62,7 +65,10 @@ function changeRefusal(s: RaftState, change: MembershipChange): RefusalReason | 
   return ready ? null : 'behind';
 }
 
-/** Without `node`, would a majority of the voters be there to carry on? A silent one, or one with a full disk, cannot even elect. */
+/**
+ * Reports whether a majority of the remaining voters is available after `node` is removed. A voter that is inactive or
+ * has a full disk cannot even vote.
+ */
 function leavesQuorum(s: RaftState, node: NodeId): boolean {
   if (!s.membership.voters.includes(node)) return true;
   const left = s.membership.voters.filter((voter) => voter !== node);

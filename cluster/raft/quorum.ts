@@ -3,14 +3,14 @@
  */
 import type { NodeId } from './types.ts';
 
-/** The fewest voters that form a majority of `count`. */
+/** Returns the fewest voters that form a majority of `count`. */
 export function majority(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
 /**
- * The largest number that a majority of voters has reached: the commit index from match indexes, the confirmed read round
- * from acknowledged rounds. 0 without voters: nobody can agree to anything.
+ * Returns the largest number that a majority of voters has reached, or 0 without voters. This derives the commit index
+ * from match indexes, and the confirmed read round from acknowledged rounds.
  */
 export function reachedByMajority(voters: readonly NodeId[], reached: (voter: NodeId) => number): number {
   if (voters.length === 0) return 0;
@@ -20,7 +20,7 @@ export function reachedByMajority(voters: readonly NodeId[], reached: (voter: No
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** Votes of non-voters are ignored. A missing vote may still arrive. */
+/** Tallies the votes, ignoring those of non-voters. A missing vote may still arrive. */
 export function voteResult(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): VoteResult {
   let granted = 0;
   let refused = 0;

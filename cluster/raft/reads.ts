@@ -1,9 +1,9 @@
 /**
- * Linearizable reads without a log entry (thesis §6.4, ReadIndex). The leader notes its commit index, then makes sure by a
- * round of heartbeats that it still led afterwards. Owns the rounds; takes no clock's word for leadership (no lease).
+ * Linearizable reads without a log entry (thesis §6.4, ReadIndex). The leader records its commit index, then confirms
+ * its leadership with a round of heartbeats. No lease is used, so reads do not depend on clocks.
  *
- * Rounds are numbered within a term, and a node is leader of a term at most once, so a late reply can only confirm a round
- * that it answers (scenario 32). Reads that come while rounds are under way share the next one.
+ * Rounds are numbered within a term, and a node leads a term at most once, so a late reply can only confirm its own
+ * round (scenario 32). Reads that arrive while rounds are in flight share the next round.
  */
 import type { ReadReply, ReadRequest } from './messages.ts';
 import { reachedByMajority } from './quorum.ts';
@@ -31,7 +31,7 @@ function isFull(s: RaftState): boolean {
   return s.waitingReads.length >= s.config.pendingReadsMax;
 }
 
-/** A follower asks on behalf of its own clients. */
+/** Queues a read that a follower forwarded for its clients, or refuses it. */
 export function onReadRequest(s: RaftState, m: ReadRequest): void {
   if (s.role === 'leader' && !isFull(s)) s.waitingReads.push({ from: m.from, boot: m.boot, id: m.id });
   else sendReadReply(s, m, null);
@@ -53,7 +53,7 @@ export function onReadReply(s: RaftState, m: ReadReply): void {
   }
 }
 
-/** One tick of anyone but a leader: a request or its answer may be lost. */
+/** Times out forwarded reads, since a request or its reply may be lost. Runs on each tick of a non-leader. */
 export function tickAskedReads(s: RaftState): void {
   for (const [id, { refs, atTick }] of s.askedReads) {
     if (s.now - atTick < s.electionTicks) break;
@@ -62,7 +62,7 @@ export function tickAskedReads(s: RaftState): void {
   }
 }
 
-/** All reads of one step go to the leader as one request. */
+/** Forwards all reads of this step to the leader as one request. */
 export function askLeader(s: RaftState): void {
   if (s.unsentReads.length === 0 || s.leader === null || s.role === 'leader') return;
   const id = ++s.lastReadId;
@@ -71,7 +71,7 @@ export function askLeader(s: RaftState): void {
   s.out.sendNow.push({ type: 'read_request', from: s.id, to: s.leader, term: s.term, boot: s.config.boot, id });
 }
 
-/** Starts a round for the waiting reads, and answers those whose round a majority has confirmed. */
+/** Starts a round for the waiting reads, and completes the reads whose round a majority has confirmed. */
 export function runReadRounds(s: RaftState): void {
   // Before the no-op commits, this commit index may be older than what the last leader acknowledged (scenario 31).
   if (s.waitingReads.length > 0 && s.committedInTerm && s.rounds.length < ROUNDS_MAX) {

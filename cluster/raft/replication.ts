@@ -1,6 +1,6 @@
 /**
- * The leader's side of the log: what is sent to whom, what a reply proves, what is committed. Appends go out while the
- * leader's own write is still under way; its own copy counts like any other, when it is durable.
+ * The leader's side of log replication: sends appends, handles replies and advances the commit index. Appends are sent
+ * in parallel with the leader's own write, whose copy counts only once it is durable.
  */
 import type { AppendReply, HeartbeatReply } from './messages.ts';
 import type { Progress } from './progress.ts';
@@ -12,10 +12,10 @@ import type { RaftState } from './state.ts';
 import type { Entry, Index, NodeId } from './types.ts';
 
 const NO_ENTRIES: readonly Entry[] = [];
-/** Entries of one append, however small: bounds what a receiver must decode at a time. The wire schema has the same limit. */
+/** The most entries in one append, which bounds a receiver's decoding work. The wire schema has the same limit. */
 export const APPEND_ENTRIES_MAX = 4_096;
 
-/** One tick of a leader. */
+/** Advances a leader by one tick: sends heartbeats when due, and steps down without an active quorum. */
 export function tickLeader(s: RaftState): void {
   if (++s.heartbeatTicks >= s.config.heartbeatTicks) {
     sendHeartbeats(s);
@@ -24,7 +24,7 @@ export function tickLeader(s: RaftState): void {
   if (!hearsQuorum(s)) becomeFollower(s, s.term, null, 'heard from no majority for an election timeout');
 }
 
-/** A majority of the voters was heard within the election timeout (scenario 8). */
+/** Reports whether a majority of the voters was active within the election timeout (scenario 8). */
 function hearsQuorum(s: RaftState): boolean {
   const heard = reachedByMajority(s.membership.voters, (id) => {
     if (id === s.id) return 1;
@@ -34,7 +34,7 @@ function hearsQuorum(s: RaftState): boolean {
   return heard === 1;
 }
 
-/** Sends everyone what the windows allow, and the commit index to those who have not been told. */
+/** Sends each peer the entries that its window allows, and the commit index if that has not been sent yet. */
 export function replicate(s: RaftState): void {
   for (const peer of s.peers.values()) {
     while (!peer.paused && (peer.state === 'probe' || peer.next <= s.log.last)) {
@@ -44,7 +44,7 @@ export function replicate(s: RaftState): void {
   }
 }
 
-/** False when the entries are gone, and a snapshot takes their place. */
+/** Sends the peer its next entries. Returns false if they are purged, so that the peer needs a snapshot. */
 function sendNext(s: RaftState, peer: Progress): boolean {
   const prevIndex = peer.next - 1;
   const hasEntries = peer.next <= s.log.last;
@@ -74,7 +74,7 @@ function onAccepted(s: RaftState, peer: Progress, index: Index): void {
   if (peer.state === 'probe') peer.becomeReplicate();
   if (peer.state !== 'snapshot') return;
   if (s.log.isReadable(peer.match + 1)) peer.becomeReplicate();
-  // It has that snapshot, but what follows was purged meanwhile: the next one, whatever becomes of the stream.
+  // The peer has the snapshot, but the entries after it were purged meanwhile. Start over, however the stream ends.
   else if (peer.match >= peer.snapshotIndex) peer.becomeProbe(peer.match + 1);
 }
 
@@ -88,7 +88,7 @@ function onRefused(s: RaftState, peer: Progress, m: AppendReply): void {
     peer.becomeProbe(peer.match + 1);
     return;
   }
-  // In a probe only the newest question counts; an older answer was overtaken.
+  // Only the reply to the newest probe counts. Older replies are stale.
   if (m.index !== peer.next - 1) return;
   const floor = s.log.firstIndex() - 1;
   const from = Math.min(m.hintIndex, s.log.last);
@@ -102,18 +102,21 @@ export function onHeartbeatReply(s: RaftState, m: HeartbeatReply): void {
   peer.fit = m.fit;
   peer.round = Math.max(peer.round, Math.min(m.round, s.round));
   if (peer.state === 'probe') peer.probeSent = false;
-  // Something that was sent may be lost, and the window with it: ask whether the logs meet where they should.
+  // An append may have been lost, which would block the window. Check that the logs match where expected.
   if (peer.state === 'replicate' && peer.match < s.log.last) sendEmptyAppend(s, peer, peer.next - 1);
   else if (m.commit < Math.min(s.commit, peer.match)) peer.toldCommit = Math.min(peer.toldCommit, m.commit);
 }
 
-/** What is on its way to that peer is probably lost. A snapshot's stream reports by itself. */
+/** Falls back to probing, since the appends in flight are probably lost. A snapshot stream reports its own failure. */
 export function onPeerUnreachable(s: RaftState, node: NodeId): void {
   const peer = s.peers.get(node);
   if (peer !== undefined && peer.state === 'replicate') peer.becomeProbe(peer.match + 1);
 }
 
-/** Notes that a peer answered; null when it is none, or when an earlier boot of it speaks (scenario 16). */
+/**
+ * Records contact with a reply's sender and returns its progress. Returns null if the sender is not a peer, or the
+ * reply is from an earlier boot (scenario 16).
+ */
 function hear(s: RaftState, m: AppendReply | HeartbeatReply): Progress | null {
   const peer = s.peers.get(m.from);
   if (peer === undefined || m.boot < peer.boot) return null;

@@ -9,7 +9,9 @@ import type { NodeId, Term } from './types.ts';
 
 const NO_DATA = new Uint8Array(0);
 
-/** Follows `leader`, or nobody yet, in `term`. `reason` says in words why leadership, if held, is given up. */
+/**
+ * Becomes a follower of `leader` (null if unknown) in `term`. `reason` is the log message for a leader that steps down.
+ */
 export function becomeFollower(s: RaftState, term: Term, leader: NodeId | null, reason: string): void {
   invariant(term >= s.term, `term would fall from ${s.term} to ${term}`);
   if (s.role === 'leader') abdicate(s, reason);
@@ -33,7 +35,7 @@ export function becomePreCandidate(s: RaftState): void {
   s.votes.set(s.id, true);
 }
 
-/** The own vote counts only when it is durable (`countOwnVote`). */
+/** Becomes a candidate in the next term. The node's own vote counts only once it is durable (`countOwnVote`). */
 export function becomeCandidate(s: RaftState): void {
   s.term++;
   s.vote = s.id;
@@ -63,11 +65,11 @@ export function becomeLeader(s: RaftState): void {
   syncPeers(s);
   s.uncommittedBytes = 0;
   s.termStart = s.log.last + 1;
-  // Commits nothing old by counting, but everything old with it (thesis §3.6.2).
+  // Entries of older terms cannot be committed by counting replicas. They commit with this no-op (thesis §3.6.2).
   s.log.append({ index: s.termStart, term: s.term, kind: 'noop', data: NO_DATA, sizeBytes: 0 });
 }
 
-/** Makes the leader's list of peers that of the membership in force. */
+/** Updates the leader's peers to match the current membership. */
 export function syncPeers(s: RaftState): void {
   const members = new Set([...s.membership.voters, ...s.membership.learners]);
   members.delete(s.id);
@@ -76,8 +78,8 @@ export function syncPeers(s: RaftState): void {
 }
 
 /**
- * Gives up leadership of the term, asking the voter that is furthest to take over, if one is there. The term stays: nothing
- * need be written for it, so a node with a dead disk can do it.
+ * Steps down, and sends `timeout_now` to the best transferee, if any. The term is unchanged and nothing is written, so
+ * this works with a failed disk.
  */
 export function relinquish(s: RaftState, reason: string): void {
   const transferee = bestTransferee(s);
@@ -85,7 +87,7 @@ export function relinquish(s: RaftState, reason: string): void {
   becomeFollower(s, s.term, null, reason);
 }
 
-/** The active, fit voter with the longest matching log. */
+/** Returns the active, fit voter with the longest matching log. */
 export function bestTransferee(s: RaftState): Progress | null {
   let best: Progress | null = null;
   for (const peer of s.peers.values()) {
@@ -97,7 +99,7 @@ export function bestTransferee(s: RaftState): Progress | null {
 
 function abdicate(s: RaftState, reason: string): void {
   s.out.reason = reason;
-  // They are in the log and may still commit under the next leader: never "failed" (scenario 8).
+  // These proposals may still commit under the next leader, so they must not be reported as failed (scenario 8).
   for (const { ref } of s.pending) s.out.unknown.push(ref);
   s.pending = [];
   if (s.transfer !== null) {
@@ -106,7 +108,7 @@ function abdicate(s: RaftState, reason: string): void {
     s.transfer = null;
   }
   for (const read of [...s.waitingReads, ...s.rounds.flatMap((round) => round.reads)]) {
-    // A follower's read is lost with the leader it was sent to, and that follower knows.
+    // A follower fails its forwarded reads by itself when its leader changes.
     if ('ref' in read) s.out.refuseRead(read.ref, 'read_lost');
   }
   s.waitingReads = [];

@@ -5,7 +5,7 @@ import type { Entry, Index } from './types.ts';
 
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** "I still lead", and the newest read round. */
+/** Sends every peer a heartbeat, which carries the newest read round. */
 export function sendHeartbeats(s: RaftState): void {
   s.heartbeatTicks = 0;
   for (const to of s.peers.keys()) {
@@ -14,15 +14,15 @@ export function sendHeartbeats(s: RaftState): void {
 }
 
 /**
- * Tells the commit index, and finds out whether the log really meets at `prevIndex`; takes no room in the window. When that
- * index is purged here there is nothing left to wait for: the member is probed where it was last known to be.
+ * Sends the commit index and checks that the logs match at `prevIndex`, without using the in-flight window. If
+ * `prevIndex` is purged here, probes the peer from its match index instead.
  */
 export function sendEmptyAppend(s: RaftState, peer: Progress, prevIndex: Index): void {
   if (s.log.term(prevIndex) === null) peer.becomeProbe(peer.match + 1);
   else sendAppend(s, peer, prevIndex, NO_ENTRIES);
 }
 
-/** Entries that follow `prevIndex`, whose term must be known. */
+/** Sends the entries that follow `prevIndex`, whose term must be known. */
 export function sendAppend(s: RaftState, peer: Progress, prevIndex: Index, entries: readonly Entry[]): void {
   peer.toldCommit = s.commit;
   s.out.sendNow.push({

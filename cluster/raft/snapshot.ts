@@ -8,9 +8,9 @@ import { sendEmptyAppend } from './sending.ts';
 import type { RaftState } from './state.ts';
 import type { Index, NodeId } from './types.ts';
 
-/** The entries that `peer` needs are purged (scenario 24: this holds for an empty log too). */
+/** Starts sending a snapshot to a peer whose next entries are purged, even if the log is empty (scenario 24). */
 export function sendSnapshot(s: RaftState, peer: Progress): void {
-  // A dead member would hold the stream, and the snapshot, for nothing: it is asked again when it answers.
+  // An inactive member would pin the stream and the snapshot in vain. It is retried once it responds.
   if (!s.isActive(peer)) return;
   const snapshot = s.reader.snapshot();
   const { index } = snapshot;
@@ -19,24 +19,25 @@ export function sendSnapshot(s: RaftState, peer: Progress): void {
   s.out.snapshotsToSend.push({ type: 'install_snapshot', from: s.id, to: peer.id, term: s.term, snapshot });
 }
 
-/** The driver's stream ended: taken by the receiver, or broken. The index may be that of a newer snapshot sent instead. */
+/** Handles the end of the driver's snapshot stream. `index` may belong to a newer snapshot that was sent instead. */
 export function onSnapshotSent(s: RaftState, to: NodeId, index: Index, ok: boolean): void {
   const peer = s.peers.get(to);
   if (peer === undefined || peer.state !== 'snapshot' || index < peer.snapshotIndex) return;
   if (ok) {
-    // The logs meet at the snapshot that was sent. The index that was asked for may be purged by now.
+    // The logs match at the snapshot that was sent. The requested index may be purged by now.
     peer.snapshotIndex = index;
     peer.snapshotTaken = true;
     return;
   }
   peer.becomeProbe(peer.match + 1);
-  // Its next heartbeat reply, not this failure, says that it can be tried again.
+  // Retry only after the peer's next heartbeat reply.
   peer.probeSent = true;
 }
 
 /**
- * With every heartbeat, once the stream has ended: does the log meet at the snapshot's index? The receiver's acknowledgement
- * may be lost, or the receiver may have restarted or had no room (scenario 23); a refusal then starts afresh.
+ * Checks that the peer's log matches at the snapshot's index. Runs with every heartbeat after the stream has ended,
+ * since the acknowledgement may be lost, or the peer may have restarted or run out of space (scenario 23). A refusal
+ * restarts the transfer.
  */
 export function watchSnapshot(s: RaftState, peer: Progress): void {
   if (peer.state === 'snapshot' && peer.snapshotTaken) sendEmptyAppend(s, peer, peer.snapshotIndex);

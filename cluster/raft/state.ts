@@ -1,6 +1,6 @@
 /**
- * Everything one consensus node knows, in one place; the role files (election.ts, replication.ts, follower.ts, reads.ts …)
- * are the functions over it. Owns the data and the questions that several roles ask of it; changes roles nowhere (roles.ts).
+ * The whole state of one consensus node, and the queries that several roles share. The role files (election.ts,
+ * replication.ts, follower.ts, reads.ts …) are functions over this state. Only roles.ts changes roles.
  */
 import { checkConfig } from './config.ts';
 import { invariant } from './invariant.ts';
@@ -24,7 +24,7 @@ import type {
   Term,
 } from './types.ts';
 
-/** The log at start does not fit what the state machine or the hard state says (scenario 40). */
+/** Thrown at start if the log is inconsistent with the state machine or the hard state (scenario 40). */
 export class RaftStartError extends Error {
   override readonly name = 'RaftStartError';
 }
@@ -44,7 +44,7 @@ interface PendingProposal {
   readonly sizeBytes: number;
 }
 
-/** A read that waits on the leader: its own, or one that a follower asked for. */
+/** A read that waits at the leader: local, or forwarded by a follower. */
 export type WaitingRead = { readonly ref: Ref } | { readonly from: NodeId; readonly boot: number; readonly id: number };
 
 export interface Transfer {
@@ -71,7 +71,7 @@ export class RaftState {
   leader: NodeId | null = null;
   diskFull = false;
   readonly isStateless: boolean;
-  /** As measured. */
+  /** The slowest measured round trip to another member. */
   roundTripTicks = 0;
 
   /** Invariant: applied <= handedOut <= commit <= last. */
@@ -80,10 +80,10 @@ export class RaftState {
   handedOut: Index;
   applied: Index;
 
-  /** Ticks since the leader was heard, or since the last campaign. */
+  /** Ticks since the leader's last message, or since the last campaign. */
   silentTicks = 0;
   timeoutTicks: number;
-  /** The link to the leader broke: its lease on this node's vote is void. */
+  /** The connection to the leader broke, which voids the leader's lease on this node's vote. */
   leaderSuspected = false;
   votes = new Map<NodeId, boolean>();
   /** A received snapshot that waits for the running apply to end (scenario 21). */
@@ -102,7 +102,7 @@ export class RaftState {
   waitingReads: WaitingRead[] = [];
   rounds: { readonly round: number; readonly index: Index; readonly reads: readonly WaitingRead[] }[] = [];
 
-  /** Any other node: reads that are sent to the leader with the next output, and those that it has not answered. */
+  /** Non-leaders only: reads to forward to the leader with the next output. */
   unsentReads: Ref[] = [];
   readonly askedReads = new Map<number, { readonly refs: readonly Ref[]; readonly atTick: number }>();
   lastReadId = 0;
@@ -110,7 +110,7 @@ export class RaftState {
   writes: PendingWrite[] = [];
   lastWriteId = 0;
   emittedHardState: HardState;
-  /** A snapshot was accepted in this step. */
+  /** The snapshot that was accepted in this step, if any. */
   unwrittenSnapshot: SnapshotMeta | null = null;
 
   constructor(config: RaftConfig, initial: InitialState, reader: LogReader) {
@@ -146,14 +146,14 @@ export class RaftState {
   }
 
   /**
-   * May stand for election: also while its removal is in the log and not committed. Maybe it alone has that entry, and the
-   * others, whose logs are shorter, can elect nobody without it (thesis §4.2.2).
+   * Whether this node may campaign. It still may while its removal is uncommitted: if no other node has that entry, the
+   * others, with their shorter logs, could not elect a leader without it (thesis §4.2.2).
    */
   get mayStand(): boolean {
     return this.memberships.hasVoter(this.id);
   }
 
-  /** It could serve as the leader. */
+  /** Whether this node is able to lead. */
   get isFit(): boolean {
     return !this.diskFull && !this.isStateless;
   }

@@ -1,4 +1,4 @@
-/** The core's status, for operators and metrics. Read-only. */
+/** The core's status, for diagnostics and metrics. Read-only. */
 import type { RaftState } from './state.ts';
 import type { Status } from './types.ts';
 

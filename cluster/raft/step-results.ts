@@ -1,6 +1,6 @@
 /**
- * Collects one step's results. Owns the difference between a message that may leave at once and one that promises something
- * durable; decides nothing.
+ * Collects one step's results, and separates messages that may be sent at once from those that wait for a durable
+ * write.
  */
 import type { InstallSnapshot, Message } from './messages.ts';
 import type { Accepted, Output, ReadResult, Ref, Refusal, RefusalReason } from './types.ts';

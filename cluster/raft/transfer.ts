@@ -1,7 +1,7 @@
 /**
- * Handing leadership to another voter (thesis §3.10). New proposals are refused while the chosen one catches up and the last
- * entry commits, so that a planned hand-over leaves nobody in doubt; reads go on, each round proves leadership afresh. If the
- * new leader has not shown itself within an election timeout, this one carries on (scenario 30).
+ * Leadership transfer (thesis §3.10). New proposals are refused while the transferee catches up and the last entry
+ * commits, so a planned transfer leaves no proposal with an unknown outcome. Reads continue, since each round confirms
+ * leadership. If no new leader appears within an election timeout, the transfer is aborted (scenario 30).
  */
 import { bestTransferee } from './roles.ts';
 import type { RaftState } from './state.ts';
@@ -39,7 +39,7 @@ export function tickTransfer(s: RaftState): void {
   if (s.transfer !== null && s.now - s.transfer.startTick >= s.electionTicks) abortTransfer(s, 'timeout');
 }
 
-/** Tells the successor to campaign as soon as it holds the whole log and nothing is left to commit. */
+/** Sends `timeout_now` to the transferee once it has the whole log and every entry is committed. */
 export function runTransfer(s: RaftState): void {
   const transfer = s.transfer;
   if (transfer === null || transfer.told) return;

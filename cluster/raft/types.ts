@@ -7,8 +7,8 @@
 import type { InstallSnapshot, Message } from './messages.ts';
 
 /**
- * One incarnation of one tracker, opaque here. A tracker whose disk was wiped comes back under a new id: it is a new member,
- * so nothing that the old one promised can be held against it or counted for it. Its number and address are `NodeInfo`.
+ * An opaque id of one incarnation of a tracker. A tracker whose disk was wiped returns under a new id, so its earlier
+ * votes and acknowledgements do not count. Its number and address are in `NodeInfo`.
  */
 export type NodeId = string;
 export type Index = number;
@@ -20,10 +20,10 @@ export type Ref = number;
 /** What the driver stores about a member (tracker number, address). The core carries it and never looks inside. */
 export type NodeInfo = Readonly<Record<string, string | number>>;
 
-/** Who takes part. Written whole into a `config` entry; in force from the moment that entry is appended (thesis §4.1). */
+/** The cluster's members. Stored whole in a `config` entry, and in effect once that entry is appended (thesis §4.1). */
 export interface Membership {
   readonly voters: readonly NodeId[];
-  /** Receive the log, never counted in a quorum. */
+  /** Members that receive the log but never count towards a quorum. */
   readonly learners: readonly NodeId[];
   /** One record for each voter and learner that has one; others are notes about former and future members. */
   readonly info: Readonly<Record<NodeId, NodeInfo>>;
@@ -38,11 +38,11 @@ export interface Entry {
   readonly kind: EntryKind;
   /** command: the proposer's bytes. config: `encodeMembership`. noop: empty. */
   readonly data: Uint8Array;
-  /** What limits count: data.length plus an attachment that lives outside the core (a manifest). >= data.length. */
+  /** The size that limits count: data.length plus any attachment stored outside the core (a manifest). */
   readonly sizeBytes: number;
 }
 
-/** Must be durable before any message of the same output's `sendAfterDurable` leaves. */
+/** The persistent term and vote. Must be durable before the same output's `sendAfterDurable` is sent. */
 export interface HardState {
   readonly term: Term;
   /** Whom this node voted for in `term`. */
@@ -58,37 +58,40 @@ export interface SnapshotMeta {
 }
 
 /**
- * Read-only, synchronous access to the durable log. The core asks only for what the driver has already reported `persisted`
- * (or what was there at start), and keeps everything newer itself. Damage found while reading is thrown: the throw leaves
- * `step`, after which the core must be discarded.
+ * Read-only, synchronous access to the durable log. The core reads only entries that existed at start or were reported
+ * `persisted`, and keeps newer entries itself. On corruption a method throws out of `step`, and the core must be
+ * discarded.
  */
 export interface LogReader {
-  /** First index whose entry can be read; `lastIndex() + 1` when none can (all purged, or a new log). */
+  /** Returns the first readable index, or `lastIndex() + 1` if the log is new or fully purged. */
   firstIndex(): Index;
-  /** Last durable index; that of the snapshot when the log holds nothing after it; 0 for a new log. */
+  /** Returns the last durable index: the snapshot's if no entry follows it, or 0 for a new log. */
   lastIndex(): Index;
-  /** Term at `index`, for firstIndex()-1 <= index <= lastIndex(); null outside. term(0) is 0 in a log never purged. */
+  /** Returns the term at `index`, or null outside firstIndex()-1..lastIndex(). term(0) is 0 in a log never purged. */
   term(index: Index): Term | null;
   /**
-   * Entries lo..hi-1, in order, stopping before the sum of sizeBytes exceeds maxBytes, but never with less than one.
-   * Called with firstIndex() <= lo < hi <= lastIndex()+1.
+   * Returns entries lo..hi-1 in order, up to a total sizeBytes of maxBytes, but at least one. Requires firstIndex() <=
+   * lo < hi <= lastIndex()+1.
    */
   entries(lo: Index, hi: Index, maxBytes: number): readonly Entry[];
-  /** Every entry of kind `config` in firstIndex()..lastIndex(), ascending. Called once, at start. */
+  /** Returns every `config` entry in firstIndex()..lastIndex(), ascending. Called once, at start. */
   configEntries(): readonly Entry[];
   /**
-   * The newest durable snapshot. A cluster is founded by giving each node {index 0, term 0, the founding membership};
-   * a node that waits to be added starts with {index 0, term 0, no voters, no learners}.
+   * Returns the newest durable snapshot. A founding node starts with {index 0, term 0, the founding membership}, and a
+   * node that waits to be added with {index 0, term 0, no voters, no learners}.
    */
   snapshot(): SnapshotMeta;
 }
 
-/** Times are in ticks: the driver decides how long one is (and uses a monotonic clock). Sizes count Entry.sizeBytes. */
+/**
+ * The core's settings. Times are in ticks, which the driver derives from a monotonic clock. Sizes count
+ * Entry.sizeBytes.
+ */
 export interface RaftConfig {
   readonly id: NodeId;
-  /** Higher at every start of this node (a stored counter); >= 1. */
+  /** A stored counter that rises at every start of this node; >= 1. */
   readonly boot: number;
-  /** Seed for election timeouts; draw a fresh one at each start. 32 bits are used. */
+  /** Seed for election timeouts, generated anew at each start. 32 bits are used. */
   readonly seed: number;
   /** A follower campaigns after electionTicks..2*electionTicks-1 ticks of silence. */
   readonly electionTicks: number;
@@ -97,14 +100,14 @@ export interface RaftConfig {
   readonly roundTripTicks: number;
   /** Largest entry that may be proposed. */
   readonly entryBytesMax: number;
-  /** Entries of one append message; a single larger entry still travels alone. */
+  /** Size limit of one append message. A single larger entry is sent alone. */
   readonly appendBytesMax: number;
   /** Unacknowledged append messages, and their bytes, per follower. */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** Proposals of this leader that are not committed yet; beyond it proposals are refused. */
+  /** Size limit of this leader's uncommitted proposals, beyond which proposals are refused. */
   readonly uncommittedBytesMax: number;
-  /** Memory for durable entries that followers and the state machine are about to ask for. */
+  /** Size of the cache of durable entries that followers and the state machine will need soon. */
   readonly cacheBytesMax: number;
   /** Reads waiting for a round on this node; beyond it they are refused. */
   readonly pendingReadsMax: number;
@@ -115,7 +118,7 @@ export interface InitialState {
   readonly hardState: HardState;
   /** A stored lower bound of the commit index; 0 when unknown. Clamped to the log. */
   readonly commit: Index;
-  /** How far the state machine is: never before the snapshot, nor after the log (scenario 40). */
+  /** The state machine's applied index: never before the snapshot, nor past the end of the log (scenario 40). */
   readonly applied: Index;
   /** The state machine is being repaired: this node votes and appends, but never leads (scenario 41). */
   readonly isStateless?: boolean;
@@ -129,13 +132,13 @@ export interface Proposal {
 }
 
 export type MembershipChange =
-  /** A new member that receives the log and does not count. Adding one that is a learner already renews its info. */
+  /** Adds a non-voting member. For an existing learner, updates its info. */
   | { readonly op: 'add_learner'; readonly node: NodeId; readonly info: NodeInfo }
   /** Learner → voter; refused while the learner is far behind. */
   | { readonly op: 'promote'; readonly node: NodeId }
-  /** Information about someone who is no member (yet, or any more): the core carries it, nothing else follows. */
+  /** Records information about a former or future member. The core only stores it. */
   | { readonly op: 'note'; readonly node: NodeId; readonly info: NodeInfo }
-  /** Of a member, or of a note. `note`, when given, stays in its place. */
+  /** Removes a member or a note. `note`, if given, is stored in its place. */
   | { readonly op: 'remove'; readonly node: NodeId; readonly note?: NodeInfo };
 
 export type Input =
@@ -143,7 +146,7 @@ export type Input =
   /** From an authenticated connection of `message.from`; addressed to this node. */
   | { readonly type: 'message'; readonly message: Message }
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
-  /** A linearizable read: answered in Output.reads, on any node that knows a leader. */
+  /** A linearizable read, on any node that knows a leader. The result is in Output.reads. */
   | { readonly type: 'read'; readonly ref: Ref }
   /** Every write with an id up to this one is durable. */
   | { readonly type: 'persisted'; readonly writeId: number }
@@ -152,11 +155,11 @@ export type Input =
   | { readonly type: 'change_membership'; readonly ref: Ref; readonly change: MembershipChange }
   /** Hand leadership to `to`, or to the best voter when null. Ends in Output.transfer. */
   | { readonly type: 'transfer_leadership'; readonly ref: Ref; readonly to: NodeId | null }
-  /** How Output.snapshotsToSend went: ok when the receiver's core was given the message. */
+  /** The outcome of one of Output.snapshotsToSend: ok if the message reached the receiver's core. */
   | { readonly type: 'snapshot_sent'; readonly to: NodeId; readonly index: Index; readonly ok: boolean }
-  /** The link to `node` broke. A lost leader is suspected at once instead of after a whole election timeout. */
+  /** The connection to `node` broke. If it is the leader, it is suspected at once, before the election timeout. */
   | { readonly type: 'unreachable'; readonly node: NodeId }
-  /** That node runs, but cannot send messages for the moment. It counts as heard; nothing is acknowledged. */
+  /** The node is running but cannot send messages for now. It counts as active, and nothing is acknowledged. */
   | { readonly type: 'busy'; readonly node: NodeId }
   /** full: no proposals, votes, campaigns or new entries; leadership is handed over as soon as someone can have it. The driver keeps unwritten writes, in order. */
   | { readonly type: 'disk'; readonly state: 'ok' | 'full' }
@@ -198,7 +201,7 @@ export type RefusalReason =
   | 'invalid_change'
   /** Too few of the voters that would be left are up and fit: nothing could be decided any more. */
   | 'unsafe_change'
-  /** A read: the leader changed or did not answer in time. Ask again. */
+  /** A read failed because the leader changed or did not respond in time. Retry it. */
   | 'read_lost';
 
 export interface Refusal {
@@ -223,7 +226,7 @@ export interface RoleChange {
   readonly role: Role;
   readonly term: Term;
   readonly leader: NodeId | null;
-  /** Why leadership was lost, in words for a log; null otherwise. */
+  /** Why leadership was lost, as a log message; null otherwise. */
   readonly reason: string | null;
 }
 
@@ -231,7 +234,7 @@ export interface RoleChange {
 export interface Output {
   readonly write: Write | null;
   readonly sendNow: readonly Message[];
-  /** Leave when every write handed out so far, this output's included, is durable; in order. */
+  /** Messages to send, in order, once every write so far is durable, including this output's. */
   readonly sendAfterDurable: readonly Message[];
   /**
    * Stream that snapshot's bytes to `to`; there, when all are verified, this message is input. Then report `snapshot_sent`
@@ -243,7 +246,7 @@ export interface Output {
   readonly reads: readonly ReadResult[];
   /** Proposals and membership changes now in this leader's log. They are done when `commit` passes their index. */
   readonly accepted: readonly Accepted[];
-  /** Did not and will not happen. */
+  /** Requests that did not and will not take effect. */
   readonly refused: readonly Refusal[];
   /** Accepted earlier, but leadership was lost before they committed: they may or may not happen. */
   readonly unknown: readonly Ref[];
@@ -264,25 +267,25 @@ export interface PeerStatus {
   readonly match: Index;
   readonly next: Index;
   readonly state: ProgressState;
-  /** Heard from within the current check-quorum window. */
+  /** Whether the peer responded within the current check-quorum window. */
   readonly active: boolean;
-  /** It could lead: its disk is not full, and it has a state. */
+  /** Whether the peer is able to lead: its disk is not full, and it has a state. */
   readonly fit: boolean;
 }
 
 /**
- * The consensus core, made by `createRaft(config, initial, log)` in core.ts. Every method is synchronous and does no I/O. A
- * throw out of `step` means a broken promise (of the disk, the driver or the core itself): stop the process.
+ * The consensus core, created by `createRaft(config, initial, log)` in core.ts. Every method is synchronous and does no
+ * I/O. If `step` throws, the disk, the driver or the core has violated an invariant, and the process must stop.
  */
 export interface Raft {
   /** Takes any number of inputs, in order, and returns everything that must happen now, once for all of them. */
   step(inputs: readonly Input[]): Output;
-  /** Entries lo..hi-1 of the log, durable or not, at least one and at most maxBytes of sizeBytes; for applying `commit`. */
+  /** Returns entries lo..hi-1, durable or not, up to maxBytes of sizeBytes but at least one. Used to apply `commit`. */
   entries(lo: Index, hi: Index, maxBytes: number): readonly Entry[];
   status(): Status;
 }
 
-/** The node's status for operators and metrics. Only a leader knows its peers. */
+/** The node's status for diagnostics and metrics. Only a leader knows its peers. */
 export interface Status {
   readonly id: NodeId;
   readonly role: Role;

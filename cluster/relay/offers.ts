@@ -13,14 +13,14 @@ import { OFFER_MS } from '../node/presence/relays.ts';
 import { type ClusterKey, dial, makeIdentity } from '../node/transport/tls.ts';
 
 export interface OfferOptions {
-  /** By their numbers. */
+  /** Addresses by tracker number. */
   readonly trackers: ReadonlyMap<number, Address>;
   readonly key: ClusterKey;
-  /** Where daemons reach the relay; host null: where the trackers see it come from. */
+  /** Returns the address at which daemons reach the relay. A null host means the source address that trackers see. */
   readonly at: () => { readonly host: string | null; readonly port: number };
-  /** The number of the tracker whose port it shares. */
+  /** The number of the tracker whose port the relay shares. */
   readonly tracker: number | undefined;
-  /** Set from the answers of the trackers. */
+  /** Set from the trackers' responses. */
   readonly clock: ClusterClock;
   readonly log: Logger;
   readonly signal: AbortSignal;

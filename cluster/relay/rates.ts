@@ -3,7 +3,10 @@ import { TokenBucket } from '../../codec/service/token-bucket.ts';
 
 /** The interval between rounds while a bucket is empty. A bucket holds the tokens of two rounds. */
 const TURN_MS = 20;
-/** Forwarded in one turn of the event loop, in well under a millisecond. A tracker in the same process gets its turn in between. */
+/**
+ * The most bytes forwarded per event loop iteration. This takes well under a millisecond, so a tracker in the same
+ * process is not starved.
+ */
 export const TURN_BYTES_MAX = 256 * 1024;
 
 interface Waiting {
@@ -11,7 +14,10 @@ interface Waiting {
   readonly go: () => void;
 }
 
-/** An empty bucket. A chunk is never split, so it may go into debt. @param rate bytes a second; 0 (no limit) gives null. */
+/**
+ * Creates an empty token bucket. A chunk is never split, so the balance may go negative.
+ * @param rate bytes per second; 0 (no limit) gives null.
+ */
 function bucketOf(rate: number): TokenBucket | null {
   return rate === 0
     ? null

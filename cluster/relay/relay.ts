@@ -42,7 +42,7 @@ export class Relay {
     this.#options = options;
   }
 
-  /** @throws MtError ADDRESS_IN_USE or INVALID_ARGUMENT */
+  /** Listens on the address, and returns it with the bound port. @throws MtError ADDRESS_IN_USE or INVALID_ARGUMENT */
   async listen({ host, port }: Address): Promise<Address> {
     this.#server.listen(port, host);
     try {
@@ -61,7 +61,10 @@ export class Relay {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Takes a connection to its own port, or one that a tracker hands over. @param remoteHost by which it is counted. */
+  /**
+   * Accepts a connection from the relay's own port or from a tracker's.
+   * @param remoteHost the key for per-address limits.
+   */
   async accept(socket: Socket, remoteHost: string): Promise<void> {
     const name = String(this.#acceptedCount++);
     socket.on('error', () => socket.destroy());

@@ -10,7 +10,7 @@ import { type OfferOptions, offerRelay } from './offers.ts';
 import { Rates } from './rates.ts';
 import { Relay } from './relay.ts';
 
-/** From a tracker's port to its relay's. Not 1: trackers on one computer have consecutive ports. */
+/** The offset from a tracker's port to its relay's. Not 1, since trackers on one computer have consecutive ports. */
 const PORT_OFFSET = 100;
 const PORT_MAX = 65_535;
 
@@ -23,12 +23,15 @@ interface RelayParts {
 
 export interface RunningRelay {
   readonly address: Address;
-  /** Offers it to these trackers until `close`. @param announce where daemons reach it; null: where it listens. */
+  /**
+   * Registers the relay with these trackers until `close`.
+   * @param announce its public address; null for the listening address.
+   */
   offer(trackers: ReadonlyMap<number, Address>, announce: Address | null): Promise<void>;
   close(): void;
 }
 
-/** @throws MtError ADDRESS_IN_USE, INVALID_ARGUMENT */
+/** Starts a standalone relay. @throws MtError ADDRESS_IN_USE, INVALID_ARGUMENT */
 export async function startRelay({ listen, key, rates, log }: RelayParts): Promise<RunningRelay> {
   const { server, offer, close } = makeRelay({ key, rates, log });
   const address = await server.listen(listen);
@@ -58,7 +61,7 @@ function asOffered({ host, port }: Address): ReturnType<OfferOptions['at']> {
   return { host: isWildcard(host) ? null : host, port };
 }
 
-/** What `--relay` and its options ask for. */
+/** The settings from `--relay` and its options. */
 export interface TrackerRelaySettings {
   /** null: the tracker's port plus PORT_OFFSET. */
   readonly port: number | null;
@@ -69,22 +72,22 @@ export interface TrackerRelaySettings {
 interface HostingTracker {
   readonly number: number;
   readonly bound: Address;
-  /** Of its tracker file. */
+  /** The addresses in the tracker file. */
   readonly addresses: readonly Address[];
-  /** Where members reach it now, if that is not its address in the file. */
+  /** Returns the tracker's current public address, if that differs from the tracker file. */
   readonly publicAddress: () => Address | undefined;
 }
 
 export interface TrackerRelay {
   readonly accept: OnRelayed;
-  /** Offers it to its tracker and to the others of that tracker's file, until `close`. */
+  /** Registers the relay with its own tracker and the others in the tracker file, until `close`. */
   offer(tracker: HostingTracker): Promise<void>;
   close(): void;
 }
 
 /**
- * It also listens on a port of its own, which daemons up to release 0.5.0 need.
- * @throws MtError ADDRESS_IN_USE or INVALID_ARGUMENT, only for a port that was chosen.
+ * Starts a relay that shares a tracker's port. It also listens on its own port, which daemons up to release 0.5.0 need.
+ * @throws MtError ADDRESS_IN_USE or INVALID_ARGUMENT, only if the port was set explicitly.
  */
 export async function startTrackerRelay(
   { port, bytesPerS }: TrackerRelaySettings,
@@ -111,7 +114,7 @@ export async function startTrackerRelay(
   };
 }
 
-/** The addresses of a tracker file, by tracker number. */
+/** Returns the addresses of a tracker file, keyed by tracker number. */
 export function byNumber(addresses: readonly Address[]): Map<number, Address> {
   return new Map(addresses.map((address, at) => [at + 1, address]));
 }

@@ -1,6 +1,6 @@
 /**
- * The state machine: one committed entry in, its reply and events out. Deterministic: it reads nothing but the state and the
- * command, so every node that applies the same log has the same state and would give the same answers.
+ * The state machine: applies one committed entry, and returns its reply and events. It reads only the state and the
+ * command, so every node that applies the same log has the same state and gives the same replies.
  */
 
 import { MtError } from '../../codec/errors.ts';
@@ -80,7 +80,7 @@ const RULES: Rules = {
   reports: applyReports,
 };
 
-/** An entry that carries no command (noop, config). */
+/** Advances the applied index. This is all that an entry without a command (noop, config) does. */
 export function advance(state: State, index: number): void {
   // Scenario 40: a state that is newer than the log must be noticed before it is made worse.
   invariant(index > state.index, `entry ${index} applied after ${state.index}`);
@@ -88,16 +88,17 @@ export function advance(state: State, index: number): void {
 }
 
 /**
- * Applies the command of the entry at `index`, which must be above all earlier ones.
- * @param manifests those that came with the entry.
- * @throws UnknownCommandError, StateDamageError, or a plain Error for a broken invariant: the node must halt. A user's error is in the reply.
+ * Applies the command of the entry at `index`, which must be above all earlier indexes.
+ * @param manifests the manifests attached to the entry.
+ * @throws UnknownCommandError, StateDamageError, or a plain Error for a broken invariant: the node must halt. A user's
+ * error is in the reply.
  */
 export function apply(state: State, index: number, command: Command, manifests = noManifests): Applied {
   advance(state, index);
   return state.change(manifests, () => applyCommand(state, command));
 }
 
-/** An entry that is malformed (log/gate.ts). It changes nothing, like an entry without a command. */
+/** Skips a malformed entry (log/gate.ts) and returns the error as its reply. Only the index changes. */
 export function refuse(state: State, index: number, error: MtError): Applied {
   advance(state, index);
   return { index, at: state.now, by: null, reply: { ok: false, error: error.toWire() }, events: [], repeated: false };
@@ -108,7 +109,7 @@ function applyCommand(state: State, command: Command): Applied {
   state.stamp = { by: findSession(state, command.actor)?.daemon.user.id ?? '', at: state.now };
   forgetIdleClients(state);
   const tx = new Transaction(state, command.actor);
-  // Commands of the cluster and its operators need no exactly-once client, and are a part of the groups' past like all others.
+  // Commands from the cluster or the cluster admin have no exactly-once client, but enter the groups' history as usual.
   const admission = command.clientId === null ? null : admit(state, command);
   if (admission?.client === null && !isWrongGuess(state, command))
     return result(tx, admission.reply, admission.repeated);
@@ -127,12 +128,15 @@ function applyCommand(state: State, command: Command): Applied {
   return command.type === 'reports' ? { ...result(tx, reply), byEvent: tx.causes } : result(tx, reply);
 }
 
-/** It counts whatever its request id is: the caller chooses that id, and learns that the password was wrong in any case. */
+/**
+ * Reports whether the command records a wrong password. Such a command counts even with a repeated or invalid request
+ * id, since the caller chooses that id and learns the result either way.
+ */
 function isWrongGuess({ version }: State, { type }: Command): boolean {
   return version >= RULES_SINCE.secondFactor && (type === 'login_failed' || type === 'unlock_failed');
 }
 
-/** Each commit is admitted, checked and answered as if it were an entry of its own. */
+/** Applies a batch of commits. Each is admitted, checked and replied to as if it were a separate entry. */
 function applyReports(tx: Transaction, { reports }: Payloads['reports']): ResultOf<'reports'> {
   const { state } = tx;
   const replies = reports.map(({ client_id: clientId, seq, acked, fingerprint, session, commit: payload }) => {

@@ -1,5 +1,5 @@
-// Answers questions of the tracker itself about the state: logins, leases, watch streams. Answers for daemons are
-// in queries.ts, which also checks who may see them.
+// The tracker's internal queries on the state, for logins, leases and watch streams. Queries for daemons, with their
+// access checks, are in queries.ts.
 
 import type { Address } from '../../codec/ids.ts';
 import type { PeerInfo } from '../../codec/tracker/reach.ts';
@@ -15,7 +15,10 @@ import { type MissingPiecesOf, peerInfo } from './queries/queries.ts';
 export { isKnownDevice, loginWaitMs, tooManyAttempts } from './access/attempts.ts';
 export { elapsedAfter } from './model/clock.ts';
 
-/** What a password is verified against; pass `version` on as password_version. Null for an unknown user, and for the store. */
+/**
+ * Returns the user's password hash, or null for an unknown user and for the store. Pass `version` on as
+ * password_version.
+ */
 export function credentials(state: State, userId: string): (PasswordHash & { readonly version: number }) | null {
   const user = state.users.get(userId);
   if (user === undefined || user.isStore) return null;
@@ -27,13 +30,13 @@ export interface SessionInfo {
   readonly user_id: string;
   readonly fingerprint: string;
   readonly online: boolean;
-  /** Where peers reach the daemon, as it said when it logged in or resumed. */
+  /** Where peers reach the daemon, as reported at its last login or resume. */
   readonly address: Address;
   /** Presence epoch: a heartbeat or an expiry of another one is out of date. */
   readonly epoch: number;
 }
 
-/** The session that is named, if it exists and is this daemon's. */
+/** Returns the actor's session, if it exists and belongs to the calling daemon. */
 export function sessionInfo(state: State, actor: Actor): SessionInfo | null {
   const session = findSession(state, actor);
   if (session === undefined) return null;
@@ -41,18 +44,18 @@ export function sessionInfo(state: State, actor: Actor): SessionInfo | null {
   return { user_id: daemon.user.id, fingerprint: daemon.fingerprint, online, address: addressOf(session), epoch };
 }
 
-/** The same. @throws MtError NOT_LOGGED_IN when there is none. */
+/** Like `sessionInfo`, but throws NOT_LOGGED_IN if there is no session. */
 export function requireSessionInfo(state: State, actor: Actor): SessionInfo {
   requireSession(state, actor);
   return sessionInfo(state, actor)!;
 }
 
-/** Every session that a lease must keep alive: a new leader starts all of them afresh. */
+/** Yields every session that needs a lease. A new leader restarts all of these leases. */
 export function* onlineSessions(state: State): IterableIterator<{ readonly session: string; readonly epoch: number }> {
   for (const { id, online, epoch } of state.sessions.values()) if (online) yield { session: id, epoch };
 }
 
-/** The groups of a user with their epochs, for the first event of watch_session. */
+/** Yields a user's groups with their epochs, for the first event of watch_session. */
 export function* groupsOf(
   state: State,
   userId: string,
@@ -64,7 +67,7 @@ export function isMember(state: State, groupId: string, userId: string): boolean
   return state.groups.get(groupId)?.memberOrStore(userId) !== undefined;
 }
 
-/** Whether the session's user is a member, and its computer was not retired from the group. */
+/** Reports whether the session's user is a member, and its computer is not retired from the group. */
 export function mayUse(state: State, groupId: string, actor: Actor): boolean {
   const group = state.groups.get(groupId);
   const daemon = findSession(state, actor)?.daemon;
@@ -76,7 +79,10 @@ export function mayUse(state: State, groupId: string, actor: Actor): boolean {
   );
 }
 
-/** Whether whoever holds a ticket of this group on that daemon is still logged in there, and a member. A link or an app password counts as its maker's login. */
+/**
+ * Reports whether a ticket's bearer is still logged in on that daemon and a member of the group. A link or an app
+ * password counts as a login of its creator.
+ */
 export function standingOfBearer(
   state: State,
   { user_id, fingerprint, group_id }: Omit<ShareKey, 'file_name'>,
@@ -104,7 +110,7 @@ export function isSharer(state: State, { group_id, file_name, user_id, fingerpri
   return file?.sharers.has({ user: { id: user_id }, fingerprint }) ?? false;
 }
 
-/** This daemon as a source of this file; null when it does not share it, is offline or has lost it. */
+/** Returns the daemon as a source of this file, or null if it does not share the file, is offline or has lost it. */
 export function peerOf(
   state: State,
   { group_id, file_name, user_id, fingerprint }: ShareKey,

@@ -35,7 +35,7 @@ const PASSIVE: Passive = {
   replace_file: isListedContent,
   create_app_password: ({ write, add }) => !write && !add,
   commit: ({ steps }) => steps.length === 0,
-  // An operator's role in the group does not limit the operator's own.
+  // Being a reader of the group does not restrict an operator's commands.
   operator_add_member: always,
   operator_remove_member: always,
   operator_invite: always,
@@ -43,8 +43,9 @@ const PASSIVE: Passive = {
 };
 
 /**
- * A commit names many paths, so commit-plan.ts checks their locks. Callers who are no members are left to the command's own rule.
- * @throws MtError FORBIDDEN to a reader or a retired computer, LOCKED if another member has locked the file that the command names.
+ * Checks the caller's role and the named file's lock. A commit names many paths, so commit-plan.ts checks its locks.
+ * Non-members are left to the command's own rule.
+ * @throws MtError FORBIDDEN for a reader or a retired computer, LOCKED if another member has locked the file.
  */
 export function requireAccess(tx: Transaction, command: Command): void {
   requireStoreRights(tx, command);
@@ -76,7 +77,7 @@ export function isLockedAgainst(entry: Entry | undefined, user: Pick<User, 'id'>
   return lock !== undefined && lock.user.id !== user.id;
 }
 
-/** @throws MtError LOCKED */
+/** Throws LOCKED if another user has locked the entry. */
 export function requireUnlocked(entry: Entry | undefined, user: User): void {
   if (!isLockedAgainst(entry, user)) return;
   const lockHolder = lockOf(entry)!.user.id;
@@ -87,7 +88,10 @@ export function requireUnlocked(entry: Entry | undefined, user: User): void {
   );
 }
 
-/** Whether the file stays as it is when this user gives up its last copy: a reader, the store and a member without its lock do not change it that way. */
+/**
+ * Reports whether the file must stay unchanged when this user drops its last copy. That holds for a reader, for the
+ * store, and if another member has locked the file.
+ */
 export function isProtectedFrom(file: File, user: Pick<User, 'id'>): boolean {
   const { members, storeMember } = file.group;
   return members.get(user.id)?.isReader === true || storeMember?.user.id === user.id || isLockedAgainst(file, user);

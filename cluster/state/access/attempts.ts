@@ -1,14 +1,15 @@
-// Failed logins: the first ones cost nothing, then each doubles the wait. Only failures count, and they are logged, so that a failover
-// forgets none.
+// Login throttling. The first failures are free, then each doubles the wait. Only failures count, and they are in the
+// Raft log, so they survive a failover.
 //
-// A daemon that was logged in as this user before is known by its TLS key, and has a count of its own: whatever strangers do, its user
-// never waits for them ("device cookies", OWASP). All strangers to an account share one, and each address has one for guesses at many
-// accounts. Who shows this user's invitation or login code is no stranger either: that is how a user gets into a new computer while somebody
-// guesses. All of these share one count, whatever the invitation. What strangers can fill (names that no user has, addresses) never makes room at an account's cost.
+// A daemon that has logged in as the user before is recognised by its TLS key and has its own counter, so unknown
+// devices cannot delay it ("device cookies", OWASP). Unknown devices share one counter per account, and each address
+// has a counter for guesses across accounts. Callers that present any of the user's invitations or login codes share a
+// separate counter, so the user can set up a new computer during an attack. Counters that anyone can create (unknown
+// names, addresses) never evict an account's counter.
 //
-// Logins and links' passwords that come through a gateway have counts of their own, so that the internet never makes a computer wait. They
-// count by the visitor's address. Anybody can claim to be a gateway and invent addresses, so all visitors of one account or link share a
-// further count, with many free failures and a short wait.
+// Logins and link passwords that arrive through a gateway are counted separately, by the visitor's address, so traffic
+// from the internet never delays a daemon. Anyone can pose as a gateway and invent addresses, so all visitors of one
+// account or link also share a counter with many free failures and a short wait.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -29,25 +30,25 @@ import { isUsable } from './second-factor.ts';
 
 /** A login attempt. */
 export interface Attempt {
-  /** For a link's password: `/` and the link's id. */
+  /** The account, or for a link's password, `/` followed by the link's id. */
   readonly userId: string;
-  /** Of the daemon's TLS key. */
+  /** The fingerprint of the daemon's TLS key. */
   readonly fingerprint: string;
-  /** The address that it comes from. */
+  /** The connection's source address. */
   readonly remote: string;
-  /** Its secret was shown. */
+  /** The invitation or login code whose secret the caller presented. */
   readonly invitationId?: string | undefined;
-  /** The address that a gateway reports. */
+  /** The visitor's address, as reported by a gateway. */
   readonly visitor?: string | undefined;
 }
 type Kind = Failures['kind'];
-/** Stands for all devices that the user has invited. */
+/** The device key shared by all devices that the user has invited. */
 const INVITED = 'invited';
-/** Ends the key of the count that all visitors share. */
+/** The key suffix of the counter that all visitors share. */
 const VISITORS = '/visitors';
 type Count = readonly [kind: Kind, key: string];
 
-/** Whether that daemon was logged in as that user before. */
+/** Reports whether the daemon has logged in as this user before. */
 export function isKnownDevice(state: State, { userId, fingerprint }: Pick<Attempt, 'userId' | 'fingerprint'>): boolean {
   return (state.users.get(userId)?.daemons.get(fingerprint)?.device ?? null) !== null;
 }
@@ -60,12 +61,12 @@ function isInvitedByUser(state: State, { userId, invitationId }: Attempt): boole
   return invitation?.maker.id === userId && invitation.usesLeft > 0 && invitation.endsAt > state.elapsed;
 }
 
-/** Ms until the next attempt counts; 0 = now. @param elapsedMs see clock.ts. */
+/** Returns the ms until the next attempt is allowed, or 0 if it is allowed now. @param elapsedMs see clock.ts. */
 export function loginWaitMs(state: State, attempt: Attempt, elapsedMs: number): number {
   return Math.max(...countsOf(state, attempt).map((count) => callOptions(state, count, elapsedMs)));
 }
 
-/** @throws MtError TOO_MANY_ATTEMPTS. */
+/** Throws TOO_MANY_ATTEMPTS if the attempt must still wait. */
 export function requireNotThrottled(state: State, attempt: Attempt): void {
   const waitMs = loginWaitMs(state, attempt, state.elapsed);
   if (waitMs > 0) throw tooManyAttempts(waitMs);
@@ -89,7 +90,7 @@ export function countFailure(state: State, attempt: Attempt): void {
   for (const count of countsOf(state, attempt)) addTo(state, count);
 }
 
-/** An account's own failures, and strangers' at it: when its password is new, or it goes. */
+/** Resets an account's counters for known and unknown devices, when its password changes or it is removed. */
 export function resetUserFailures(state: State, user: User): void {
   for (const key of [user.id, user.id + VISITORS]) {
     const ofStrangers = state.failures.user.get(key);
@@ -101,17 +102,20 @@ export function resetUserFailures(state: State, user: User): void {
   }
 }
 
-/** After a success. The address's failures stay: one's own account must not wash off guesses at others. */
+/**
+ * Resets the account's failure count after a successful login. The address's count stays, so that an attacker cannot
+ * clear it by logging in to their own account.
+ */
 export function resetFailures(state: State, attempt: Attempt): void {
   const [[kind, key]] = countsOf(state, attempt);
   const failures = state.failures[kind].get(key);
   if (failures !== undefined) state.removeFailures(failures);
 }
 
-/** Where failures of this attempt are counted: that of the account first. */
+/** Returns the counters that apply to this attempt, with the account's counter first. */
 function countsOf(state: State, attempt: Attempt): readonly [Count, ...Count[]] {
   const { userId, fingerprint, remote, visitor } = attempt;
-  // Rules 1 know no devices.
+  // Log rules 1 have no per-device counters.
   if (state.version < 2)
     return [
       ['user', userId],
@@ -146,7 +150,7 @@ function addTo(state: State, [kind, key]: Count): void {
   state.countFailure(failures);
 }
 
-/** The tables for accounts and devices need no limit, since the number of accounts and devices is bounded. */
+/** Reports whether a table of counters is at its limit. Accounts and devices are bounded already, and need none. */
 function isFull(state: State, kind: Kind): boolean {
   const hasLimit = state.version < 2 || kind === 'nobody' || kind === 'address';
   return hasLimit && state.failures[kind].size >= FAILURE_ENTRIES_MAX;

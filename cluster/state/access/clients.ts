@@ -1,7 +1,7 @@
-// Applies each request exactly once. The replies to each client are kept until the client has received them, so a repeated request gets
-// its first reply and changes nothing (Raft thesis §6.3). This table is part of the state and survives failovers and snapshots. It is
-// limited in every direction. When it is full, clients without a login go first, then those of the user who has most, so that nobody can
-// push out the clients of others.
+// Applies each request exactly once. Replies are kept until the client acknowledges them, so a repeated request gets
+// its first reply and changes nothing (Raft thesis §6.3). The table is part of the state, and survives failovers and
+// snapshots. Both clients and replies are limited. Eviction takes clients without a login first, then those of the user
+// with the most, so that nobody can evict other users' clients.
 import { MtError } from '../../../codec/errors.ts';
 import { CLIENT_IDLE_MS, CLIENTS_MAX, EVICTED_SHARE, REPLIES_MAX, REPLIES_PER_CLIENT_MAX } from '../base/limits.ts';
 import type { Command, Payloads, Reply, ResultOf } from '../log/types.ts';
@@ -26,7 +26,7 @@ export function registerClient(
   return { client_id };
 }
 
-/** By logged time, so every node forgets the same ones at the same entry. */
+/** Removes idle clients. It uses logged time, so every node removes the same clients at the same entry. */
 export function forgetIdleClients(state: State): void {
   for (;;) {
     const { oldest } = state.clientsByUse;
@@ -35,7 +35,7 @@ export function forgetIdleClients(state: State): void {
   }
 }
 
-/** What to do with a request: run it for this client, or answer at once. */
+/** The decision on a request: run it for this client, or reply at once. */
 export type Admission =
   | { readonly client: Client }
   | { readonly client: null; readonly reply: Reply; readonly repeated: boolean };
@@ -97,7 +97,7 @@ function makeRoom(state: State, wanted: number, weightOf: (client: Client) => nu
   if (freed > 0) return;
   let most = { weight: 0, clients: [] as Client[] };
   for (const held of byUser.values()) if (held.weight > most.weight) most = held;
-  // Half of it at most: who has a little more than others does not lose all.
+  // Evict at most half, so that a user with slightly more than the others does not lose everything.
   const fair = Math.min(wanted, Math.ceil(most.weight / 2));
   for (const client of most.clients) {
     if (freed >= fair) return;

@@ -14,7 +14,10 @@ export interface Delegate extends Actor {
   readonly delegate: Session;
 }
 
-/** The session that is named, if it is this daemon's. A gateway's spool has none of its user's rights. */
+/**
+ * Returns the actor's session if it belongs to the calling daemon. A gateway's spool session is excluded, since it has
+ * none of its user's rights.
+ */
 export function findSession(state: State, actor: Actor | Delegate): Session | undefined {
   if ('delegate' in actor) return actor.delegate;
   const session = actor.session === null ? undefined : state.sessions.get(actor.session);
@@ -39,12 +42,15 @@ export function requireGroup(state: State, groupId: string): Group {
   );
 }
 
-/** Whether the computer was retired from the group during its present login. */
+/** Reports whether the computer was retired from the group during its current session. */
 export function isRetiredFrom(group: Group, daemon: Daemon): boolean {
   return daemon.session !== null && group.retirements?.get(keyOfDaemon(daemon))?.session === daemon.session.id;
 }
 
-/** @throws MtError FORBIDDEN. On NOT_MEMBER a daemon would forget its shares, which the next login is to restore. */
+/**
+ * Throws FORBIDDEN if the computer is retired from the group. NOT_MEMBER would make the daemon forget its shares, which
+ * the next login must restore.
+ */
 export function requireNotRetired(group: Group, daemon: Daemon): void {
   if (!isRetiredFrom(group, daemon)) return;
   throw new MtError(
@@ -74,7 +80,7 @@ export function requireMember(group: Group, daemon: Daemon): Member {
       );
 }
 
-/** The member that a command is about. */
+/** Returns the member that a command targets, or throws. */
 export function requireMemberNamed(group: Group, userId: string): Member {
   const member = group.members.get(userId);
   if (member !== undefined) return member;
@@ -96,12 +102,12 @@ export function notAPerson(storeId: string): MtError {
   );
 }
 
-/** Whether the user is the group's owner or one of its admins. */
+/** Reports whether the user is the group's owner or one of its admins. */
 export function manages(group: Group, user: Pick<User, 'id'>): boolean {
   return group.owner.id === user.id || group.members.get(user.id)?.role === 'admin';
 }
 
-/** @throws MtError NOT_OWNER unless the user is the owner or an admin. */
+/** Throws NOT_OWNER unless the user is the owner or an admin. */
 export function requireManager(group: Group, user: User): void {
   if (manages(group, user)) return;
   const hasAdmin = group.members.items().some(({ role }) => role === 'admin');
@@ -115,8 +121,8 @@ export function requireManager(group: Group, user: User): void {
 }
 
 /**
- * The member whom the owner or an admin changes or removes.
- * @throws MtError NOT_OWNER also if an admin names the owner or another admin; NO_SUCH_MEMBER.
+ * Returns the named member if `manager` may change or remove that member.
+ * @throws MtError NOT_OWNER, also if an admin names the owner or another admin; NO_SUCH_MEMBER.
  */
 export function requireManaged(group: Group, manager: User, userId: string): Member {
   requireManager(group, manager);
@@ -165,7 +171,7 @@ export function noSuchComputer(groupId: string | null): MtError {
   return new MtError('NO_SUCH_COMPUTER', 'There is no such computer', withCommand('List them with: ', command));
 }
 
-/** @param groupId the group in which it was looked for. */
+/** Returns the user's daemon with this fingerprint, or throws. @param groupId the group to name in the error's hint. */
 export function requireComputer(user: User, fingerprint: string, groupId: string | null): Daemon {
   const daemon = user.daemons.get(fingerprint);
   if (daemon === undefined) throw noSuchComputer(groupId);

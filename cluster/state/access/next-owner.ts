@@ -1,12 +1,12 @@
-// Who owns a group after its owner.
+// Chooses who inherits a group from its owner.
 
 import type { Group, Member, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { isSuspended } from './operator.ts';
 
 /**
- * The longest-standing of the other members; null if there is none. A reader inherits only a group of readers, and a
- * suspended account only if everybody is suspended. It scans every member: 100,000 take a few milliseconds.
+ * Returns the longest-standing other member, or null. A reader inherits only a group of readers, and a suspended
+ * account only if everybody is suspended. Scans every member: 100,000 take a few milliseconds.
  */
 export function nextOwnerOf(state: State, group: Group): User | null {
   const rankOf = ({ user, isReader }: Member): number => (isSuspended(state, user) ? 2 : 0) + (isReader ? 1 : 0);

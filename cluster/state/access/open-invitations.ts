@@ -1,11 +1,11 @@
-// Which invitations lead into a group, and whether one still admits anybody.
+// Finds a group's invitations, and checks whether an invitation is still valid.
 
 import { compareText } from '../base/ordered.ts';
 import { isPastDate } from '../model/clock.ts';
 import type { Group, Invitation } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 
-/** Only the group's owner, its admins and the operators make one. */
+/** Returns the invitations to a group. Only its owner, its admins and the operators can have created any. */
 export function invitationsInto(state: State, group: Group): Invitation[] {
   const managers = group.members.items().filter(({ user, role }) => user === group.owner || role === 'admin');
   const operators = state.operators.all().sort((a, b) => compareText(a.user.id, b.user.id));
@@ -17,7 +17,7 @@ export function isOver(invitation: Invitation, elapsedMs: number, nowMs = 0): bo
   return invitation.usesLeft === 0 || invitation.endsAt <= elapsedMs || isPastDate(invitation, nowMs);
 }
 
-/** The fields that name its groups, in answers and events. */
+/** Returns the fields that name the invitation's groups in responses and events. */
 export function groupFieldsOf({ group, groups }: Invitation): { group_id: string | null; group_ids?: string[] } {
   return { group_id: group?.id ?? null, ...(groups.length > 1 && { group_ids: groups.map(({ id }) => id) }) };
 }

@@ -1,10 +1,11 @@
-// What the operator's role allows. Each level includes the one before, and is checked at every call:
+// The operator role's privilege levels. Each includes the previous level, and is checked at every call:
 //
-//   the role ──▶ and an app that counts ──▶ and a code from the last ten minutes
-//   health       listings, shutting out      giving access, destroying
+//   the role ──▶ and a trusted authenticator ──▶ and a code from the last ten minutes
+//   health       listings, revoking access       granting access, deleting
 //
-// An app counts if it is older than the grant, replaces one that counted, or was set up in a session from the cluster key's
-// login code. So whoever learns an operator's password cannot reach the second level with an app of their own.
+// An authenticator is trusted if it predates the grant, replaces a trusted one, or was set up in a session opened with
+// the cluster admin's login code. So an attacker with an operator's password cannot reach the second level by enrolling
+// their own app.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -20,7 +21,11 @@ export function hasOperatorAuthenticator(state: State, user: User): boolean {
   return app !== undefined && state.operators.roleOf(user)?.authenticatorVersion === app.version;
 }
 
-/** A link or an app password of an operator has no part in the role. @throws MtError NOT_LOGGED_IN, FORBIDDEN */
+/**
+ * Returns the caller's session if the user has the operator role. An operator's links and app passwords do not carry
+ * the role.
+ * @throws MtError NOT_LOGGED_IN, FORBIDDEN
+ */
 export function requireRole(state: State, actor: Actor): Session {
   const session = requireSession(state, actor);
   const { user } = session.daemon;
@@ -32,7 +37,10 @@ export function requireRole(state: State, actor: Actor): Session {
   );
 }
 
-/** @throws MtError NOT_LOGGED_IN, FORBIDDEN */
+/**
+ * Returns the caller's session if the user is an operator with a trusted authenticator.
+ * @throws MtError NOT_LOGGED_IN, FORBIDDEN
+ */
 export function requireOperator(state: State, actor: Actor): Session {
   const session = requireRole(state, actor);
   const { user } = session.daemon;
@@ -54,7 +62,9 @@ export function requireOperator(state: State, actor: Actor): Session {
   );
 }
 
-/** For an operator's session. @throws MtError SECOND_FACTOR_NEEDED */
+/**
+ * Throws SECOND_FACTOR_NEEDED unless the operator's session has recently presented a code of the current authenticator.
+ */
 export function requireRecentCode(state: State, { daemon, proof }: Session): void {
   const isOfApp = proof.authenticatorVersion === state.factors.authenticatorOf(daemon.user)?.version;
   if (isOfApp && state.elapsed - proof.codeAt < CONFIRMED_MS) return;
@@ -65,7 +75,10 @@ export function requireRecentCode(state: State, { daemon, proof }: Session): voi
   );
 }
 
-/** The account that an operator changes. @throws MtError NO_SUCH_MEMBER, FORBIDDEN */
+/**
+ * Returns the account that an operator wants to change, which must not be an operator itself.
+ * @throws MtError NO_SUCH_MEMBER, FORBIDDEN
+ */
 export function requireNoOperator(state: State, userId: string): User {
   const user = requirePerson(state, userId);
   if (state.operators.roleOf(user) === undefined) return user;
@@ -80,7 +93,7 @@ export function requireNoOperator(state: State, userId: string): User {
   );
 }
 
-/** The role shows no path. An operator sees those of a group as its member, like anybody. */
+/** Reports whether an operator may see a group's paths. That requires membership, which the role does not replace. */
 export function seesPaths({ daemon }: Session, group: Group): boolean {
   return group.members.has(daemon.user.id) && !isRetiredFrom(group, daemon);
 }

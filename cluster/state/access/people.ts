@@ -1,4 +1,4 @@
-// Finds the account that a command or a read is about, and says which groups it has accepted.
+// Looks up the account that a command or a read targets, and the groups that it has accepted.
 
 import { MtError } from '../../../codec/errors.ts';
 import type { Named } from '../../../codec/tracker/people-api.ts';
@@ -6,7 +6,10 @@ import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { notAPerson, requireGroup } from './guards.ts';
 
-/** @throws MtError NO_SUCH_MEMBER, also for an account that is being removed; FORBIDDEN for the store. */
+/**
+ * Returns a person's account.
+ * @throws MtError NO_SUCH_MEMBER, also for an account that is being removed; FORBIDDEN for the store.
+ */
 export function requirePerson(state: State, userId: string): User {
   const user = state.users.get(userId);
   if (user?.isStore) throw notAPerson(userId);
@@ -18,13 +21,13 @@ export function requirePerson(state: State, userId: string): User {
   );
 }
 
-/** @throws MtError NO_SUCH_MEMBER, NO_SUCH_GROUP */
+/** Checks that the named user or group exists. @throws MtError NO_SUCH_MEMBER, NO_SUCH_GROUP */
 export function requireNamed(state: State, of: Named): void {
   if (of.kind === 'user') requirePerson(state, of.id);
   if (of.kind === 'group') requireGroup(state, of.id);
 }
 
-/** Whether the user joined the group, was added by somebody trusted, or has made a folder of it since. */
+/** Reports whether the user joined the group, was added by somebody trusted, or has since created a folder for it. */
 export function isAccepted(group: Group, user: User): boolean {
   if (group.members.get(user.id)?.added?.isTrusted !== false) return true;
   return user.daemons.items().some(({ folders }) => folders.some((folder) => folder.group === group));

@@ -1,4 +1,4 @@
-// Which accounts need more than a password, and the state of their apps and login codes. Nothing here changes the state.
+// Read-only queries on second factors: which accounts need one, and the state of authenticators and login codes.
 
 import { loginCodeOfAnother, loginCodeOver } from '../../../codec/auth/invitation.ts';
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
@@ -8,17 +8,20 @@ import type { User } from '../model/records.ts';
 import type { Authenticator, LoginCode } from '../model/second-factors.ts';
 import type { State } from '../model/state.ts';
 
-/** Whether the account gets a session only with a second proof. The store has no password, and a login of its own. */
+/** Reports whether the account needs a second factor to log in. The store has no password, and logs in differently. */
 export function isProtected(state: State, user: User): boolean {
   return (state.policy.requiresSecondFactor && !user.isStore) || state.factors.authenticatorOf(user) !== undefined;
 }
 
-/** Whether the password would not let the account in anywhere, after a reset has made its computers strangers. */
+/**
+ * Reports whether the account needs a second factor but has no authenticator. After a reset has forgotten its known
+ * devices, only a login code admits it.
+ */
 export function needsLoginCode(state: State, user: User): boolean {
   return isProtected(state, user) && state.factors.authenticatorOf(user) === undefined;
 }
 
-/** The wrong codes in a row since the password last changed. */
+/** Returns the number of consecutive wrong codes since the password last changed. */
 export function wrongCountOf({ user, wrongCount, wrongUnder }: Authenticator): number {
   return wrongUnder === user.password.version ? wrongCount : 0;
 }
@@ -37,19 +40,22 @@ export function factorStatusOf(state: State, user: User): FactorStatus {
   };
 }
 
-/** The login code, if that is its secret. */
+/** Returns the login code with this id if the secret's hash matches. */
 export function findLoginCode(state: State, id: string, secretHash: string): LoginCode | undefined {
   const code = state.factors.code(id);
   return code?.terms.secretHash === secretHash ? code : undefined;
 }
 
-/** @param nowMs by the wall clock; 0 in a rule (clock.ts). */
+/**
+ * Reports whether a login code is unspent, unexpired and not revoked.
+ * @param nowMs wall-clock time; 0 in a rule (clock.ts).
+ */
 export function isUsable(state: State, { terms, isSpent }: LoginCode, elapsedMs: number, nowMs = 0): boolean {
   if (isSpent || terms.endsAt <= elapsedMs || isPastDate(terms, nowMs)) return false;
   return terms.user.password.version <= terms.index && (terms.session === '' || state.sessions.has(terms.session));
 }
 
-/** @throws MtError INVALID_INVITATION unless the code can log this account in now. */
+/** Returns the code if it can log this account in now. @throws MtError INVALID_INVITATION */
 export function requireLoginCode(
   state: State,
   code: LoginCode | undefined,

@@ -1,4 +1,4 @@
-// What the store's account may do, and what may be done to it. Both are refused by default, so a new command needs no thought about it.
+// Restricts commands by and about the store's account. Both are denied by default, so a new command is safe.
 
 import { MtError } from '../../../codec/errors.ts';
 import type { Command, CommandType, Payloads } from '../log/types.ts';
@@ -10,7 +10,9 @@ type Allowed = { readonly [T in CommandType]?: (payload: Payloads[T]) => boolean
 
 const always = (): boolean => true;
 
-/** Its session and its copies. commit-plan.ts limits the steps of its commits. */
+/**
+ * The commands that the store may send, all about its own session and copies. commit-plan.ts limits its commits' steps.
+ */
 const ALLOWED: Allowed = {
   resume: always,
   logout: always,
@@ -25,11 +27,11 @@ const ALLOWED: Allowed = {
   commit: ({ folder, steps }) => folder.mode === 'receive' || (folder.mode === 'off' && steps.length === 0),
 };
 
-/** @throws MtError FORBIDDEN */
+/** Throws FORBIDDEN if the command targets the store's account, or comes from the store and is not in ALLOWED. */
 export function requireStoreRights({ state, actor }: Transaction, { type, payload }: Command): void {
   if (state.store === null) return;
   const { user } = state.store;
-  // A guess at its password counts like any other.
+  // A failed login as the store counts like any other.
   if ('user_id' in payload && payload.user_id === user.id && type !== 'login_failed') throw notAPerson(user.id);
   if (findSession(state, actor)?.daemon.user !== user || ALLOWED[type]?.(payload as never)) return;
   throw new MtError(
@@ -39,7 +41,9 @@ export function requireStoreRights({ state, actor }: Transaction, { type, payloa
   );
 }
 
-/** To whom a new entry belongs that names no publisher. The store owns nothing. */
+/**
+ * Returns the publisher of a new entry that names none: its author, or the group's owner, since the store owns nothing.
+ */
 export function makerIn(group: Group, author: User): User {
   return author.isStore ? group.owner : author;
 }

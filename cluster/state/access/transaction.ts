@@ -6,16 +6,18 @@ import type { Session } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { requireSession } from './guards.ts';
 
-/** What each command does, under its own name: changes the state and answers, or throws the MtError that is its reply. */
+/**
+ * The handlers by command name. Each changes the state and returns a result, or throws the MtError that is its reply.
+ */
 export type Rules = { readonly [T in CommandType]: (tx: Transaction, payload: Payloads[T]) => ResultOf<T> };
 
 export class Transaction {
   readonly state: State;
   readonly actor: Actor;
   readonly events: StateEvent[] = [];
-  /** The user on whose behalf it ran, once known. */
+  /** The user on whose behalf the command runs, once known. */
   by: string | null = null;
-  /** The users behind the events of jobs, which earlier commands may have started, and behind those of `reports`. */
+  /** The user responsible for each event of a job (which an earlier command may have started) or of `reports`. */
   readonly causes = new Map<StateEvent, string>();
 
   constructor(state: State, actor: Actor) {
@@ -33,12 +35,12 @@ export class Transaction {
     return this.state.now;
   }
 
-  /** Ms, to be compared with others of the log: whatever waits or expires (clock.ts). */
+  /** Logged time in ms, for all waits and expiries. Only comparable with other such values (clock.ts). */
   get elapsed(): number {
     return this.state.elapsed;
   }
 
-  /** @throws MtError NOT_LOGGED_IN. */
+  /** Returns the caller's session, and records its user in `by`. @throws MtError NOT_LOGGED_IN. */
   session(): Session {
     const session = requireSession(this.state, this.actor);
     this.by = session.daemon.user.id;

@@ -21,19 +21,22 @@ export function fromHex(text: string): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-/** The length of a text in UTF-8. */
+/** Returns the length of a string in UTF-8 bytes. */
 export function utf8Size(text: string): number {
   let size = 0;
   for (const character of text) size += character < '\x80' ? 1 : character < '\u0800' ? 2 : character.length + 2;
   return size;
 }
 
-/** A broken invariant of our own: the node must stop, for whatever it did next could differ from the others. */
+/** Throws if an internal invariant is broken. The node must then stop, since it could diverge from the others. */
 export function invariant(condition: boolean, what: string): asserts condition {
   if (!condition) throw new Error(`state machine: ${what}`);
 }
 
-/** A decoded string is a slice of its command's text. Kept as a key, it would retain all of that, and V8 compares slices slowly. */
+/**
+ * Returns a flat copy of a string. A decoded string is a slice that retains its whole command, and V8 compares slices
+ * slowly.
+ */
 export function copyOfText(text: string): string {
   return JSON.parse(JSON.stringify(text)) as string;
 }

@@ -6,52 +6,58 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 
 const GIB = 1024 ** 3;
 
-/** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
+/** Reports whether the state follows the rules of releases 0.1.0 to 0.3.0, whose special behaviour is in old-rules/. */
 export function hasOldRules({ version }: { readonly version: number }): boolean {
   return version < RULES_SINCE.boundedWork;
 }
 
-/** What one user may have unless `set_limits` says otherwise. */
+/** The per-user quota, unless `set_limits` changes it. */
 export const GROUPS_PER_USER_DEFAULT = 100;
-/** Under rules 1, and until rules 2 are in force. */
+/** The group quota under log rules 1. */
 export const GROUPS_PER_USER_AT_FIRST = 100_000;
 export const FILES_PER_USER_DEFAULT = 100_000;
-/** Bytes that a user's files take at the trackers, earlier versions and removed ones too: some 5 TB in files of 1 GB, or 400,000 small ones. */
+/**
+ * Tracker metadata bytes per user, including earlier and removed versions: enough for about 5 TB in files of 1 GB, or
+ * for 400,000 small files.
+ */
 export const METADATA_PER_USER_DEFAULT = 256 * 1024 * 1024;
 /** The limits of a new cluster: 4,000,000 files with their directories, and 50 TB. */
 export const FILES_PER_USER_NEW = 4_000_000;
 export const METADATA_PER_USER_NEW = 16 * GIB;
-/** Its files, directories and links over all accounts: about 750 bytes of disk each. */
+/** A new cluster's limit on files, directories and symlinks across all accounts. Each takes about 750 bytes of disk. */
 export const ENTRIES_TOTAL_NEW = 5_000_000;
-/** Of a user's metadata, what each file takes besides its pieces: name, hashes, who shares it … */
+/** Metadata bytes charged per file, apart from its pieces: name, hashes, sharers and so on. */
 export const FILE_METADATA_BYTES = 512;
-/** … and for each piece: SHA-1 and SHA-256. */
+/** Metadata bytes charged per piece: its SHA-1 and SHA-256. */
 export const PIECE_METADATA_BYTES = 52;
-/** What a file takes at the trackers, for its publisher. */
+/** Returns the metadata bytes charged to a file's publisher. */
 export function metadataSizeOf({ pieceCount }: { readonly pieceCount: number }): number {
   return FILE_METADATA_BYTES + pieceCount * PIECE_METADATA_BYTES;
 }
-/** What a directory or link takes at the trackers, for the user who made it. */
+/** Returns the metadata bytes charged to the creator of a directory or symlink. */
 export function entrySizeOf({ target }: { readonly target: string }): number {
   return FILE_METADATA_BYTES + target.length;
 }
 /** Accounts in all: several times what a cluster serves, and some 100 MB of memory. */
 export const USERS_MAX = 100_000;
-/** Per user, counting those that are usable or still record who joined with them. */
+/** Invitations per user, counting those that are usable or still record who joined with them. */
 export const INVITATIONS_PER_USER_MAX = 100;
-/** Daemons of one user that are logged in; at the limit the longest-offline one makes room. */
+/** Logged-in daemons per user. At the limit, the daemon that has been offline longest is logged out. */
 export const SESSIONS_PER_USER_MAX = 256;
 
 /** Daemons that an account knows from earlier logins: as many as may be logged in. */
 export const DEVICES_PER_USER_MAX = 256;
 
-/** Wrong codes in a row that block an app's codes. Three codes of a million are right, so a guesser's chance is 1 in 33,000. */
+/**
+ * Consecutive wrong codes that block an authenticator. Three codes in a million are valid, so a guesser's chance is 1
+ * in 33,000.
+ */
 export const WRONG_CODES_MAX = 10;
-/** How long a login code works: the user's own, an operator's, and the one with which a browser logs in after changing the password. */
+/** A login code's TTL: created by the user, issued by an operator, or for a browser's login after a password change. */
 export const LOGIN_CODE_TTL_MS = { own: HOUR_MS, operator: DAY_MS, renewal: 5 * MINUTE_MS } as const;
-/** How long a typed code lets an operator's session give access and destroy. */
+/** How long after entering a code an operator's session may grant access and delete. */
 export const CONFIRMED_MS = 10 * MINUTE_MS;
-/** Per user, counting those that are over. At the limit, one of those makes room, or else the oldest. */
+/** Login codes per user, including unusable codes. At the limit, an unusable code is evicted, or else the oldest. */
 export const LOGIN_CODES_PER_USER_MAX = 20;
 
 /** A user who keeps groups gets this multiple of the per-user file quota. */
@@ -66,11 +72,11 @@ export const RETIREMENTS_PER_GROUP_MAX = 1_000;
 export const RETIRED_PER_FILE_MAX = 200;
 /** This many of the latest versions are always kept. Older ones may be evicted. */
 export const LATEST_KEPT = 20;
-/** Bytes of a group's history unless `set_limits` says otherwise: about 4,000,000 changes of small files. */
+/** The quota of a group's history, unless `set_limits` changes it: about 4,000,000 changes of small files. */
 export const HISTORY_PER_GROUP_DEFAULT = 4 * GIB;
-/** What a span, a tombstone, a move or an event counts toward that. An earlier version counts as a file does. */
+/** History bytes charged per span, tombstone, move or event. An earlier version is charged like a file. */
 export const HISTORY_ROW_BYTES = 256;
-/** Rows that one command handles of work that can be continued by the next (jobs.ts): about 25 ms. */
+/** Rows of resumable work (jobs.ts) that one command handles: about 25 ms. */
 export const JOB_ROWS_PER_COMMAND = 500;
 
 /** Folder records of one user in one group: several for each of the computers that may keep it. */
@@ -87,7 +93,7 @@ export const PAST_CONTENTS_MAX = 32;
 export const MOVED_SINGLY_MAX = 2_000;
 /** A move of more entries emits two events in all, instead of two for each file. */
 export const MOVE_EVENTS_MAX = 200;
-/** Refused steps that one reply names: it is stored until the daemon has it. */
+/** Refused steps listed per reply. Limited because the reply is stored until the daemon acknowledges it. */
 export const REFUSALS_MAX = 64;
 /** Characters of all ignore rules of a group: they fit the first page of the change feed. */
 export const IGNORE_RULES_LENGTH_MAX = 64 * 1024;
@@ -95,12 +101,14 @@ export const IGNORE_RULES_LENGTH_MAX = 64 * 1024;
 /** The fetches of one commit that always get an event each. */
 export const FETCHED_PER_COMMIT_MAX = 100;
 /**
- * Since rules 4, further fetches do too, until the group has this many such events. Beyond that they are only counted, so that a large first
- * sync does not use up the history's quota, which would end its undo early.
+ * Since rules 4, fetches beyond FETCHED_PER_COMMIT_MAX also get an event each, until the group has this many. Later
+ * fetches are only counted, so that a large first sync does not use up the history quota and shorten the undo period.
  */
 export const NAMED_FETCHES_MAX = 8_192;
 
-/** Exactly-once clients in all: several times the daemons that a cluster serves. Who makes room: clients.ts. */
+/**
+ * Exactly-once clients in total: several times the daemons that a cluster serves. clients.ts has the eviction order.
+ */
 export const CLIENTS_MAX = 65_536;
 /** Replies kept in all, so that hostile clients that never acknowledge cannot fill the memory. */
 export const REPLIES_MAX = 262_144;
@@ -108,7 +116,7 @@ export const REPLIES_MAX = 262_144;
 export const EVICTED_SHARE = 64;
 /** Unacknowledged requests of one client. */
 export const REPLIES_PER_CLIENT_MAX = 1_024;
-/** A client that sent nothing for this long has ended: daemons register anew at each start. */
+/** Idle time after which a client expires. Daemons register a new client at each start. */
 export const CLIENT_IDLE_MS = 7 * 24 * HOUR_MS;
 
 /** Failed logins that cost nothing. An address has more, since a team may sit behind one. */
@@ -119,14 +127,14 @@ export const LOGIN_WAIT_FIRST_MS = SECOND_MS;
 /** Long enough to stop guessing, short enough that nobody can lock another user out for good. */
 export const LOGIN_WAIT_MAX_MS = 5 * MINUTE_MS;
 /**
- * For all visitors of gateways together, at one account or link. One address fails once in LOGIN_WAIT_MAX_MS, so it makes the others wait
- * for a tenth of the time at most.
+ * Free failures shared by all gateway visitors of one account or link. One address fails once per LOGIN_WAIT_MAX_MS, so
+ * it delays the others for at most a tenth of the time.
  */
 export const FREE_FAILURES_OF_VISITORS = 50;
 export const VISITORS_WAIT_MAX_MS = 30 * SECOND_MS;
-/** Failures are forgotten after this much quiet. */
+/** A failure counter expires this long after its last failure. */
 export const FAILURES_FORGOTTEN_MS = HOUR_MS;
-/** Addresses, and names that no user has, whose failures are remembered; the longest quiet one makes room. */
+/** Failure counters for addresses, and for unknown user names. The least recently used counter is evicted. */
 export const FAILURE_ENTRIES_MAX = 10_000;
 
 /** Expiries in one command: keeps it, and its apply, short. */

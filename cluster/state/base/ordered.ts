@@ -10,10 +10,13 @@ const EXACT_ITEMS_MAX = 8;
 /** Shared by all empty lists; never written to. */
 const NONE: never[] = [];
 
-/** Where an item stands to a key: below 0, 0 or above 0. A total order, and the same one for every key type it is called with. */
+/**
+ * Compares an item with a key, returning a negative number, 0 or a positive number. Must be the same total order for
+ * every key type.
+ */
 export type Compare<T, K> = (item: T, key: K) => number;
 
-/** UTF-16 code units: the same order on every machine, unlike a locale's. */
+/** Compares by UTF-16 code units, which gives the same order on every machine, unlike a locale. */
 export function compareText(a: string, b: string): number {
   return a === b ? 0 : a < b ? -1 : 1;
 }
@@ -43,7 +46,7 @@ export class Ordered<T, K> {
     return this.get(key) !== undefined;
   }
 
-  /** Returns false, and changes nothing, when the key is there already. */
+  /** Inserts an item. Returns false, and changes nothing, if the key exists. */
   insert(key: K, item: T): boolean {
     const blocks = this.#blocks;
     if (blocks.length === 0) {
@@ -52,7 +55,7 @@ export class Ordered<T, K> {
       this.#size = 1;
       return true;
     }
-    // Keys often come in order, as those of a snapshot do: past the end belongs to the last block.
+    // Keys often arrive in order, as from a snapshot, so try the end of the last block first.
     let which = blocks.length - 1;
     let block = blocks[which]!;
     let at = block.length;
@@ -76,7 +79,7 @@ export class Ordered<T, K> {
     return true;
   }
 
-  /** The item that was there, if any. */
+  /** Removes and returns the item with this key, if any. */
   delete(key: K): T | undefined {
     const which = this.#blockFor(key);
     const block = this.#blocks[which];
@@ -92,7 +95,7 @@ export class Ordered<T, K> {
     return item;
   }
 
-  /** In order, all of them, or from the first item that is not below `from`. Do not change the list meanwhile. */
+  /** Iterates in order, from the first item that is not below `from`, if given. Do not change the list meanwhile. */
   *values(from?: K): IterableIterator<T> {
     const start = from === undefined ? 0 : this.#blockFor(from);
     for (let which = start; which < this.#blocks.length; which++) {
@@ -107,7 +110,7 @@ export class Ordered<T, K> {
     }
   }
 
-  /** A copy of the whole list, in order. */
+  /** Returns a copy of the whole list, in order. */
   items(): T[] {
     const items = new Array<T>(this.#size);
     let at = 0;
@@ -115,7 +118,7 @@ export class Ordered<T, K> {
     return items;
   }
 
-  /** At most `limit` items above `after`, or from the start when it is null. */
+  /** Returns at most `limit` items above `after`, or from the start if `after` is null. */
   page(after: K | null, limit: number): T[] {
     const rows: T[] = [];
     for (const item of after === null ? this.values() : this.values(after)) {
@@ -126,7 +129,7 @@ export class Ordered<T, K> {
     return rows;
   }
 
-  /** The first block whose last item is not below the key; the number of blocks when there is none. */
+  /** Returns the index of the first block whose last item is not below the key, or else the number of blocks. */
   #blockFor(key: K): number {
     let low = 0;
     let high = this.#blocks.length;
@@ -150,7 +153,7 @@ export class Ordered<T, K> {
     return low;
   }
 
-  /** Keeps many deletions from leaving many tiny blocks. */
+  /** Merges a small block with the next, so that deletions do not leave many tiny blocks. */
   #mergeWithNext(which: number): void {
     const block = this.#blocks[which]!;
     const next = this.#blocks[which + 1];
@@ -160,7 +163,7 @@ export class Ordered<T, K> {
   }
 }
 
-/** As splice(at, 0, item), which would make an array of what it removed, and takes twice as long. */
+/** Inserts an item like splice(at, 0, item), but twice as fast, since no result array is allocated. */
 function insertAt<T>(block: T[], at: number, item: T): void {
   block.push(item);
   for (let i = block.length - 1; i > at; i--) block[i] = block[i - 1]!;

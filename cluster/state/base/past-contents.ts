@@ -3,19 +3,19 @@
 // Since rules 5 it also has the contents that were lost. Nobody replaced those, so a copy of one is not outdated, but a purge must reach it.
 import { PAST_CONTENTS_MAX } from './limits.ts';
 
-/** 48 bits in hex. */
+/** The length of a prefix: 48 bits in hex. */
 const WIDTH = 12;
-/** The mark of a lost content has 16 added to its first digit, in base 32. */
+/** Matches the prefix of a lost content, which has 16 added to its first digit, in base 32. */
 const LOST = /[g-v]/;
-/** Stands for a directory or a link. */
+/** The placeholder for a directory or a symlink. */
 export const NO_CONTENT = '-'.repeat(WIDTH);
 
-/** The prefix by which a past names a content. */
+/** Returns the hash prefix that identifies a content in a path's past. */
 export function pastMarkOf(hash: string): string {
   return hash.slice(0, WIDTH);
 }
 
-/** Whether the content was replaced, moved or deleted. @param hash a manifest hash in hex, or NO_CONTENT. */
+/** Reports whether the content was replaced, moved or deleted. @param hash a manifest hash in hex, or NO_CONTENT. */
 export function hasPast(past: string, hash: string): boolean {
   return split(past).includes(pastMarkOf(hash));
 }
@@ -32,7 +32,10 @@ export function withLost(past: string, hash: string): string {
   return mergePast(past, toggled(pastMarkOf(hash)));
 }
 
-/** At most PAST_CONTENTS_MAX of both, each once. The oldest go first, but lost ones may keep almost half of the places. */
+/**
+ * Merges two pasts into at most PAST_CONTENTS_MAX distinct prefixes. The oldest are dropped first, but lost contents
+ * may keep almost half of the slots.
+ */
 export function mergePast(older: string, newer: string): string {
   if (older === '' || newer === '') return older + newer;
   const added = marksOf(newer);
@@ -44,7 +47,7 @@ export function mergePast(older: string, newer: string): string {
   return all.join('');
 }
 
-/** The prefixes of all its contents, lost or not. */
+/** Returns the prefixes of all contents in a past, lost or not. */
 export function marksOf(past: string): string[] {
   return split(past).map(plain);
 }

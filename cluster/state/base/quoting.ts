@@ -1,4 +1,5 @@
-// Refusals whose suggestion names a file. A tracker quotes it for a POSIX shell, and the daemon for its own (daemon/network/trackers/suggestions.ts).
+// Errors whose suggestion names a file. A tracker quotes the name for a POSIX shell, and the daemon for its own
+// platform's (daemon/network/trackers/suggestions.ts).
 import type { FileCommand } from '../../../codec/causes/cause.ts';
 import { suggestionOf } from '../../../codec/causes/causes.ts';
 import { type ErrorCode, MtError, type Reason } from '../../../codec/errors.ts';

@@ -1,7 +1,7 @@
-// A queue of records by last use, linked through the records themselves: touch, add and remove in constant time. A Map that is
-// deleted from and appended to would do the same on paper, but finding its first entry walks over the holes at its front.
+// An intrusive LRU list, with constant-time touch, add and remove. A Map in insertion order would be slower: finding
+// its first entry walks over the deleted slots at its front.
 
-/** What a record needs to be queued; owned by the queue. */
+/** The list pointers in a record. Only the list changes them. */
 export interface Linked<T> {
   older: T | null;
   newer: T | null;
@@ -33,7 +33,7 @@ export class Recency<T extends Linked<T>> {
     item.newer = null;
   }
 
-  /** Makes it the newest. */
+  /** Moves the item to the newest end. */
   touch(item: T): void {
     if (this.#newest === item) return;
     this.remove(item);
@@ -45,7 +45,7 @@ export class Recency<T extends Linked<T>> {
     for (const item of [...this.values()].sort(compare)) this.touch(item);
   }
 
-  /** Oldest first. */
+  /** Iterates from the oldest item to the newest. */
   *values(): IterableIterator<T> {
     for (let item = this.#oldest; item !== null; item = item.newer) yield item;
   }

@@ -1,13 +1,14 @@
 /**
- * The log's language: how a command becomes the bytes of an entry and comes back.
+ * Encodes and decodes the commands in log entries.
  *
  *   0        1            9
  *   ┌────────┬────────────┬───────────────────────────────────────────────────────────────────────┐
  *   │format 1│at f64 BE   │CBOR [type, 1, client id, seq, acked, fingerprint, session, payload]   │
  *   └────────┴────────────┴───────────────────────────────────────────────────────────────────────┘
  *
- * The time stands at a fixed place, so that the leader stamps it without decoding. Logs live on: a payload may gain an optional field,
- * under new rules (codec/tracker/logged-commands.ts), and what must look different is another command.
+ * The time is at a fixed offset, so that the leader can stamp it without decoding. Old logs must stay readable: a
+ * payload may gain an optional field under new rules (codec/tracker/logged-commands.ts), and any other change needs a
+ * new command.
  */
 import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
@@ -33,7 +34,7 @@ export class UnknownCommandError extends Error {
 
 export const COMMAND_TYPES = Object.keys(payloads) as readonly CommandType[];
 
-/** The cluster's own: they name no daemon, and may be applied twice without harm. */
+/** Commands from the cluster itself. They name no daemon, and are safe to apply twice. */
 const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
   'expire',
   'reports',
@@ -57,7 +58,7 @@ const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
   'assign_display_name',
   'upgrade',
 ]);
-/** Sent without an exactly-once client: also the registration of one. */
+/** Commands sent without an exactly-once client. */
 const WITHOUT_CLIENT: ReadonlySet<CommandType> = new Set([...OF_CLUSTER, 'register_client']);
 
 const envelopeSchema = v.strictTuple([
@@ -71,7 +72,10 @@ const envelopeSchema = v.strictTuple([
   v.unknown(),
 ]);
 
-/** The bytes of an entry. They are not shared, but may be in the same buffer as another entry's. */
+/**
+ * Encodes a command as an entry's data. The result may share its underlying buffer with other entries, but not its
+ * bytes.
+ */
 export function encodeCommand(command: Command): Uint8Array {
   const { type, clientId, seq, acked, actor, payload } = command;
   const body = encodeCbor([type, PAYLOAD_VERSION, clientId, seq, acked, actor.fingerprint, actor.session, payload]);
@@ -82,7 +86,7 @@ export function encodeCommand(command: Command): Uint8Array {
   return bytes;
 }
 
-/** Commands are short-lived, and small: many share a piece of memory, for one of their own each takes longer to make and free. */
+/** The slab from which small commands are allocated. They are short-lived, and a buffer each would be slower. */
 let slab = new Uint8Array(0);
 let slabUsed = 0;
 
@@ -96,7 +100,7 @@ function allocate(size: number): Uint8Array {
   return slab.subarray(slabUsed - size, slabUsed);
 }
 
-/** Whether `encodeCommand` has made these bytes of a command of this type, without decoding them. @param type has under 24 letters. */
+/** Reports whether an encoded command has this type, without decoding it. @param type must be under 24 characters. */
 export function isEncodedAs(bytes: Uint8Array, type: CommandType): boolean {
   // RFC 8949 §3.1: the head of an array of 8, the head of a short text, and its letters.
   if (bytes[HEADER_SIZE] !== 0x88 || bytes[HEADER_SIZE + 1] !== 0x60 + type.length) return false;

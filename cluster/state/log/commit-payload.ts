@@ -1,5 +1,5 @@
-// The log's form of a commit. As for share_file, the entry says what each manifest says and the manifests travel beside it; the epoch is
-// checked by the receiving tracker.
+// Converts a commit to its logged form. As for share_file, the entry has a summary of each manifest, and the manifests
+// are attached to it. The receiving tracker checks the epoch.
 
 import * as v from 'valibot';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
@@ -9,11 +9,11 @@ import type { Payloads } from './payloads.ts';
 
 export type LoggedStep = Payloads['commit']['steps'][number];
 
-/** @throws MtError PROTOCOL when a manifest is malformed. */
+/** Returns the log payload for a commit request. @throws MtError PROTOCOL if a manifest is malformed. */
 export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit'] {
   const { group_id, created_at, folder, steps, hold, release, evict } = commit;
   const report = { ...folder, name: printable(folder.name) };
-  // The state only informs, so a later release's daemon keeps working with one that is unknown here.
+  // The folder state is only informational, so accept an unknown value from a newer daemon.
   if (report.state !== undefined && !v.is(folderStateSchema, report.state)) report.state = 'attention';
   const payload = { group_id, created_at, folder: report, steps: steps.map(logged), hold, release, evict };
   const { ignored, proof, cursor, replaced } = commit;
@@ -26,7 +26,7 @@ export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit
   };
 }
 
-/** Whether the commit has a field that a tracker of rules 3 cannot read. */
+/** Reports whether the commit has a field that a tracker of rules 3 cannot read. */
 export function needsProofRules(commit: Omit<Commit, 'epoch'> | Payloads['commit']): boolean {
   const { folder, evict, proof, cursor, steps } = commit;
   const fields = [folder.state, folder.versions, proof, cursor, ...evict.map(({ by }) => by)];

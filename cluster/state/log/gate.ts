@@ -25,8 +25,8 @@ export function encodeForLog(command: Command, rulesInForce: number): Checked {
 }
 
 /**
- * The gate before the log.
- * @throws MtError PROTOCOL when no rules that this program knows accept it.
+ * Validates an encoded command before it enters the log, and determines the rules that it needs.
+ * @throws MtError PROTOCOL if no rules that this program knows accept it.
  */
 export function checkForLog(data: Uint8Array): Checked {
   try {
@@ -57,7 +57,7 @@ export function readEntry(bytes: Uint8Array, rules: number): Command | MtError {
   return new MtError('PROTOCOL', `log command ${command.type}: it is not valid under log rules ${rules}`);
 }
 
-/** A later field whose value is undefined says nothing, and need not wait for its rules. */
+/** Strips undefined fields recursively, so that an unset newer field does not require newer rules. */
 function withoutUndefined<T>(value: T): T {
   if (Array.isArray(value)) return value.map(withoutUndefined) as T;
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;

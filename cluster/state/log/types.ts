@@ -28,7 +28,7 @@ import type { CommandType, Payloads } from './payloads.ts';
 
 export type { CommandType, PasswordHash, Payloads } from './payloads.ts';
 
-/** SHA-256, handed in: this folder knows no crypto module. */
+/** A SHA-256 function. Injected, because this pure directory cannot import a crypto module. */
 export type Sha256 = (bytes: Uint8Array) => Uint8Array;
 
 /**
@@ -36,7 +36,7 @@ export type Sha256 = (bytes: Uint8Array) => Uint8Array;
  * commands.
  */
 export interface Actor {
-  /** Of the daemon's TLS key. */
+  /** The fingerprint of the daemon's TLS key. */
   readonly fingerprint: string | null;
   /** The session that the request names; `apply` checks that it is this daemon's. */
   readonly session: string | null;
@@ -44,7 +44,7 @@ export interface Actor {
 
 /** The actor of a read. */
 export interface Reader extends Actor {
-  /** It speaks protocol 3 or lower, so listings leave out hidden files. */
+  /** The caller uses protocol 3 or lower, so listings leave out hidden files. */
   readonly isLegacy?: boolean;
 }
 
@@ -64,7 +64,7 @@ interface CommandOf<T extends CommandType> {
 /** One entry of the log, its payload in the newest form. */
 export type Command = { readonly [T in CommandType]: CommandOf<T> }[CommandType];
 
-/** What the daemon that asked is told; the cluster's own commands answer {}. */
+/** A command's result type. Most of the cluster's own commands return {}. */
 export type ResultOf<T extends CommandType> = T extends keyof TrackerApi
   ? Result<TrackerApi, T>
   : T extends 'reports'
@@ -77,14 +77,14 @@ export type Reply<T extends CommandType = CommandType> =
   | { readonly ok: true; readonly result: ResultOf<T> }
   | { readonly ok: false; readonly error: ErrorWire };
 
-/** What one entry did. */
+/** The outcome of applying one entry. */
 export interface Applied {
   readonly index: number;
   /** Unix ms, monotonic over the log. */
   readonly at: number;
-  /** The user whose session spoke; null without one. */
+  /** The user whose session sent the command; null without a session. */
   readonly by: string | null;
-  /** For `reports`: that user for each event. */
+  /** For `reports`: the user behind each event. */
   readonly byEvent?: ReadonlyMap<StateEvent, string>;
   readonly reply: Reply;
   /**
@@ -102,7 +102,7 @@ export interface Applied {
  */
 export type SessionEnd = 'logout' | 'revoked' | 'replaced' | 'renewed';
 
-/** A link that ends as `suspended` may be resumed, which is told as `link_made`. */
+/** Why a link stopped working. A `suspended` link may be resumed, which is reported as `link_made`. */
 export type LinkEnd = 'revoked' | 'expired' | 'forfeited' | 'purged' | 'gone' | 'suspended';
 
 interface UserParams {
@@ -116,16 +116,16 @@ interface GroupParams {
 }
 interface FileParams extends GroupParams {
   readonly file_name: string;
-  /** Daemons of protocol 3 or lower are not told of this file. */
+  /** Daemons of protocol 3 or lower are not notified of this file. */
   readonly hidden?: true;
 }
 
 /**
- * What changed, for watch streams and the audit. No secret in it, no session id either: a watcher of a session looks on
- * `session_ended` of its fingerprint whether its session still exists (lookups.ts, sessionInfo).
+ * A change of the state, for watch streams and the audit trail. Events hold no secrets and no session ids: on
+ * `session_ended` for its fingerprint, a watcher checks whether its session still exists (lookups.ts, sessionInfo).
  *
- * A daemon's whole list of shares appears and disappears with `daemon_online` and `daemon_offline`: one event, however many
- * files. A watcher of a file asks `peerOf` (lookups.ts) whether the daemon shares that file.
+ * All of a daemon's shares appear and disappear with a single `daemon_online` or `daemon_offline`. A file's watcher
+ * calls `peerOf` (lookups.ts) to learn whether the daemon shares that file.
  */
 export type StateEvent =
   | ({ readonly type: 'user_created' | 'password_changed' } & UserParams)
@@ -136,11 +136,11 @@ export type StateEvent =
   | ({ readonly type: 'second_factor_changed'; readonly change: 'on' | 'off' | 'reset' } & UserParams)
   | ({ readonly type: 'recovery_code_used' | 'login_code_made' } & UserParams)
   | ({ readonly type: 'operator_changed'; readonly is_operator: boolean } & UserParams)
-  /** What the suspension ends follows, with events of its own. */
+  /** Separate events follow for everything that the suspension revokes. */
   | ({ readonly type: 'user_suspended' | 'user_resumed' } & UserParams)
   /** A wrong code came with the right password. */
   | ({ readonly type: 'code_refused'; readonly in_a_row: number } & UserParams)
-  /** Its shares can be had at this address. Also when an online daemon's address changed. */
+  /** The daemon's shares are available at this address. Also emitted when an online daemon's address changes. */
   | ({ readonly type: 'daemon_online'; readonly address: Address } & DaemonParams)
   | ({ readonly type: 'daemon_offline'; readonly reason: SessionEnd | 'expired' } & DaemonParams)
   /** Cut this daemon's transfers as this user, unless `renewed`. */
@@ -160,13 +160,15 @@ export type StateEvent =
   /** Whether everyone may now change its files, or only their publishers and the owner. */
   | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & GroupParams)
   | ({ readonly type: 'group_ended' } & GroupParams)
-  /** By its owner or an operator. The store's seat begins with `member_joined`, and ends with `member_left`. */
+  /**
+   * Set by the group's owner or an operator. The store itself joins with `member_joined` and leaves with `member_left`.
+   */
   | ({ readonly type: 'storing_changed'; readonly stored: Stored } & GroupParams)
   | ({ readonly type: 'store_code_made' } & UserParams)
   | ({ readonly type: 'role_changed'; readonly role: Role } & GroupParams & UserParams)
   /** `user_id` is the lock holder. A lock that ends with its file has no event. */
   | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & GroupParams & UserParams)
-  /** A purge begins, and one of its steps was made. The group has a new epoch after each step. */
+  /** A purge has begun. `contents_purged` follows for each of its steps, each of which gives the group a new epoch. */
   | ({ readonly type: 'path_purged' } & FileParams & UserParams)
   | ({ readonly type: 'contents_purged' } & GroupParams)
   /** The file has a new publisher. */
@@ -201,9 +203,9 @@ export type StateEvent =
       readonly manifest_hash: Uint8Array;
     } & FileParams &
       UserParams)
-  /** A new sharer, in part or complete. */
+  /** A new sharer, with a partial or complete copy. */
   | ({ readonly type: 'share_started'; readonly complete: boolean } & FileParams & DaemonParams)
-  /** A sharer in part has everything now. */
+  /** A sharer's partial copy is now complete. */
   | ({ readonly type: 'share_completed' } & FileParams & DaemonParams)
   /** Not sent for each share when a member leaves or a file is removed: those events imply it. */
   | ({ readonly type: 'share_stopped' } & FileParams & DaemonParams)
@@ -218,7 +220,7 @@ export type StateEvent =
   | ({ readonly type: 'file_lost'; readonly version: number } & FileParams & UserParams)
   /** This daemon keeps the group's files for everybody; it ends with the membership too, without an event of its own. */
   | ({ readonly type: 'keeping_began' | 'keeping_ended' } & GroupParams & DaemonParams)
-  /** Without a group: into the network only. `user_id` made it. */
+  /** `user_id` created the invitation. Without a group, it only grants an account. */
   | ({
       readonly type: 'invitation_made' | 'invitation_ended';
       readonly invitation_id: string;
@@ -228,7 +230,7 @@ export type StateEvent =
     } & UserParams)
   /** `file_name` is '' for a link to the whole group. */
   | ({ readonly type: 'link_made'; readonly link_id: string } & FileParams & UserParams)
-  /** Cut the transfers of the maker under this key. */
+  /** Abort the creator's transfers under the link's key. */
   | ({
       readonly type: 'link_ended';
       readonly link_id: string;
@@ -236,13 +238,13 @@ export type StateEvent =
       readonly fingerprint: string;
       readonly reason: LinkEnd;
     } & FileParams)
-  /** `fingerprint` is of its own key. At its end, cut the user's transfers under that key. */
+  /** `fingerprint` identifies the app password's key. On revocation, abort the user's transfers under that key. */
   | ({ readonly type: 'app_password_made' | 'app_password_ended' } & GroupParams & DaemonParams)
   | ({ readonly type: 'link_extended'; readonly link_id: string; readonly expires_at: number } & FileParams &
       UserParams)
   | ({ readonly type: 'links_allowed'; readonly allow: LinkMakers } & GroupParams)
   | { readonly type: 'gateway_changed'; readonly url: string | null }
-  /** By an operator. What was the user's has ended with events of its own, before this one. */
+  /** An administrator removed the account. Separate events for everything that it had precede this one. */
   | ({ readonly type: 'user_removed' } & UserParams)
   | {
       readonly type: 'limits_changed';
@@ -257,7 +259,7 @@ export type StateEvent =
     }
   | { readonly type: 'upgraded'; readonly version: number };
 
-/** What one user may have. */
+/** Per-user quotas. */
 export interface UserLimits {
   readonly groupsPerUser: number;
   readonly filesPerUser: number;

@@ -1,4 +1,4 @@
-// The records of app passwords. rules/gateway/app-passwords.ts has their life.
+// The records of app passwords. Their lifecycle is in rules/gateway/app-passwords.ts.
 import { type Compare, compareText, Ordered } from '../base/ordered.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { type RecordStore, StateRecord } from '../storage/record-store.ts';
@@ -10,27 +10,27 @@ export interface AppTerms {
   readonly secretHash: string;
   readonly user: User;
   readonly group: Group;
-  /** Of the key for which its tickets are signed. */
+  /** The fingerprint of the key for which its tickets are signed. */
   readonly fingerprint: string;
   /** The fingerprint of the computer or browser that made it. */
   readonly computer: string;
   readonly name: string;
   /** The entry id of its directory; 0 for the whole group. */
   readonly entry: number;
-  /** That directory's path, and the group's revision, when it was made. It reads nothing older. */
+  /** The directory's path and the group's revision at creation. The app password cannot read anything older. */
   readonly firstPath: string;
   readonly revision: number;
   readonly isWritable: boolean;
   /** See rules/gateway/app-adding.ts. */
   readonly isAddOnly: boolean;
-  /** `State.elapsed` at its end, and the same moment in Unix ms for people; both 0 if it does not expire. */
+  /** The expiry, by `State.elapsed` and in Unix ms for display; both 0 if it does not expire. */
   readonly endsAt: number;
   readonly expiresAt: number;
 }
 
 export class AppPassword extends StateRecord {
   readonly terms: AppTerms;
-  /** Unix ms, about; 0 before its first use. */
+  /** The approximate time of the last use in Unix ms; 0 before the first. */
   usedAt = 0;
 
   constructor(terms: AppTerms) {
@@ -60,9 +60,9 @@ const byEnd: Compare<AppPassword, AppPassword> = ({ terms: a }, { terms: b }) =>
 
 /** `State.appPasswords`. Every list is ordered by the secret's hash, so that it does not depend on a restart. */
 export class AppPasswords {
-  /** Those that expire. */
+  /** The app passwords that have an expiry, earliest first. */
   readonly byEnd = new Ordered<AppPassword, AppPassword>(byEnd);
-  /** Of the command that is being applied: those whose directory has left its path. Not content. */
+  /** The app passwords whose directory has left its path during the current command. Not stored or hashed. */
   readonly vacated = new Set<AppPassword>();
   readonly #records: RecordStore;
   readonly #bySecretHash = new Map<string, AppPassword>();

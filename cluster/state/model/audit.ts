@@ -7,7 +7,7 @@ import type { RowOf, Stored, Table } from '../storage/table.ts';
 
 const ORDER = 'at, log_index, position';
 
-/** A text that does not apply is ''. */
+/** The audit table. A text column that does not apply is ''. */
 const AUDIT = {
   name: 'audit',
   columns: {
@@ -26,11 +26,11 @@ const AUDIT = {
     group_id: 'text',
     /** The group's number, since another group may get its name; 0 for none. */
     tree: 'count',
-    /** Apart from the detail, because only members see it. */
+    /** Stored separately from `detail`, because only members may see it. */
     path: 'name',
     /** JSON. */
     detail: 'text',
-    /** Rows that stand for repeated events are found by this, and count them. */
+    /** The lookup key of a row that counts a repeated event. */
     tally: 'name',
     count: 'count',
   },
@@ -58,7 +58,7 @@ export class Audit {
     this.table = storage.table(AUDIT);
   }
 
-  /** The next rows beyond a key, in one direction. @param only those with this value in an indexed column. */
+  /** Returns the next rows after or before a key. @param only a filter on an indexed column. */
   beyond(key: AuditKey, isBackward: boolean, limit: number, only?: readonly [AuditColumn, string]): StoredAuditRow[] {
     const range = isBackward
       ? `(${ORDER}) < (?, ?, ?) ORDER BY at DESC, log_index DESC, position DESC ${LIMIT}`
@@ -72,13 +72,13 @@ export class Audit {
     return this.table.first('tally', "tally > '' AND tally = ?", storedName(tally));
   }
 
-  /** @param start ASCII that ends with a blank. */
+  /** Counts the rows whose tally has a prefix. @param start the prefix: ASCII that ends with a space. */
   countTallies(start: string): number {
     if (!this.table.exists) return 0;
     return this.#storage.number(COUNT_TALLIES, start, `${start.slice(0, -1)}!`);
   }
 
-  /** How often a link was used. */
+  /** Returns the row that counts a link's uses. */
   totalOf(linkId: string): StoredAuditRow | undefined {
     return this.withTally(totalTallyOf(linkId));
   }

@@ -53,7 +53,9 @@ export class StoredReply extends StateRecord {
     return [TABLE.reply, this.client.id, this.seq, this.json];
   }
 
-  /** Without what an error or a refusal says: programs of two releases may word it in two ways, and have one state all the same. */
+  /**
+   * Omits the messages of errors and refusals, so that releases that phrase them differently have the same state hash.
+   */
   override hashedRow(): Row {
     const { client, seq, json } = this;
     if (json.startsWith(REFUSED_COMMIT)) return [TABLE.reply, client.id, seq, REFUSED_COMMIT];
@@ -62,14 +64,16 @@ export class StoredReply extends StateRecord {
   }
 }
 
-/** Strangers' failures at an account or at a name that no user has, those of a known device, and those from an address: attempts.ts. */
+/**
+ * The kinds of failed-login counter: by account, by address, by unknown user name and by known device (attempts.ts).
+ */
 export const FAILURE_KINDS = ['user', 'address', 'nobody', 'device'] as const;
 
 export class Failures extends StateRecord implements Linked<Failures> {
   readonly kind: (typeof FAILURE_KINDS)[number];
   readonly key: string;
   count: number;
-  /** `State.elapsed` and log index of the last one. */
+  /** `State.elapsed` and log index of the last failure. */
   lastAt: number;
   lastIndex: number;
 

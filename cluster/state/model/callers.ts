@@ -4,13 +4,13 @@ import { Recency } from '../base/recency.ts';
 import type { RecordStore } from '../storage/record-store.ts';
 import { type Client, FAILURE_KINDS, type Failures, type StoredReply } from './caller-records.ts';
 
-/** The part of State below the product's own tables. */
+/** The base class of State, without the tables for users, groups and files. */
 export abstract class Callers {
   /** The last log entry applied; 0 before the first. */
   index = 0;
-  /** Unix ms of the log, for people: clock.ts. */
+  /** The log's wall-clock time in Unix ms, for display (clock.ts). */
   now = 0;
-  /** Ms of the log, for whatever waits, expires or is forgotten: it never goes back, nor far ahead at once. */
+  /** The log's monotonic time in ms, for all waits and expiries. It never jumps far ahead. */
   elapsed = 0;
   /** The rules in force: codec/tracker/logged-commands.ts. */
   version = 1;
@@ -28,7 +28,7 @@ export abstract class Callers {
     this.records.insert(client);
   }
 
-  /** A request of this client: it is the most recently used now. Replies below `acked` are forgotten. */
+  /** Records a request from this client: marks it most recently used, and drops its replies below `acked`. */
   useClient(client: Client, acked: number): void {
     this.records.update(client);
     client.usedIndex = this.index;

@@ -8,10 +8,12 @@
 import { HOUR_MS } from '../../../codec/time.ts';
 import type { State } from './state.ts';
 
-/** What may pass between two commands. The leader logs something more often than that (cluster/node/member.ts). */
+/**
+ * The most that `elapsed` advances between two commands. The leader logs more often than this (cluster/node/member.ts).
+ */
 const STEP_MS_MAX = HOUR_MS;
 
-/** Before a command that the leader stamped with `atMs` is applied. */
+/** Advances both clocks before a command stamped with `atMs` is applied. */
 export function passTime(state: State, atMs: number): void {
   if (state.version < 2) {
     if (atMs > state.now) state.now = atMs;
@@ -22,17 +24,21 @@ export function passTime(state: State, atMs: number): void {
   state.now = atMs;
 }
 
-/** `state.elapsed` as it will be when the next command comes `ms` after the last one. */
+/** Returns what `state.elapsed` will be if the next command comes `ms` after the last. */
 export function elapsedAfter({ elapsed }: State, ms: number): number {
   return elapsed + Math.min(Math.max(0, Math.floor(ms)), STEP_MS_MAX);
 }
 
-/** @param expiresAt Unix ms; 0 for none. @param nowMs by the wall clock; 0 in a rule, which goes by `elapsed` alone. */
+/**
+ * Reports whether an expiry date has passed.
+ * @param expiresAt Unix ms; 0 for none.
+ * @param nowMs wall-clock time; 0 in a rule, which uses only `elapsed`.
+ */
 export function isPastDate({ expiresAt }: { readonly expiresAt: number }, nowMs: number): boolean {
   return expiresAt > 0 && expiresAt <= nowMs;
 }
 
-/** Such as `2026-03-01 14:05 UTC`, for messages. A tracker does not know its users' time zones. */
+/** Formats a time for messages, such as `2026-03-01 14:05 UTC`. A tracker does not know its users' time zones. */
 export function utcTextOf(atMs: number): string {
   const options = { timeZone: 'UTC', dateStyle: 'short', timeStyle: 'short' } as const;
   return `${new Intl.DateTimeFormat('sv-SE', options).format(Math.min(atMs, 8.64e15))} UTC`;

@@ -4,7 +4,7 @@
 import { LIMIT } from '../storage/database.ts';
 import type { Storage } from '../storage/storage.ts';
 
-/** About 350 pages. */
+/** The most keys in level 0: about 350 pages. */
 const RECENT_MAX = 65_536;
 /** Each deletion changes a page of its own, which counts as this many rows toward the next save. */
 const WRITES_PER_DELETION = 8;
@@ -25,21 +25,21 @@ export interface Indexed {
   readonly retired: number;
 }
 
-/** 47 bits that depend on the group, so that equal files of other groups cost nothing. */
+/** Returns a content's 47-bit index key. It depends on the group, so that equal files in other groups cost nothing. */
 export function prefixOf(tree: number, hash: string): number {
   return (Number.parseInt(hash.slice(0, 12), 16) + tree) % 2 ** 47;
 }
 
-/** The order of the versions that have one content. It is equal on all trackers, and ties are few. */
+/** Returns a version's sort key among those with the same content. It is equal on all trackers, and ties are few. */
 export function rankOf({ id, retired }: Pick<Indexed, 'id' | 'retired'>): number {
   return retired === 0 ? id : RETIRED_RANK + retired;
 }
 
 export class ContentIndex {
   readonly #storage: Storage;
-  /** The keys in level 0; counted when it is first needed. */
+  /** The number of keys in level 0, counted lazily. */
   #recentCount: number | undefined;
-  /** The merge goes round the prefixes, and continues here. */
+  /** The prefix at which the next merge starts. Merges cycle through the prefixes. */
   #mergeFrom = 0;
 
   constructor(storage: Storage) {
@@ -61,7 +61,7 @@ export class ContentIndex {
     return this.#storage.query(MISSING, JSON.stringify(rows.map(keyOf))).length === 0;
   }
 
-  /** Up to `limit` of the rows with a prefix, in order. */
+  /** Returns up to `limit` rowids with this prefix, in order. */
   rowids(prefix: number, limit: number): number[] {
     return this.#storage
       .query(KEYS, prefix, prefix, limit)
@@ -69,12 +69,12 @@ export class ContentIndex {
       .sort((a, b) => a - b);
   }
 
-  /** The next distinct ranks of a prefix, in order. */
+  /** Returns the next distinct ranks of a prefix, in order. */
   ranks(prefix: number, after: number, limit: number): number[] {
     return this.#storage.query(RANKS, prefix, after, prefix, after, limit).map(([rank]) => rank as number);
   }
 
-  /** Moves what level 0 has too much to level 1. */
+  /** Moves level 0's excess keys to level 1. */
   merge(): void {
     // Deletions are not counted, so the count is an upper bound.
     if (this.#recentCount !== undefined && this.#recentCount <= RECENT_MAX) return;

@@ -28,10 +28,10 @@ const DIRECTORIES = {
     displaced: 'count',
     /** The revision of its last move; 0 if there was none. */
     moved: 'count',
-    /** Of the directories below it: the longest relative path, in names and in bytes. */
+    /** The longest relative path to a descendant directory, in components and in bytes. */
     depth: 'count',
     bytes: 'count',
-    /** The most levels above it that a symlink below it points to. */
+    /** The most levels above this directory to which a symlink inside it points. */
     climb: 'count',
   },
   local: {},
@@ -69,10 +69,13 @@ const MOVES = {
 } as const;
 export type Move = Stored<typeof MOVES>;
 
-/** About 5 MiB. */
+/** The most directories in the cache: about 5 MiB. */
 const CACHED_MAX = 10_000;
 
-/** A number for something that trackers create under rules 1 to 3. It must not depend on when each of them converted its state. */
+/**
+ * Derives an id from a key, for objects created under rules 1 to 3. The id must not depend on when each tracker
+ * converted its state.
+ */
 export function derivedNumber(...key: (string | number)[]): number {
   return 2 * (2 ** 48 + checksumOf(key));
 }
@@ -104,7 +107,7 @@ export class Directory {
     return this.row?.name ?? '';
   }
 
-  /** Its path with a closing slash; '' for the top. */
+  /** The directory's path with a trailing slash; '' for the root. */
   get prefix(): string {
     return this.#locate().prefix;
   }
@@ -113,12 +116,12 @@ export class Directory {
     return this.#locate().flatPrefix;
   }
 
-  /** The latest revision at which it or an ancestor moved. */
+  /** The latest revision at which this directory or an ancestor moved. */
   get lastMove(): number {
     return this.#locate().lastMove;
   }
 
-  /** Whether it or an ancestor was displaced, so that no path leads to it. */
+  /** Whether this directory or an ancestor was displaced, so that no path leads here. */
   get isDisplaced(): boolean {
     return this.parent !== null && (this.row!.displaced > 0 || this.parent.isDisplaced);
   }
@@ -143,13 +146,13 @@ export class Directories {
   readonly moves: Table<typeof MOVES>;
   /** The last number that was given out under rules 4. */
   lastNumber = 0;
-  /** Local. Paths that were computed before the last move are stale. */
+  /** Counts moves, to invalidate cached paths. Not replicated. */
   moveCount = 0;
   readonly #state: State;
   readonly #byId = new Map<number, Directory>();
-  /** Those that are not displaced. */
+  /** Cached directories by parent id and name, except displaced ones. */
   readonly #children = new Map<number, Map<string, Directory>>();
-  /** Of this command: those that lost a row, and those whose `depth`, `bytes` or `climb` may have changed. */
+  /** The directories that lost a row in this command, and those whose `depth`, `bytes` or `climb` may have changed. */
   readonly #vacated = new Set<Directory>();
   readonly #reshaped = new Set<Directory>();
   readonly #created: Directory[] = [];
@@ -164,7 +167,7 @@ export class Directories {
     return this.#byId.get(group.number) ?? this.#cache(new Directory(this, group, null, null));
   }
 
-  /** One that a row names. @throws StateDamageError */
+  /** Returns a directory that a row refers to. @throws StateDamageError if it is missing. */
   get(id: number): Directory {
     const directory = this.existing(id);
     if (directory === undefined) throw new StateDamageError(`directory ${id} is missing`);
@@ -192,7 +195,7 @@ export class Directories {
     return row && this.#of(row);
   }
 
-  /** The child and the displaced directories of that name, the latter oldest first. */
+  /** Returns the child with this name, followed by the displaced directories of that name, oldest first. */
   allNamed({ id }: Directory, name: string): Directory[] {
     const rows = this.table.select(
       'path',
@@ -203,14 +206,14 @@ export class Directories {
     return rows.map((row) => this.#of(row));
   }
 
-  /** @param path '' for the top. */
+  /** Returns the directory at a path, if any. @param path '' for the root. */
   find(group: Group, path: string): Directory | undefined {
     let directory: Directory | undefined = this.topOf(group);
     if (path !== '') for (const name of path.split('/')) directory &&= this.child(directory, name);
     return directory;
   }
 
-  /** As `find`, but creates the missing ones. They go at the end of the command unless something is stored in them. */
+  /** Like `find`, but creates missing directories. They are deleted at the end of the command if they stay unused. */
   ensure(group: Group, path: string): Directory {
     let directory = this.topOf(group);
     if (path === '') return directory;
@@ -218,7 +221,7 @@ export class Directories {
     return directory;
   }
 
-  /** The children, displaced ones too, ordered by name and separator. @param from the least such key. */
+  /** Yields the children, including displaced ones, ordered by name plus separator. @param from the least such key. */
   *childrenOf({ id }: Directory, separator: Separator, from: string): Generator<Directory> {
     const [index, key] =
       separator === '/' ? (['path', "name || '/'"] as const) : (['flat', "name || '\u2215'"] as const);
@@ -230,7 +233,7 @@ export class Directories {
     for (const row of rows) yield this.#of(row);
   }
 
-  /** Gives a directory another place, with all that is in it. One that has this place and holds only history is displaced. */
+  /** Moves a directory with its contents. A directory at the destination, which holds only history, is displaced. */
   move(directory: Directory, parent: Directory, name: string): void {
     const state = this.#state;
     const { index, stamp } = state;
@@ -238,7 +241,7 @@ export class Directories {
     const occupant = this.child(parent, name);
     if (occupant !== undefined) this.#change(occupant, { displaced: index });
     const { tree, id: dir, moved: since, parent: old_parent, name: old_name } = directory.row!;
-    // Readers see a tree only between two commands, so its first move in one is all that counts.
+    // Readers see a tree only between commands, so only a directory's first move in a command is recorded.
     if (since < index) {
       this.moves.insert({ tree, dir, revision: index, since, old_parent, old_name, author: stamp.by, at: stamp.at });
       state.count(directory.group, 'moves', 1);
@@ -260,17 +263,17 @@ export class Directories {
     this.vacate(this.get(move.old_parent));
   }
 
-  /** A row in it was deleted. */
+  /** Records that a row in the directory was deleted, so that `tidy` checks whether it is still used. */
   vacate(directory: Directory): void {
     this.#vacated.add(directory);
   }
 
-  /** Its child directories or its symlinks have changed. */
+  /** Records that the directory's subdirectories or symlinks changed, so that `tidy` measures it again. */
   reshape(directory: Directory): void {
     this.#reshaped.add(directory);
   }
 
-  /** At the end of a command, after all rows were written: deletes the unused directories, and measures the changed ones. */
+  /** Deletes unused directories and measures changed ones. Runs at the end of a command, after all rows are written. */
   tidy(): void {
     // A set's iterator also visits what is added meanwhile, and again what was deleted and added.
     for (const directory of this.#vacated) {
@@ -290,7 +293,10 @@ export class Directories {
     this.#created.length = 0;
   }
 
-  /** Only between commands and reads: a directory must not be cached with a parent that is not. */
+  /**
+   * Clears the cache if it is too large. Call it only between commands and reads, since a cached directory's parent
+   * must be cached too.
+   */
   limitCache(): void {
     if (this.#byId.size > CACHED_MAX) this.clearCache();
   }
@@ -300,7 +306,7 @@ export class Directories {
     this.#children.clear();
   }
 
-  /** @returns whether a figure has changed. */
+  /** Recomputes `depth`, `bytes` and `climb`, and returns whether any changed. */
   #measure(directory: Directory): boolean {
     const [depth, bytes, climb] = this.#state.storage.query(MEASURE, directory.id)[0] as [number, number, number];
     const row = directory.row!;
@@ -309,7 +315,10 @@ export class Directories {
     return true;
   }
 
-  /** A new directory can only raise the figures above it, so its siblings, of which there may be millions, are not read. */
+  /**
+   * Propagates a new directory's measurements to its ancestors. They can only rise, so the siblings, of which there may
+   * be millions, are not read.
+   */
   #raiseAncestors({ row, parent }: Directory): void {
     const above = parent!.row;
     if (above === null) return;

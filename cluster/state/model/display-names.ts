@@ -34,18 +34,18 @@ export class DisplayNames {
     return this.#byKey.get(keyOf(of))?.name ?? null;
   }
 
-  /** The field for a row of a released listing, which has none without a name. */
+  /** Returns the `display_name` field for a listing's row. It is omitted if no name is set. */
   field(kind: 'user' | 'group', id: string): { display_name?: string } {
     const name = this.get({ kind, id });
     return name === null ? {} : { display_name: name };
   }
 
-  /** The id of the group that has this name, in any case. */
+  /** Returns the id of the group with this display name, ignoring case. */
   groupNamed(name: string): string | undefined {
     return this.#groups.get(fold(name));
   }
 
-  /** Replaces the earlier name. */
+  /** Sets a display name, replacing any earlier name. */
   add(record: DisplayName): void {
     const { of, name } = record;
     this.delete(of);
@@ -71,7 +71,7 @@ export function isSameName(a: string, b: string): boolean {
   return fold(a) === fold(b);
 }
 
-/** Through upper case, so that "Straße" equals "STRASSE". */
+/** Folds case via upper case, so that "Straße" equals "STRASSE". */
 function fold(name: string): string {
   return name.toLowerCase().toUpperCase().normalize('NFC');
 }

@@ -1,6 +1,6 @@
-// Reads and changes the table `entries`. While a command is applied, each row is one object, and changes are collected and written when a
-// query needs them or the command ends, so the several changes that publish a file cost one INSERT. It keeps the quotas, the tallies and
-// the content index in step, and knows no rule of the product.
+// Reads and changes the table `entries`. During a command each row is one object, and changes are buffered until a
+// query needs them or the command ends, so publishing a file costs one INSERT. Also maintains the quotas, the tallies
+// and the content index. Enforces no business rules.
 import { lastName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf } from '../base/limits.ts';
 import { compareText } from '../base/ordered.ts';
@@ -57,7 +57,7 @@ export class Entries {
     this.contents = new ContentIndex(state.storage);
   }
 
-  /** Undefined if nothing is stored in the path's directory. */
+  /** Returns the address of a path's rows, or undefined if nothing is stored in its directory. */
   place(group: Group, path: string): Place | undefined {
     const dir = this.#state.directories.find(group, parentOf(path));
     return dir && { dir, leaf: lastName(path) };
@@ -67,12 +67,12 @@ export class Entries {
     return { dir: this.#state.directories.ensure(group, parentOf(path)), leaf: lastName(path) };
   }
 
-  /** The directory was just created, so its places need no query. */
+  /** Records that the directory is new, so that lookups in it need no query. */
   noteEmpty({ id }: Directory): void {
     if (this.#state.isApplying) this.#fullyCached.add(id);
   }
 
-  /** The entry or the tombstone. */
+  /** Returns the live entry or the tombstone at a place. */
   current(place: Place | undefined): Entry | undefined {
     return place && this.#rowsAt(place).current;
   }
@@ -86,7 +86,7 @@ export class Entries {
     return this.live(this.place(group, path));
   }
 
-  /** The current version of a listed file. */
+  /** Returns the current version of a listed file. */
   file(group: Group, name: string): File | undefined {
     const entry = this.at(group, pathOfFileName(name));
     return entry?.kind === 'file' ? (entry as File) : undefined;
@@ -96,7 +96,7 @@ export class Entries {
     return this.select('id', 'stage = 0 AND tree = ? AND id = ?', number, id)[0];
   }
 
-  /** The versions that are not current, oldest first. */
+  /** Returns the earlier versions at a place, oldest first. */
   versions(place: Place | undefined): readonly File[] {
     if (place === undefined) return [];
     const rows = this.#rowsAt(place);
@@ -105,13 +105,18 @@ export class Entries {
     return rows.versions;
   }
 
-  /** `versions`, and then `current`. Outside a command nothing is cached, so asking for each would read the place twice. */
+  /**
+   * Returns `versions` followed by `current`. Outside a command nothing is cached, so separate calls would read twice.
+   */
   allAt(place: Place): readonly Entry[] {
     const { current, versions = this.versions(place) } = this.#rowsAt(place);
     return current ? [...versions, current] : versions;
   }
 
-  /** What is needed of `versions` for every edit, without reading up to 200 rows. */
+  /**
+   * Returns the number of earlier versions and the newest `retired`. Every edit needs these, and `versions` would read
+   * up to 200 rows.
+   */
   summary(place: Place): { readonly count: number; readonly lastRetired: number } {
     const { versions } = this.#rowsAt(place);
     if (versions) return { count: versions.length, lastRetired: versions.at(-1)?.retired ?? 0 };
@@ -120,7 +125,7 @@ export class Entries {
     return { count: count as number, lastRetired: lastRetired as number };
   }
 
-  /** The entries of a directory by name, from `from` on. */
+  /** Yields a directory's entries by name, starting at `from`. */
   children({ id }: Directory, from = ''): Generator<Entry> {
     const condition = `dir = ? AND stage = 0 AND name >= ? ORDER BY name ${LIMIT}`;
     return paged<Entry>((last, limit) =>
@@ -128,14 +133,14 @@ export class Entries {
     );
   }
 
-  /** How many entries a directory has, counted up to `limit`. */
+  /** Counts a directory's entries, up to `limit`. */
   childCount(directory: Directory | undefined, limit: number): number {
     if (directory === undefined) return 0;
     this.write();
     return this.#state.storage.number(CHILD_COUNT, directory.id, limit);
   }
 
-  /** The versions in a directory that are not current, by name and age, from `from` on. */
+  /** Yields the earlier versions in a directory by name and age, starting at `from`. */
   versionsIn({ id }: Directory, from = ''): Generator<File> {
     const condition = `dir = ? AND stage = 2 AND (name, retired) > (?, ?) ORDER BY name, retired ${LIMIT}`;
     return paged<File>(
@@ -145,8 +150,8 @@ export class Entries {
   }
 
   /**
-   * Every version of any file of the group that has this content: the current ones first, in an order that all trackers share. Under rules
-   * 1 to 3, a command gets them by name and age. Do not add, move or delete versions meanwhile.
+   * Yields every version in the group that has this content, current versions first, in the same order on all trackers.
+   * Under rules 1 to 3, a command gets them by name and age. Do not add, move or delete versions meanwhile.
    */
   *withContent(group: Group, hash: string): Generator<File> {
     const { files } = this.#twinsOf(group, hash);
@@ -160,8 +165,9 @@ export class Entries {
   }
 
   /**
-   * As `withContent`, for questions about holders and snapshots. After the first TWINS_READ_MAX, it gives only the current and the earlier
-   * version with the least revision for each set of sharers. SQLite finds those some five times as fast as all can be read.
+   * Yields a representative subset of `withContent`, for queries on holders and snapshots. After the first
+   * TWINS_READ_MAX, it yields only the current and the earlier version with the least revision for each sharer set.
+   * SQLite finds those about five times as fast as all can be read.
    */
   *samplesWith(group: Group, hash: string): Generator<File> {
     const given: File[] = [];
@@ -176,7 +182,10 @@ export class Entries {
     }
   }
 
-  /** The versions with this content that have the next `limit` ranks, and the last of these ranks. Undefined at the end. */
+  /**
+   * Returns the versions with this content in the next `limit` ranks, and the last of these ranks; undefined at the
+   * end.
+   */
   twinsAfter(group: Group, hash: string, after: number, limit: number): { files: File[]; until: number } | undefined {
     this.write();
     const until = this.contents.ranks(prefixOf(group.number, hash), after, limit).at(-1);
@@ -185,13 +194,13 @@ export class Entries {
       : { files: this.#selectTwins(group, hash, after, until).sort(byRank), until };
   }
 
-  /** As `Table.select`, after the pending changes. */
+  /** Writes pending changes, then selects entries like `Table.select`. */
   select(index: keyof typeof ENTRIES.indexes | null, condition: string, ...parameters: Parameter[]): Entry[] {
     this.write();
     return this.table.select(index, condition, ...parameters).map((row) => this.#entryOf(row));
   }
 
-  /** @param entry a current row needs a place that has none. */
+  /** Adds a row. A current row may only be added at a place that has none. */
   add(entry: Entry): void {
     if (entry.kind === 'file') {
       const { group, content } = entry;
@@ -224,7 +233,7 @@ export class Entries {
     if ('sharers' in change) for (const { daemon } of sharers.values()) this.#state.dropIdle(daemon);
   }
 
-  /** The daemon becomes a sharer of the version or a complete one, or with null ceases to be one. */
+  /** Makes the daemon a partial or complete sharer of the version, or removes its share if `complete` is null. */
   setShare(file: File, daemon: Daemon, complete: boolean | null): void {
     const before = file.sharers;
     file.sharers = this.#state.sharerSets.changed(file.group, before, daemon, complete);
@@ -266,7 +275,7 @@ export class Entries {
     this.#unwritten.clear();
   }
 
-  /** Forgets the objects, which nobody may use any more. */
+  /** Writes pending changes and drops the cached entries, which must not be used afterwards. */
   clearCache(): void {
     this.write();
     if (this.#fullyCached.size > 0) this.#fullyCached.clear();
@@ -276,7 +285,7 @@ export class Entries {
     this.#twins.clear();
   }
 
-  /** @throws StateDamageError unless the content index has the rows. */
+  /** Throws StateDamageError unless the content index has these rows. */
   verifyIndexed(rows: readonly Indexed[]): void {
     if (!this.contents.hasAll(rows.filter(({ hash }) => hash !== '')))
       throw new StateDamageError('the content index lacks a row');
@@ -351,7 +360,10 @@ export class Entries {
     return rows;
   }
 
-  /** The current row first, then the versions by age. More than FEW stand for many. @throws StateDamageError */
+  /**
+   * Reads the rows at a place: the current row, then versions by age. A result of more than FEW rows may be incomplete.
+   * @throws StateDamageError
+   */
   #storedAt(dir: number, leaf: string): EntryRow[] {
     const name = storedName(leaf);
     const keys = this.#state.storage.query(AT_PLACE, dir, name, dir, name, dir, name);
@@ -392,12 +404,12 @@ export class Entries {
   }
 }
 
-/** The least text that sorts behind a name, which has no control characters. */
+/** Returns the least string that sorts after a name. Names have no control characters. */
 export function behind(name: string): string {
   return `${name}\x01`;
 }
 
-/** The current version of a name is its last. */
+/** Compares versions by name, then by age, with the current version last. */
 export function byNameAndAge(a: File, b: File): number {
   const ageOf = ({ retired }: File): number => retired || Number.MAX_SAFE_INTEGER;
   return (a.dir === b.dir ? compareText(a.leaf, b.leaf) : compareText(a.name, b.name)) || ageOf(a) - ageOf(b);

@@ -8,7 +8,7 @@ import type { Attributes, Content, Group, User } from './records.ts';
 import { NO_SHARERS } from './sharers.ts';
 import type { State } from './state.ts';
 
-/** Indexes are stored: only append. */
+/** The kinds of entry. Their positions are stored, so only append. */
 export const ENTRY_KINDS = ['file', 'directory', 'link', 'removed'] as const;
 export type EntryKind = (typeof ENTRY_KINDS)[number];
 
@@ -37,7 +37,7 @@ export const ENTRIES = {
     id: 'count',
     sharers: 'count',
     size: 'count',
-    /** As `packTime` gives it. */
+    /** Encoded by `packTime`. */
     mtime: 'count',
     published_at: 'count',
     published_by: 'text',
@@ -78,32 +78,35 @@ export type EntryRow = Stored<typeof ENTRIES>;
 export const NO_STAMP: Stamp = { by: '', at: 0 };
 const NO_FILE_CONTENT: Content = { size: 0, sha1: '', pieceSize: 0, pieceCount: 0, manifestHash: '' };
 
-/** An object lives for one command or read. Change it through `Entries` only. */
+/** A row of `entries` in memory, valid for one command or read. Change it only through `Entries`. */
 export class Entry implements Attributes {
   dir: Directory;
-  /** The last name of its path. */
+  /** The last component of the path. */
   leaf: string;
   kind: EntryKind;
   /** Whose metadata quota it counts against, and who may change a file or symlink. Null for a directory that no user made. */
   publisher: User | null;
 
-  // Of the current row of a path, since rules 3.
+  // Fields of a path's current row, since rules 3.
 
   /** Log index of the row's last change. See `pathRevision`. */
   revision = 0;
   stamp = NO_STAMP;
-  /** It stays through versions and moves. Since rules 4, a tombstone has the id of what left its path. */
+  /**
+   * An id that is stable across versions and moves. Since rules 4, a tombstone has the id of the entry that left its
+   * path.
+   */
   id = 0;
   /**
-   * File: its first version; lower ones belong to a deleted file of the same name. Link or directory: the revision that made it, or 0 for
-   * an implicit directory, which no commit made and which exists only for the files in it.
+   * For a file, its first version; lower versions belong to a deleted file of the same name. For a symlink or
+   * directory, the revision that created it, or 0 for an implicit directory, which exists only because it has files.
    */
   origin = 0;
   target = '';
   /** What the path held before (past-contents.ts). */
   past = '';
 
-  // Of a version.
+  // Fields of a file version.
 
   content = NO_FILE_CONTENT;
   /** 1, 2, 3 … without gaps. */
@@ -113,9 +116,9 @@ export class Entry implements Attributes {
   publishedAt = 0;
   /** Log index at which it stopped being current, or the next free number above it; 0: it is current. */
   retired = 0;
-  /** Unix ms of that. */
+  /** When the version stopped being current, in Unix ms. */
   retiredAt = 0;
-  /** It was the newest when the file left the group. */
+  /** Whether this was the newest version when the file was removed. */
   removed = false;
   /** Log index at which it became current; 0 if it was retired before rules 3. */
   began = 0;
@@ -134,7 +137,7 @@ export class Entry implements Attributes {
   /** Local: for a bundle, the bytes of its tree document; else null. */
   treeSize: number | null = null;
 
-  /** As it is stored; null before it is written, and after it was deleted. */
+  /** The stored row; null before the first write and after deletion. */
   row: EntryRow | null = null;
   isDeleted = false;
 
@@ -173,15 +176,18 @@ export class Entry implements Attributes {
   }
 }
 
-/** One version of a file. Its publisher is at first who shared version 1; change_publisher names another member, for all versions. */
+/** One version of a file. The publisher is whoever shared version 1, until change_publisher reassigns all versions. */
 export type File = Entry & { publisher: User };
 
-/** Whether older daemons must not see a file that a commit gave this name: they refuse long names and do not sync hidden paths. */
+/**
+ * Reports whether a committed file of this name is hidden from older daemons, which refuse long names and do not sync
+ * hidden paths.
+ */
 export function isHiddenName(name: string): boolean {
   return name.startsWith('.') || name.includes('\u2215.') || !isValidFileName(name);
 }
 
-/** A directory's move may have made the path of a deleted entry too long. */
+/** Reports whether the entry's path is valid. Moving a directory may make a deleted entry's path too long. */
 export function isReachable({ dir, path }: Entry): boolean {
   return dir.lastMove === 0 || pathProblem(path) === null;
 }
@@ -255,7 +261,7 @@ export function entryOfRow(state: State, row: EntryRow): Entry {
   return entry;
 }
 
-/** A modification time in a column: 0 for none, Unix ms before 1970, and otherwise Unix ms plus 1. */
+/** Encodes a modification time for its column: 0 for none, Unix ms before 1970, and otherwise Unix ms plus 1. */
 export function packTime(mtime: number | null): number {
   return mtime === null ? 0 : mtime < 0 ? mtime : mtime + 1;
 }

@@ -11,7 +11,7 @@ const EVENTS = {
   name: 'events',
   columns: {
     tree: 'count',
-    /** Of the command. */
+    /** The log index of the command that caused the event. */
     log_index: 'count',
     /** Unix ms. */
     at: 'count',
@@ -45,7 +45,7 @@ export class Events {
     this.table = state.storage.table(EVENTS);
   }
 
-  /** The group's events behind a key, oldest first; only those of one file, if it is named. */
+  /** Yields the group's events after a key, oldest first, optionally for one file only. */
   after({ number }: Group, key: EventKey, file: string | null = null): Generator<HistoryEvent> {
     return paged<HistoryEvent>((last, limit) => {
       const { log_index, position } = last ?? key;
@@ -62,7 +62,7 @@ export class Events {
     });
   }
 
-  /** The group's events between two keys, newest first. */
+  /** Yields the group's events between two keys, newest first. */
   before({ number }: Group, key: EventKey, after: EventKey = BEFORE_ALL_EVENTS): Generator<HistoryEvent> {
     return paged<HistoryEvent>((last, limit) => {
       const { log_index, position } = last ?? key;
@@ -70,7 +70,7 @@ export class Events {
     });
   }
 
-  /** The key behind which the group has this many events. */
+  /** Returns the key just before the group's latest `count` events. */
   keyBeforeLatest({ number, counts }: Group, count: number): EventKey {
     if (counts.events <= count) return BEFORE_ALL_EVENTS;
     const [log_index, position] = this.#state.storage.query(LATEST, number, count)[0] as [number, number];

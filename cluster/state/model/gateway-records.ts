@@ -8,14 +8,20 @@ import { type Group, type Session, type StoredPassword, TABLE, type User } from 
 
 export const GATEWAY_SESSION_KINDS = ['browser', 'webdav', 'spool'] as const;
 
-/** What a session that a gateway holds has beyond a computer's. */
+/** The extra fields of a session that a gateway holds. */
 export interface GatewaySession {
-  /** `spool`: the gateway as the holder of this user's uploads. Its id opens nothing, and one key has a spool for each user. */
+  /**
+   * `spool` represents the gateway as the holder of this user's uploads. Its id grants no access, and a gateway key has
+   * one spool per user.
+   */
   readonly kind: (typeof GATEWAY_SESSION_KINDS)[number];
   readonly name: string;
-  /** `State.elapsed` at its end; 0 for a spool, which does not expire. */
+  /** The expiry by `State.elapsed`; 0 for a spool, which does not expire. */
   readonly endsAt: number;
-  /** A spool that its user, a group's owner, got from a member who left. That member chose its key, so it learns only of what it holds. */
+  /**
+   * Whether a group's owner inherited this spool from a member who left. That member chose its key, so the spool may
+   * see only the contents that it holds.
+   */
   readonly isInherited: boolean;
 }
 
@@ -25,26 +31,26 @@ export interface LinkTerms {
   readonly maker: User;
   /** In hex. */
   readonly secretHash: string;
-  /** Of the key for which its tickets are signed. */
+  /** The fingerprint of the key for which the link's tickets are signed. */
   readonly fingerprint: string;
   readonly path: string;
   readonly isDirectory: boolean;
   readonly mode: LinkMode;
-  /** The group's revision when it got its path. It shows nothing older. */
+  /** The group's revision when the link was bound to its path. The link shows nothing older. */
   readonly revision: number;
-  /** `State.elapsed` at its end, and the same moment in Unix ms for people. */
+  /** The expiry, by `State.elapsed` and in Unix ms for display. */
   readonly endsAt: number;
   readonly expiresAt: number;
   readonly filesMax: number;
   readonly bytesMax: number;
   readonly password: StoredPassword | null;
-  /** It follows its entry through moves. */
+  /** Whether the link follows its entry through moves. */
   readonly isLive: boolean;
   /** The fingerprint of the maker's computer or browser; '' if it may be any of them, as for a link from before rules 5. */
   readonly computer: string;
 }
 
-/** What has left the past that a link shows (tree/link-losses.ts). */
+/** Records that content which a link showed has expired or was purged (tree/link-losses.ts). */
 export interface LinkLosses {
   /** The history has forgotten something that this fixed link showed. */
   readonly isPartial: boolean;
@@ -53,9 +59,12 @@ export interface LinkLosses {
 }
 
 export class Link extends StateRecord {
-  /** Only `GatewayRecords` changes them. */
+  /** Changed only by `GatewayRecords`. */
   terms: LinkTerms;
-  /** Either one suspends the link. While `loss` is null, a link that is not fixed has its entry at its path. */
+  /**
+   * The link is suspended if this or the next field is set. While `loss` is null, a link that is not fixed has its
+   * entry at its path.
+   */
   loss: (typeof LINK_LOSSES)[number] | null = null;
   doubt: (typeof LINK_DOUBTS)[number] | null = null;
   losses: LinkLosses = { isPartial: false, purged: 0 };
@@ -105,7 +114,7 @@ export class LinkPolicy extends StateRecord {
   }
 }
 
-/** Where links lead. There is one at most. */
+/** The base URL of links. A singleton record. */
 export class GatewayUrl extends StateRecord {
   readonly url: string;
 
@@ -119,7 +128,7 @@ export class GatewayUrl extends StateRecord {
   }
 }
 
-/** The gateways that an operator has recorded (rules/gateway/gateway-keys.ts). There is one at most. */
+/** The gateway keys that the cluster admin has registered (rules/gateway/gateway-keys.ts). A singleton record. */
 export class GatewayKeys extends StateRecord {
   /** Oldest first. */
   readonly fingerprints: readonly string[];
@@ -153,13 +162,13 @@ const byLinkEnd: Compare<Link, Link> = ({ terms: a }, { terms: b }) => a.endsAt 
 const bySessionEnd: Compare<Session, Session> = (a, b) =>
   a.gateway!.endsAt - b.gateway!.endsAt || compareText(a.id, b.id);
 
-/** `State.gateway`. As in state.ts, a mutator keeps the stored form and the indexes in step, and knows no rule. */
+/** `State.gateway`. As in state.ts, mutators keep the stored rows and the indexes consistent, and enforce no rules. */
 export class GatewayRecords {
   readonly links = new Map<string, Link>();
   readonly linksByEnd = new Ordered<Link, Link>(byLinkEnd);
   /** Browser and WebDAV sessions. */
   readonly sessionsByEnd = new Ordered<Session, Session>(bySessionEnd);
-  /** Of the command that is being applied, in groups with links: the paths that an entry has left. Not content. */
+  /** The paths that an entry has left during the current command, in groups with links. Not stored or hashed. */
   readonly vacated = new Map<Group, Set<string>>();
   /** Likewise: the paths, before the command, of the entries that a folder reports as replaced. */
   readonly replaced = new Map<Group, Set<string>>();
@@ -169,7 +178,7 @@ export class GatewayRecords {
   readonly #linksByGroup = new Map<string, Ordered<Link, string>>();
   readonly #linkCounts = new Map<User, number>();
   readonly #policies = new Map<string, LinkPolicy>();
-  /** By the gateway's key. */
+  /** Spool sessions by the gateway's key. */
   readonly #spools = new Map<string, readonly Session[]>();
   #url: GatewayUrl | null = null;
   #keys: GatewayKeys | null = null;
@@ -223,7 +232,7 @@ export class GatewayRecords {
     this.#records.insert(policy);
   }
 
-  /** By id, from `from` on. */
+  /** Returns a group's links by id, starting at `from`. */
   linksIn(groupId: string, from?: string): Link[] {
     return [...(this.#linksByGroup.get(groupId)?.values(from) ?? [])];
   }
@@ -266,7 +275,7 @@ export class GatewayRecords {
     link.terms = { ...link.terms, computer };
   }
 
-  /** @param computer the new maker's; '' if it may be any. */
+  /** Transfers a link to another user. @param computer the new maker's computer; '' if it may be any. */
   setMaker(link: Link, maker: User, computer: string): void {
     this.#records.update(link);
     this.#countLink(link.terms.maker, -1);
@@ -317,7 +326,7 @@ export class GatewayRecords {
     this.#countLink(maker, -1);
   }
 
-  /** By user. */
+  /** Returns a gateway's spool sessions, ordered by user. */
   spoolsOf(fingerprint: string): readonly Session[] {
     return this.#spools.get(fingerprint) ?? [];
   }

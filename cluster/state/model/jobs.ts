@@ -37,7 +37,7 @@ export class Job extends StateRecord implements JobKey {
   by = '';
   /** For expiry: the log index through which history ends. */
   until = 0;
-  /** Where it continues, as JSON; '' at its start. */
+  /** The position at which the job resumes, as JSON; '' at the start. */
   cursor = '';
   /** The log index of its start or its last step. */
   turn = 0;
@@ -70,7 +70,7 @@ const byKey: Compare<Job, JobKey> = (job, key) =>
 export class Jobs {
   readonly byKey = new Ordered<Job, JobKey>(byKey);
   readonly byTurn = new Ordered<Job, Job>((job, other) => job.turn - other.turn || byKey(job, other));
-  /** Those that the present command has started. */
+  /** The jobs that the current command has started. */
   readonly started: Job[] = [];
 
   get size(): number {

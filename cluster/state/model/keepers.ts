@@ -47,7 +47,7 @@ export class Keepers {
     return this.#keepers.get({ group, daemon });
   }
 
-  /** In their order; only those of one user, when it is named. */
+  /** Returns a group's keepers in order, optionally those of one user only. */
   of(group: Group, user?: { readonly id: string }): Keeper[] {
     const found: Keeper[] = [];
     const first = { group, daemon: { user: user ?? { id: '' }, fingerprint: '' } };
@@ -58,14 +58,14 @@ export class Keepers {
     return found;
   }
 
-  /** The user keeps a group on some computer. */
+  /** Reports whether any of the user's daemons keeps a group. */
   areOf(user: User): boolean {
     if (this.size === 0) return false;
     for (const daemon of user.daemons.values()) if (this.#groups.has(daemon)) return true;
     return false;
   }
 
-  /** What a daemon keeps. */
+  /** Returns the groups that a daemon keeps. */
   groupsOf(daemon: Daemon): ReadonlySet<Group> {
     return this.#groups.get(daemon) ?? NONE;
   }

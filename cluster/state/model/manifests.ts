@@ -20,16 +20,16 @@ const MANIFESTS = {
 /** A large manifest counts as many rows toward the next save, because unsaved pages stay in memory and a save blocks the tracker. */
 const BYTES_PER_WRITE = 128;
 
-/** The manifests that came with a command, by their hash in hex. */
+/** Looks up a manifest attached to the command, by its hash in hex. */
 export type ManifestSource = (hash: string) => Uint8Array | null;
 export const noManifests: ManifestSource = () => null;
 
 export class Manifests {
   readonly table: Table<typeof MANIFESTS>;
-  /** Of the command that is being applied. */
+  /** The manifests of the current command. */
   source = noManifests;
   readonly #state: State;
-  /** Of this command: the manifests that may have no version any more. */
+  /** The manifests that may have lost their last version in this command. */
   readonly #released = new Map<number, { readonly group: Group; readonly hash: string }>();
 
   constructor(state: State) {
@@ -37,14 +37,14 @@ export class Manifests {
     this.table = state.storage.table(MANIFESTS);
   }
 
-  /** @throws StateDamageError */
+  /** Returns a version's manifest. @throws StateDamageError */
   of({ manifest }: Pick<Entry, 'manifest'>): Uint8Array {
     const row = this.table.first(null, 'rowid = ?', manifest);
     if (row === undefined) throw new StateDamageError('a manifest is missing');
     return row.data;
   }
 
-  /** Whether a version has none. It reads every entry. */
+  /** Reports whether any version lacks its manifest. Scans every entry. */
   areMissing(): boolean {
     return this.#state.storage.query('SELECT 1 FROM entries WHERE kind = 0 AND manifest = 0 LIMIT 1').length > 0;
   }
@@ -57,7 +57,7 @@ export class Manifests {
     file.treeSize = data ? treeSizeIn(data) : (twin?.treeSize ?? null);
   }
 
-  /** The version was deleted. */
+  /** Releases a deleted version's manifest, which `tidy` deletes if it is unused. */
   release({ manifest, group, content }: Entry): void {
     if (manifest !== 0) this.#released.set(manifest, { group, hash: content.manifestHash });
   }

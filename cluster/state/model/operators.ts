@@ -1,4 +1,4 @@
-// The records of the operator's role and of suspended accounts. access/operator.ts says what the role allows.
+// The records of operators and suspended accounts. access/operator.ts defines what the role allows.
 
 import type { Row } from '../storage/content-hash.ts';
 import { type RecordStore, StateRecord } from '../storage/record-store.ts';
@@ -6,7 +6,7 @@ import { TABLE, type User } from './records.ts';
 
 export class Operator extends StateRecord {
   readonly user: User;
-  /** The version of the authenticator app that counts for the role; 0 for none. */
+  /** The version of the authenticator that is trusted for the role; 0 for none. */
   authenticatorVersion: number;
 
   constructor(user: User, authenticatorVersion: number) {
@@ -31,7 +31,7 @@ export class SuspendedAccount extends StateRecord {
   readonly user: User;
   /** Unix ms. */
   readonly at: number;
-  /** Retiring its computers has made the trackers forget who had these. */
+  /** The files that only this account had. Recorded here because retiring its computers removes their shares. */
   readonly onlyCopies: readonly RecordedCopies[];
 
   constructor(user: User, at: number, onlyCopies: readonly RecordedCopies[]) {
@@ -55,7 +55,7 @@ export class Operators {
     this.#records = records;
   }
 
-  /** In no order that anybody may rely on. */
+  /** Returns all operators, in no particular order. */
   all(): Operator[] {
     return [...this.#roles.values()];
   }

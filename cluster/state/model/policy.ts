@@ -1,4 +1,4 @@
-// The state's record of the operator's settings.
+// The state's record of the cluster-wide settings.
 
 import { AUDIT_DAYS_DEFAULT } from '../../../codec/tracker/audit-rpc.ts';
 import { HISTORY_PER_GROUP_DEFAULT, METADATA_PER_USER_DEFAULT } from '../base/limits.ts';
@@ -6,16 +6,16 @@ import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
 import { TABLE } from './records.ts';
 
-/** What operators have set besides the limits in the state's head. There is one at most. */
+/** The cluster-wide settings, apart from the limits in the state's head. A singleton record. */
 export class Policy extends StateRecord {
   readonly metadataPerUser: number;
   /** Accounts are made with an invitation only. */
   readonly byInvitation: boolean;
-  /** Files, directories and links over all groups; 0: no limit. Since rules 3. */
+  /** The limit on files, directories and symlinks across all groups; 0 for none. Since rules 3. */
   readonly entriesTotal: number;
   /** Bytes of one group's history. Since rules 4. */
   readonly historyPerGroup: number;
-  /** Every account needs a second proof beside its password. Since rules 7. */
+  /** Whether every account needs a second factor. Since rules 7. */
   readonly requiresSecondFactor: boolean;
   /** How long the audit trail keeps a row. Since rules 7. */
   readonly auditDays: number;
@@ -44,5 +44,5 @@ export class Policy extends StateRecord {
   }
 }
 
-/** Until they set something. */
+/** The policy until the first `set_limits`. */
 export const DEFAULT_POLICY = new Policy(METADATA_PER_USER_DEFAULT, false);

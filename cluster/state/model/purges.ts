@@ -9,7 +9,10 @@ const PURGES = {
   name: 'purges',
   columns: {
     tree: 'count',
-    /** A manifest hash in hex, or only its mark (past-contents.ts) if no more of it was known. '' for the path that the owner named. Or ANY_CONTENT. */
+    /**
+     * A manifest hash in hex, or its prefix (past-contents.ts) if only that was known, or ANY_CONTENT. '' for the path
+     * that the owner named.
+     */
     hash: 'text',
     path: 'text',
     /** Unix ms. */
@@ -34,7 +37,7 @@ export class Purges {
     this.table = state.storage.table(PURGES);
   }
 
-  /** The group must have a tree. */
+  /** Records a purge of the content at a path. The group must have a tree. */
   add(group: Group, hash: string, path: string): void {
     const row = { tree: group.number, hash, path, at: this.#state.now };
     const known = this.#row(group, hash, path);
@@ -43,7 +46,7 @@ export class Purges {
     this.#count(group, 1);
   }
 
-  /** The content is published at that path again. */
+  /** Deletes the purge record, because the content is published at that path again. */
   withdraw(group: Group, hash: string, path: string): void {
     for (const row of this.#rowsAt(group, hash, path)) {
       this.table.delete(row);
@@ -51,25 +54,31 @@ export class Purges {
     }
   }
 
-  /** Under any path. @param hash a whole one does not match its mark, which is too short to be sure. */
+  /**
+   * Reports whether the content was purged at any path. A full hash does not match a stored prefix, which is too short
+   * to be sure.
+   */
   hasContent({ number, tree }: Group, hash: string): boolean {
     return (
       Boolean(tree?.purgeCount) && this.table.first('key', 'tree = ? AND hash = ? LIMIT 1', number, hash) !== undefined
     );
   }
 
-  /** Whether a content with this mark was purged, under any path. */
+  /** Reports whether a content with this hash prefix was purged at any path. */
   hasMark({ number, tree }: Group, mark: string): boolean {
     const condition = 'tree = ? AND hash >= ? AND hash < ? LIMIT 1';
     return Boolean(tree?.purgeCount) && this.table.first('key', condition, number, mark, `${mark}g`) !== undefined;
   }
 
-  /** Unix ms of the latest purge of the content at that path; 0 if there was none. @param hash a manifest hash in hex, or NO_CONTENT. */
+  /**
+   * Returns when the content was last purged at this path, in Unix ms, or 0.
+   * @param hash a manifest hash in hex, or NO_CONTENT.
+   */
   timeAt(group: Group, hash: string, path: string): number {
     return Math.max(0, ...this.#rowsAt(group, hash, path).map(({ at }) => Math.max(1, at)));
   }
 
-  /** Unix ms of the latest purge of the path or one of its ancestors; 0 if there was none. */
+  /** Returns when the path or an ancestor was last purged, in Unix ms, or 0. */
   timeOf(group: Group, path: string): number {
     return path === '' ? 0 : Math.max(this.#row(group, '', path)?.at ?? 0, this.timeOf(group, parentOf(path)));
   }

@@ -64,7 +64,7 @@ export interface StoredPassword {
   readonly p: number;
   readonly salt: string;
   readonly hash: string;
-  /** Log index that set it: tells a verified password from one that has changed since. */
+  /** The log index that set the password. Detects a change between verifying a password and applying the command. */
   readonly version: number;
 }
 
@@ -79,12 +79,12 @@ export interface DaemonKey {
   readonly fingerprint: string;
 }
 
-/** A user id has no slash. */
+/** Returns a unique key for a user's daemon. A user id has no slash. */
 export function keyOfDaemon({ user, fingerprint }: DaemonKey): string {
   return `${user.id}/${fingerprint}`;
 }
 
-/** Most groups have none: all of those share one empty list, which nobody writes to, until they get one of their own (state.ts). */
+/** A read-only empty list, shared by all groups until their first join request (state.ts). */
 export const NO_REQUESTS = new Ordered<Request, string>(byRequest);
 const NO_FOLDERS: readonly Folder[] = [];
 export const requestList = () => new Ordered<Request, string>(byRequest);
@@ -93,22 +93,22 @@ export class User extends StateRecord {
   readonly id: string;
   readonly createdAt: number;
   password: StoredPassword;
-  /** An operator's command has drawn it. */
+  /** Whether an administrator's command generated the password. */
   hasGeneratedPassword = false;
   /** Unix ms when the last of the user's daemons went offline; 0: not known. */
   seenAt = 0;
   /** The listed files that the user's daemons share, summed over the daemons. */
   shareCount = 0;
-  /** What the files that the user published take at the trackers, and how much of it those take that no group lists. */
+  /** The metadata bytes of the files that the user published, and the part of them in retired versions. */
   metadataBytes = 0;
   retiredBytes = 0;
 
-  /** Derived: groups that the user is a member of, in no order that anybody may rely on. */
+  /** Derived: the user's groups, in no particular order. */
   readonly groups = new Set<Group>();
   readonly daemons = new Ordered<Daemon, string>(byDaemon);
   ownedGroups = 0;
   readonly invitations = new Map<string, Invitation>();
-  /** Of computers only. */
+  /** Counts computers' sessions only. */
   sessionCount = 0;
   onlineCount = 0;
   /** Null for a person. */
@@ -150,18 +150,18 @@ export class User extends StateRecord {
 
 export class Group extends StateRecord {
   readonly id: string;
-  /** Names it in the tables. A later group of the same name has another one. */
+  /** The group's key in the tables. A later group of the same name gets a new number. */
   readonly number: number;
   readonly createdAt: number;
   owner: User;
-  /** Log index of the last leave or removal: grows over the life of the network, also when a group of this name comes again. */
+  /** The log index at which a member last left or was removed. It only grows, even if the group's name is reused. */
   epoch: number;
   /** Its files may be replaced, restored and removed by every member. */
   everyoneEdits = false;
 
   /** Derived. */
   readonly members = new Ordered<Member, string>(byMember);
-  /** The store's place beside the members: it may read the group, and is in no list or count of them. */
+  /** The store's membership. The store may read the group, but appears in no list or count of members. */
   storeMember: Member | null = null;
   storeChoice: StoreChoice | null = null;
   requests = NO_REQUESTS;
@@ -187,7 +187,7 @@ export class Group extends StateRecord {
     return this.storeMember ? [...this.members.items(), this.storeMember] : this.members.items();
   }
 
-  /** Made when they are first needed, because they would be a quarter of an empty group's memory. */
+  /** The group's row counts. Allocated lazily, because they would be a quarter of an empty group's memory. */
   get counts(): GroupCounts {
     this.#counts ??= new GroupCounts(this);
     return this.#counts;
@@ -198,7 +198,9 @@ export class Group extends StateRecord {
   }
 }
 
-/** How many rows of each kind there are. `entries` are files, directories and links; `spans` are those that no snapshot pins. */
+/**
+ * The counted kinds of row. `entries` are files, directories and symlinks; `spans` excludes those that a snapshot pins.
+ */
 export const COUNTED = [
   'files',
   'entries',
@@ -248,13 +250,13 @@ export class GroupCounts extends StateRecord implements Counts {
   }
 }
 
-/** Since rules 7: how somebody became a member without asking for it. */
+/** Records who added a member that did not request to join. Since rules 7. */
 interface Added {
-  /** A user id; '' for an operator with the cluster key. */
+  /** A user id; '' for the cluster admin. */
   readonly by: string;
   /** Unix ms. */
   readonly at: number;
-  /** Whether its author could already put files on the user's computers, or is an operator. */
+  /** Whether the adding user could already put files on the member's computers, or is an administrator. */
   readonly isTrusted: boolean;
 }
 
@@ -275,7 +277,7 @@ export class Member extends StateRecord {
     this.joined = joined;
   }
 
-  /** access.ts refuses this member's changes. */
+  /** Whether the member is read-only, which access.ts enforces. */
   get isReader(): boolean {
     return this.role === 'reader';
   }
@@ -307,7 +309,7 @@ export class Request extends StateRecord {
   }
 }
 
-/** What a file's content is, hashes in hex. Equal manifest hashes mean equal content. */
+/** A summary of a file's content, with hashes in hex. Equal manifest hashes mean equal content. */
 export interface Content {
   readonly size: number;
   readonly sha1: string;
@@ -321,24 +323,24 @@ export interface Attributes {
   /** Unix ms; null unless a commit set it. */
   readonly mtime: number | null;
   readonly executable: boolean;
-  /** Daemons of protocol 3 or lower are not told of it. */
+  /** Whether the version is hidden from daemons of protocol 3 or lower. */
   readonly hidden: boolean;
 }
 
 export class Invitation extends StateRecord {
   readonly id: string;
   readonly maker: User;
-  /** The first of its groups. Null: into the network only. */
+  /** The invitation's first group; null if it only grants an account. */
   readonly group: Group | null;
   /** Since rules 7. Set before it is added to the state. */
   furtherGroups: readonly Group[] = [];
   /** In hex. */
   readonly secretHash: string;
   usesLeft: number;
-  /** `State.elapsed` at its end. */
+  /** The expiry by `State.elapsed`. */
   readonly endsAt: number;
   isForReader = false;
-  /** Since rules 6: its end in Unix ms. */
+  /** The expiry in Unix ms. Since rules 6. */
   expiresAt = 0;
   /** Derived: by user id. */
   readonly exclusions = new Map<string, Exclusion>();
@@ -353,7 +355,7 @@ export class Invitation extends StateRecord {
     this.endsAt = endsAt;
   }
 
-  /** Invariant: its maker manages each of them. */
+  /** All of the invitation's groups. Invariant: its maker manages each of them. */
   get groups(): readonly Group[] {
     return this.group === null ? [] : [this.group, ...this.furtherGroups];
   }
@@ -368,7 +370,10 @@ export class Invitation extends StateRecord {
   }
 }
 
-/** Since rules 4: the user was removed from the group, or given a role, after the invitation was made. It no longer admits that user. */
+/**
+ * Bars a user from an invitation, because the user was removed from the group or given a role after the invitation was
+ * created. Since rules 4.
+ */
 export class Exclusion extends StateRecord {
   readonly invitation: Invitation;
   readonly userId: string;
@@ -390,14 +395,14 @@ export class Daemon extends StateRecord implements DaemonKey {
   readonly fingerprint: string;
   session: Session | null = null;
   device: Device | null = null;
-  /** Of all groups, in no order that anybody may rely on. */
+  /** The daemon's folders in all groups, in no particular order. */
   folders: readonly Folder[] = NO_FOLDERS;
   /** The versions, listed or retired, that it shares. */
   shareCount = 0;
   /** Since rules 4: the computer's name, and the Unix ms at which it last went offline. */
   name = '';
   seenAt = 0;
-  /** Since rules 7: its release, as it told with its name; '' for an earlier one. */
+  /** The release that the daemon reported with its name; '' if it reported none. Since rules 7. */
   version = '';
 
   constructor(user: User, fingerprint: string) {
@@ -406,7 +411,7 @@ export class Daemon extends StateRecord implements DaemonKey {
     this.fingerprint = fingerprint;
   }
 
-  /** The records that name it bring it back. */
+  /** Whether no row needs to be stored. The records that refer to the daemon recreate it on load. */
   override get isBlank(): boolean {
     return this.shareCount + this.seenAt === 0 && this.name === '' && this.version === '';
   }
@@ -418,12 +423,15 @@ export class Daemon extends StateRecord implements DaemonKey {
   }
 }
 
-/** Since rules 4: a computer was retired from a group (computers.ts). It outlasts the membership, so that a return lifts no bar. */
+/**
+ * Records that a computer was retired from a group (computers.ts). It outlasts the membership, so that rejoining does
+ * not readmit the computer. Since rules 4.
+ */
 export class Retirement extends StateRecord {
   readonly group: Group;
   /** `keyOfDaemon` */
   readonly key: string;
-  /** Of the command. */
+  /** The log index of the retirement. */
   readonly index: number;
   /** The session that the computer had then, which may no longer use the group; '' for none. */
   readonly session: string;
@@ -441,7 +449,7 @@ export class Retirement extends StateRecord {
   }
 }
 
-/** That a daemon was logged in as this user: it is no stranger to the account (attempts.ts). */
+/** Records that a daemon has logged in as this user, which gives it its own failed-login counter (attempts.ts). */
 export class Device extends StateRecord {
   readonly daemon: Daemon;
   /** Log index of the last login. */
@@ -458,11 +466,14 @@ export class Device extends StateRecord {
   }
 }
 
-/** Since rules 7: what a session has shown beside the password. It decides what an operator may do there. */
+/** The second factors that a session has presented, which determine an operator's privileges in it. Since rules 7. */
 export interface SessionProof {
-  /** It began with a login code that the cluster key made. */
+  /** Whether the session began with a login code from the cluster admin. */
   readonly isByClusterKey: boolean;
-  /** The version of the app whose code or recovery code was typed in it last, or 0; and `State.elapsed` then. */
+  /**
+   * The version of the authenticator whose code or recovery code was last entered, or 0; and `State.elapsed` at that
+   * time.
+   */
   readonly authenticatorVersion: number;
   readonly codeAt: number;
 }
@@ -505,7 +516,7 @@ export class Session extends StateRecord {
   }
 }
 
-/** Where peers reach a daemon, while it is online. */
+/** Returns the address at which peers reach an online daemon. */
 export function addressOf(session: Session): Address {
   return { host: session.host, port: session.port };
 }

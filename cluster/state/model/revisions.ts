@@ -13,7 +13,10 @@ const COLUMNS = {
 } as const;
 const INDEXES = { age: 'tree, revision', time: 'tree, at, revision' } as const;
 const REVISIONS = { name: 'revisions', columns: COLUMNS, local: {}, indexes: INDEXES } as const;
-/** Those of rules 3 are local: a tracker that converts a snapshot knows only the revisions that its rows still name. */
+/**
+ * The revisions of rules 3. Not replicated, since a tracker that converts a snapshot knows only those that its rows
+ * name.
+ */
 const OLD_REVISIONS = { name: 'old_revisions', columns: {}, local: COLUMNS, indexes: INDEXES } as const;
 
 const OLD_AT_ONCE = 20_000;
@@ -29,19 +32,19 @@ export class Revisions {
     this.#old = state.storage.table(OLD_REVISIONS);
   }
 
-  /** A repetition does nothing. */
+  /** Records a revision's time. Idempotent. */
   add({ number: tree }: Group, revision: number, at: number): void {
     const table = hasOldRules(this.#state) ? this.#old : this.#table;
     if (table.first('age', 'tree = ? AND revision = ?', tree, revision) === undefined)
       table.insert({ tree, revision, at });
   }
 
-  /** The latest revision of rules 4 that is not above this one. */
+  /** Returns the latest revision at or below this one, among those made since rules 4. */
   nearest({ number }: Group, revision: number): { readonly revision: number; readonly at: number } | undefined {
     return this.#table.first('age', 'tree = ? AND revision <= ? ORDER BY revision DESC LIMIT 1', number, revision);
   }
 
-  /** The revision that was made last at or before that time; 0 if none is known. */
+  /** Returns the last revision made at or before that time, or 0 if none is known. */
   madeBy({ number }: Group, atMs: number): number {
     const condition = 'tree = ? AND at <= ? ORDER BY at DESC, revision DESC LIMIT 1';
     return Math.max(
@@ -49,14 +52,17 @@ export class Revisions {
     );
   }
 
-  /** As `madeBy` the millisecond before, but never a revision that follows one of `atMs`: a new leader's clock may be behind. */
+  /**
+   * Returns the last revision made before `atMs`. It precedes the first revision from `atMs` on, even if a new leader's
+   * clock was behind.
+   */
   madeBefore(group: Group, atMs: number): number {
     const condition = 'tree = ? AND at >= ? ORDER BY at, revision LIMIT 1';
     const later = [this.#table, this.#old].flatMap((table) => table.first('time', condition, group.number, atMs) ?? []);
     return Math.min(this.madeBy(group, atMs - 1), ...later.map(({ revision }) => revision - 1));
   }
 
-  /** Forgets revisions below one, within the command's budget. @returns whether all are gone. */
+  /** Deletes the revisions before `below`, within the command's budget. @returns whether all are gone. */
   forget(tree: number, below: number): boolean {
     const state = this.#state;
     const condition = `tree = ? AND revision < ? ORDER BY revision ${LIMIT}`;

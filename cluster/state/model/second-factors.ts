@@ -1,4 +1,4 @@
-// The records of authenticator apps and login codes. access/second-factor.ts says what they prove.
+// The records of authenticator apps and login codes. access/second-factor.ts has the checks on them.
 
 import type { Row } from '../storage/content-hash.ts';
 import { type RecordStore, StateRecord } from '../storage/record-store.ts';
@@ -8,7 +8,7 @@ export class Authenticator extends StateRecord {
   readonly user: User;
   /** In hex. Not encrypted: the backups of a server contain the only key that could seal it. */
   readonly secret: string;
-  /** Log index that set it: tells a verdict on this app's code from one on an earlier app's. */
+  /** The log index of enrolment. Detects a verdict that was made for an earlier authenticator. */
   readonly version: number;
   /** The time step of the last code that was accepted. */
   lastStep = 0;
@@ -36,21 +36,24 @@ export interface LoginCodeTerms {
   readonly user: User;
   /** In hex. */
   readonly secretHash: string;
-  /** Log index that made it. It works only while the password is no newer. */
+  /** The log index that created the code. A later password change invalidates the code. */
   readonly index: number;
-  /** It works only while this session lasts; '' if it depends on none. */
+  /** The session with which the code expires; '' for none. */
   readonly session: string;
-  /** `State.elapsed` at its end, and the same in Unix ms. */
+  /** The expiry, by `State.elapsed` and in Unix ms. */
   readonly endsAt: number;
   readonly expiresAt: number;
-  /** The cluster key made it. */
+  /** Whether the cluster admin issued the code. */
   readonly isByClusterKey: boolean;
 }
 
-/** One that is over stays until room is needed, so that a repeated command cannot bring it back. */
+/**
+ * A single-use login code. A spent or expired code stays until it is evicted, so that a repeated command cannot revive
+ * it.
+ */
 export class LoginCode extends StateRecord {
   readonly terms: LoginCodeTerms;
-  /** It was used or withdrawn. */
+  /** Whether the code was used or revoked. */
   isSpent = false;
 
   constructor(terms: LoginCodeTerms) {
@@ -98,7 +101,7 @@ export class SecondFactors {
     return [...this.#codes.values()];
   }
 
-  /** Oldest first. */
+  /** Returns the user's codes, oldest first. */
   codesOf(user: User): readonly LoginCode[] {
     return this.#codesByUser.get(user) ?? [];
   }
