@@ -138,6 +138,33 @@ const RELEASE = files(
   'sim/swarm/swarm',
 );
 
+/** Long files that every CI run includes, as it does all of e2e/compatibility/. The others share the remaining time. */
+const REQUIRED = files(
+  // Data of earlier releases.
+  'cli/server/files',
+  'cluster/persistence/conversion',
+  'cluster/persistence/released-replay',
+  // The tracker's storage faults.
+  'cluster/node/maintenance/damage',
+  'cluster/persistence/disk-faults',
+  'cluster/persistence/disk-full',
+  'cluster/persistence/flipped-bits',
+  'cluster/persistence/power-cut',
+  // The simulators' seeds.
+  'sim/accounts/seeds',
+  'sim/folder/seeds',
+  'sim/keeper/keepers',
+  // The journeys that guard most against a loss or a leak.
+  'e2e/folders/folder-guard',
+  'e2e/folders/folder-last-copies',
+  'e2e/folders/folder-restore',
+  'e2e/folders/private-files',
+);
+
+export function isRequired(file: string): boolean {
+  return file.startsWith('e2e/compatibility/') || REQUIRED.has(file);
+}
+
 export function tierOf(file: string): 'daily' | 'long' | 'release' {
   if (RELEASE.has(file)) return 'release';
   return (file.startsWith('e2e/') ? !DAILY.has(file) : LONG.has(file)) ? 'long' : 'daily';
@@ -203,7 +230,7 @@ const PROGRAMS = files(
 );
 
 export const LISTED: ReadonlySet<string> = new Set(
-  [DAILY, LONG, RELEASE, ALONE, LONGEST, PROGRAMS].flatMap((list) => [...list]),
+  [DAILY, LONG, RELEASE, REQUIRED, ALONE, LONGEST, PROGRAMS].flatMap((list) => [...list]),
 );
 
 export function isContainers(file: string): boolean {

@@ -1,6 +1,6 @@
 // The gate is tried with each of the ways in which a test file can look green without being so.
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve as resolvePath } from 'node:path';
 import { suite } from 'uvu';
@@ -202,7 +202,69 @@ test('CI adds up its stages, ends with their FLAKY reports, and fails for more t
   }
 });
 
-test('--repeat runs a file that often, and forgives no failure', async () => {
+const REQUIRED = 'e2e/compatibility/a';
+const HANGS = 'await new Promise(() => setInterval(() => {}, 1000));';
+const shareOf = (seed, seconds) => ['--long', '--jobs', '1', '--share', seed, '--seconds', String(seconds)];
+
+test('a share runs the required files first, and the others in the order of its seed', async () => {
+  const files = { 'e2e/a': '', 'e2e/b': '', 'e2e/c': '', 'e2e/cluster/no-quorum': '', [REQUIRED]: '' };
+  const [one, same, other] = await Promise.all(['x', 'x', 'y'].map((seed) => gateOn(files, shareOf(seed, 900))));
+  assert.equal(
+    [one.lastLine, one.events[0], other.events[0]],
+    ['5 passed, 0 failed', `start ${REQUIRED}`, `start ${REQUIRED}`],
+  );
+  assert.equal(one.events, same.events);
+  assert.not.equal(one.events, other.events);
+});
+
+test('a share without time finishes the required files, names the others, and does not count them', async () => {
+  const outlastsShare = 'while (performance.now() < 1100);';
+  const { code, output, lastLine, runs } = await gateOn({ 'e2e/a': '', [REQUIRED]: outlastsShare }, shareOf('x', 1));
+  assert.equal([code, lastLine, runs], [0, '1 passed, 0 failed', 1], output);
+  assert.match(output, /LEFT OUT 1 of 2 files.*\n {2}e2e\/a\.test\.ts/);
+});
+
+test('a share stops a file at its end, but keeps a failure that the file has shown', async () => {
+  const files = { 'e2e/a': HANGS, 'e2e/b': `try { safety.is(1, 2); } catch {} ${HANGS}`, [REQUIRED]: '' };
+  const { output, lastLine } = await gateOn(files, [...shareOf('x', 15), '--jobs', '3']);
+  assert.is(lastLine, '1 passed, 1 failed', output);
+  assert.match(output, 'LEFT OUT e2e/a.test.ts (stopped unfinished');
+});
+
+test('a resumed run keeps the saved results, failures too, and --failed runs only the failed files', async () => {
+  using dir = mkdtempDisposableSync(join(tmpdir(), 'mt-results-'));
+  const args = ['--only', '.test.ts', '--results', dir.path];
+  await gateOn({ a: '', b: FAILS_ONCE }, args);
+  const fixed = { a: '', b: '', c: '' };
+  const resumed = await gateOn(fixed, args);
+  assert.equal([resumed.lastLine, resumed.events], ['2 passed, 1 failed', ['start c', 'end c']]);
+  const again = await gateOn(fixed, [...args, '--failed']);
+  assert.equal([again.code, again.events], [0, ['start b', 'end b']]);
+  assert.match((await gateOn(fixed, [...args, '--failed'])).output, 'No file failed');
+});
+
+test('CI resumes its stages only on the same tree, reruns failed ones, and does not count a stopped one', () => {
+  using dir = mkdtempDisposableSync(join(tmpdir(), 'mt-stages-'));
+  const both = `saved_stages 'a:printf a >>runs.log' 'b:printf b >>runs.log; test -e fix'`;
+  const ci = (mode, stages = both) => {
+    writeFileSync(join(dir.path, 'runs.log'), '');
+    const script = `source "$0"; open_saved_results .tsbuild/ci ${mode}; ${stages}; finish`;
+    const args = ['-c', script, join(import.meta.dirname, '../.ci/stages.sh')];
+    const { stdout } = spawnSync('bash', args, { cwd: dir.path, encoding: 'utf8' });
+    return `${readFileSync(join(dir.path, 'runs.log'))}: ${stdout.trimEnd().split('\n').at(-1)}`;
+  };
+  assert.is(ci('--all'), 'ab: 1 passed, 1 failed');
+  assert.is(ci('--all'), ': 1 passed, 1 failed');
+  assert.is(ci('share'), 'ab: 1 passed, 1 failed');
+  writeFileSync(join(dir.path, 'other'), '');
+  assert.is(ci('--all'), 'ab: 1 passed, 1 failed');
+  writeFileSync(join(dir.path, 'fix'), '');
+  assert.is(ci('--failed', 'rerun_failed_stages'), 'b: 1 passed, 0 failed');
+  assert.is(ci('share', `stage_until $((SECONDS + 2)) 'c:sleep 600'; stage_until 0 d:true`), ': 0 passed, 0 failed');
+  assert.is(ci('share', 'stage_until 600 e:false'), ': 0 passed, 1 failed');
+});
+
+test('--repeat runs a file that often, and hides no failure', async () => {
   const { code, lastLine, runs } = await gateOn({ 'e2e/a': FAILS_ONCE }, ['--long', '--repeat', '3']);
   assert.equal([code, lastLine, runs], [1, '2 passed, 1 failed', 3]);
   assert.is((await gate('good', ['--repeat', 'often'])).code, 2);

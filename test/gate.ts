@@ -1,7 +1,7 @@
 // The test gate: runs every test/**/*.test.ts as a process of its own and cannot report a failure as success.
 //
 //   node test/gate.ts [--long | --release | --portable] [--only TEXT]... [--skip TEXT]... [--repeat N] [--load]
-//                     [--root DIR] [--limit SECONDS] [--jobs N]
+//                     [--root DIR] [--limit SECONDS] [--jobs N] [--share SEED --seconds N] [--results DIR [--failed]]
 //
 // gate-lists.ts says which files belong to which tier. `--only` finds a file in any tier.
 // Container tests run with `--only containers` or MT_REQUIRE_ENGINE=1; with the latter they may not skip.
@@ -12,8 +12,10 @@ import { parseArgs } from 'node:util';
 import { startLoad } from './gate/load.ts';
 import { runInPool } from './gate/pool.ts';
 import { killAll, runProcess } from './gate/process.ts';
-import { type FileResult, hasFailed, printLogs, printResult } from './gate/report.ts';
-import { judge } from './gate/verdict.ts';
+import { type FileResult, hasFailed, printLeftOut, printLogs, printResult } from './gate/report.ts';
+import { SavedResults } from './gate/saved-results.ts';
+import { Share } from './gate/share.ts';
+import { hasFailedSoFar, judge } from './gate/verdict.ts';
 import { ALONE, isContainers, isPortable, LISTED, LONGEST, runsPrograms, tierOf } from './gate-lists.ts';
 
 /** Many times what a file takes on a quiet machine: only one that hangs meets its limit. */
@@ -40,6 +42,10 @@ const { values: flags } = parseArgs({
     root: { type: 'string', default: import.meta.dirname },
     limit: { type: 'string' },
     jobs: { type: 'string' },
+    share: { type: 'string' },
+    seconds: { type: 'string' },
+    results: { type: 'string' },
+    failed: { type: 'boolean', default: false },
   },
 });
 const { root } = flags;
@@ -47,6 +53,10 @@ const repeat = countOf('repeat');
 const limitSeconds = countOf('limit');
 const jobs = countOf('jobs');
 const tier = flags.release ? 'release' : flags.long ? 'long' : 'daily';
+if (!flags.share !== !flags.seconds) refuse('--share and --seconds need each other.');
+if (flags.failed && !flags.results) refuse('--failed needs --results.');
+const share = flags.share ? new Share(flags.share, countOf('seconds')! * 1000) : null;
+const saved = flags.results ? new SavedResults(flags.results) : null;
 const mustHaveEngine = process.env.MT_REQUIRE_ENGINE === '1';
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -60,33 +70,46 @@ process.exitCode = await main();
 async function main(): Promise<number> {
   const startedAt = performance.now();
   const files = chooseFiles();
+  if (flags.failed && files.length === 0) {
+    console.log('No file failed in the last run.\n0 passed, 0 failed');
+    return 0;
+  }
   using _load = flags.load ? startLoad() : null;
   const first: FileResult[] = [];
-  for (let round = 0; round < (repeat ?? 1); round++) first.push(...(await runAll(files)));
-  // `--repeat` looks for rare failures, which a rerun would forgive.
+  for (let round = 0; round < (repeat ?? 1); round++)
+    first.push(...(await (share ? runInOrder(share.order(files)) : runAll(files))).filter((result) => result !== null));
+  // `--repeat` looks for rare failures, which a rerun would hide.
   const again = repeat ? [] : await rerun(first.filter(hasFailed));
   const results = first.map(
     (result) => again.find((other) => other.file === result.file && !hasFailed(other)) ?? result,
   );
   const flaky = first.filter((result) => !results.includes(result));
 
+  const leftOut = files.filter((file) => !results.some((result) => result.file === file));
   const problems = problemsOfRun(results);
   const passed = sum(results, (result) => result.passed);
   const failed = sum(results, (result) => result.failed) + problems.length;
   const cpuSeconds = sum([...first, ...again], (result) => result.cpuSeconds ?? 0);
+  printLeftOut(leftOut, files.length);
   printLogs([...results, ...again.filter(hasFailed)], flaky);
   for (const problem of problems) console.log(`\nFAILED: ${problem}`);
   const seconds = (performance.now() - startedAt) / 1000;
-  console.log(`\n${files.length} files in ${seconds.toFixed(1)} s, with ${cpuSeconds.toFixed(1)} CPU s`);
+  console.log(
+    `\n${files.length - leftOut.length} files in ${seconds.toFixed(1)} s, with ${cpuSeconds.toFixed(1)} CPU s`,
+  );
   console.log(`${passed} passed, ${failed} failed`);
   return failed === 0 && passed > 0 ? 0 : 1;
 }
 
-function countOf(name: 'repeat' | 'limit' | 'jobs'): number | undefined {
+function countOf(name: 'repeat' | 'limit' | 'jobs' | 'seconds'): number | undefined {
   const text = flags[name];
   if (text === undefined) return undefined;
   if (/^[1-9]\d*$/.test(text)) return Number(text);
-  console.error(`--${name} takes a whole number from 1, not "${text}".`);
+  return refuse(`--${name} takes a whole number from 1, not "${text}".`);
+}
+
+function refuse(message: string): never {
+  console.error(message);
   process.exit(2);
 }
 
@@ -97,9 +120,7 @@ function chooseFiles(): string[] {
   return globSync('**/*.test.ts', { cwd: root })
     .map((file) => file.replaceAll('\\', '/'))
     .filter((file) => !file.startsWith('fixtures/'))
-    .filter((file) =>
-      flags.only.length === 0 ? tierOf(file) === tier : flags.only.some((text) => file.includes(text)),
-    )
+    .filter(isSelected)
     .filter((file) => !flags.skip.some((text) => file.includes(text)))
     .filter((file) => !isContainers(file) || wantsContainers)
     .filter((file) => !flags.portable || isPortable(file))
@@ -107,16 +128,47 @@ function chooseFiles(): string[] {
     .sort((a, b) => rank(a) - rank(b));
 }
 
-async function runAll(files: readonly string[]): Promise<FileResult[]> {
+function isSelected(file: string): boolean {
+  if (flags.failed) {
+    const last = saved!.get(file);
+    return last !== null && hasFailed(last);
+  }
+  return flags.only.length === 0 ? tierOf(file) === tier : flags.only.some((text) => file.includes(text));
+}
+
+/** Runs the files without postponing those that run alone, for which a share would then never have time. */
+async function runInOrder(files: readonly string[]): Promise<(FileResult | null)[]> {
+  const end = files.findIndex((file) => ALONE.has(file)) + 1;
+  return end === 0 ? runAll(files) : [...(await runAll(files.slice(0, end))), ...(await runInOrder(files.slice(end)))];
+}
+
+async function runAll(files: readonly string[]): Promise<(FileResult | null)[]> {
   const cores = Math.min(availableParallelism(), CORES_MAX);
   const size = { min: jobs ?? cores + 1, max: jobs ?? 3 * cores };
   const sideBySide = files.filter((file) => !ALONE.has(file) && !isContainers(file));
   const together = await Promise.all([
-    runInPool(sideBySide, size, runFile),
-    runInPool(files.filter(isContainers), IN_TURN, runFile), // each has six containers
+    runInPool(sideBySide, size, runFirst),
+    runInPool(files.filter(isContainers), IN_TURN, runFirst), // each has six containers
   ]);
   const alone = files.filter((file) => ALONE.has(file));
-  return [...together.flat(), ...(await runInPool(alone, IN_TURN, runFile))];
+  return [...together.flat(), ...(await runInPool(alone, IN_TURN, runFirst))];
+}
+
+/** Returns the saved or the new result of a file's first run, or null if the share has no time for the file. */
+async function runFirst(file: string): Promise<FileResult | null> {
+  let result = flags.failed ? null : saved?.get(file);
+  if (!result) {
+    const limitMs = Math.min(limitMsOf(file), Math.ceil(share?.timeLeftMs(file) ?? Number.POSITIVE_INFINITY));
+    if (limitMs === 0) return null;
+    result = await runFile(file, limitMs);
+    if (result.timedOut && limitMs < limitMsOf(file) && !hasFailedSoFar(result)) {
+      console.log(`LEFT OUT ${file} (stopped unfinished after ${Math.round(limitMs / 1000)} s)`);
+      return null;
+    }
+    saved?.save(result);
+  }
+  printResult(result);
+  return result;
 }
 
 /** Real programs depend on the machine's load, so their files get a second run. Unit tests, simulators and soaks do not. */
@@ -129,19 +181,24 @@ async function rerun(failures: readonly FileResult[]): Promise<FileResult[]> {
     return [];
   }
   if (files.length > 0) console.log(`\nOnce more, alone: ${files.join(', ')}`);
-  return runInPool(files, IN_TURN, runFile);
+  return runInPool(files, IN_TURN, async (file) => {
+    const result = await runFile(file, limitMsOf(file));
+    printResult(result);
+    return result;
+  });
 }
 
-async function runFile(file: string): Promise<FileResult> {
-  const startedAt = performance.now();
+function limitMsOf(file: string): number {
   const isLong = runsPrograms(file) || tierOf(file) !== 'daily';
-  const limitMs = limitSeconds ? limitSeconds * 1000 : isLong ? LONG_LIMIT_MS : UNIT_LIMIT_MS;
+  return limitSeconds ? limitSeconds * 1000 : isLong ? LONG_LIMIT_MS : UNIT_LIMIT_MS;
+}
+
+async function runFile(file: string, limitMs: number): Promise<FileResult> {
+  const startedAt = performance.now();
   const source = readFileSync(join(root, file), 'utf8');
   const exit = await runProcess(join(root, file), dirname(root), limitMs);
   const verdict = judge(exit, { source, limitMs, mustHaveEngine: mustHaveEngine && isContainers(file) });
-  const result = { file, ...exit, ...verdict, elapsedMs: performance.now() - startedAt };
-  printResult(result);
-  return result;
+  return { file, ...exit, ...verdict, elapsedMs: performance.now() - startedAt };
 }
 
 function problemsOfRun(results: readonly FileResult[]): string[] {
@@ -151,7 +208,13 @@ function problemsOfRun(results: readonly FileResult[]): string[] {
     .map((file) => `the gate names ${file}, which is gone`);
   if (results.length === 0) problems.push('no test file was found');
   const isWhole =
-    results.length > 0 && flags.only.length === 0 && flags.skip.length === 0 && !flags.portable && !repeat;
+    results.length > 0 &&
+    flags.only.length === 0 &&
+    flags.skip.length === 0 &&
+    !flags.portable &&
+    !repeat &&
+    !share &&
+    !flags.failed;
   if (isWhole && tier !== 'release' && !results.some(hasFailed)) problems.push(...floorProblems(results));
   return problems;
 }

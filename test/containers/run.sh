@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # npm run test:containers: an engine, an image of these sources, the tests. Without an engine they are skipped, and that is said;
-# with MT_REQUIRE_ENGINE=1 it is a failure.
+# with MT_REQUIRE_ENGINE=1 it is a failure. An argument names one test file.
 set -uo pipefail
 cd "$(dirname "$0")/../.."
 bash test/containers/engine.sh
@@ -12,4 +12,4 @@ if [ $? -ne 0 ]; then
 fi
 bash test/containers/engine.sh clean
 bash test/containers/build-image.sh || exit 1
-exec node test/gate.ts --only containers
+exec node test/gate.ts --only "containers/${1:-}"

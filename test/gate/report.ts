@@ -1,4 +1,4 @@
-// What the gate prints. `.ci/run` reads the lines that start with FAIL or FLAKY, the indented lines below them, and the last line.
+// What the gate prints. `.ci/run` reads the lines that start with FAIL, FLAKY or LEFT OUT, the indented lines below them, and the last line.
 import { stripVTControlCharacters } from 'node:util';
 import type { Exit } from './process.ts';
 import type { Verdict } from './verdict.ts';
@@ -9,6 +9,8 @@ const EXCERPT_LINES_MAX = 24;
 export interface FileResult extends Verdict, Exit {
   file: string;
   elapsedMs: number;
+  /** The result comes from the run that this one resumes. */
+  isSaved?: boolean;
 }
 
 export function hasFailed({ problems }: FileResult): boolean {
@@ -19,7 +21,7 @@ export function printResult(result: FileResult): void {
   const { file, problems, passed, failed, skips, elapsedMs, cpuSeconds } = result;
   const times = `${(elapsedMs / 1000).toFixed(1).padStart(6)} s ${(cpuSeconds?.toFixed(1) ?? '?').padStart(6)} CPU s`;
   const counts = [`${passed} passed`, failed > 0 && `${failed} failed`, skips.length > 0 && `${skips.length} skipped`];
-  const line = `${times}  ${file}  ${counts.filter(Boolean).join(', ')}`;
+  const line = `${times}  ${file}  ${counts.filter(Boolean).join(', ')}${result.isSaved ? ' (saved result)' : ''}`;
   console.log(hasFailed(result) ? `FAIL ${line}: ${problems[0]}\n${excerpt(result.output)}` : `ok   ${line}`);
 }
 
@@ -34,6 +36,12 @@ export function printLogs(results: readonly FileResult[], flaky: readonly FileRe
     console.log(`\nFLAKY ${file} passed only when it ran again, alone. Its first run: ${problems.join('; ')}`);
     console.log(quoted(stripVTControlCharacters(output).trimEnd().split('\n')));
   }
+}
+
+export function printLeftOut(files: readonly string[], total: number): void {
+  if (files.length === 0) return;
+  console.log(`\nLEFT OUT ${files.length} of ${total} files, which \`.ci/run --all\` runs`);
+  for (const file of files.toSorted()) console.log(`  ${file}`);
 }
 
 function quoted(lines: readonly string[]): string {

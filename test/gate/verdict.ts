@@ -28,6 +28,11 @@ export function judge(exit: Exit, demands: Demands): Verdict {
   return verdict;
 }
 
+/** Reports whether a file that was stopped early had already failed a case, for which uvu prints a cross. */
+export function hasFailedSoFar({ isUnsafe, output }: Exit): boolean {
+  return isUnsafe || output.includes('✘');
+}
+
 function readTotals(exit: Exit, { source, limitMs, mustHaveEngine }: Demands): Verdict {
   const problems = sourceProblems(source);
   const text = stripVTControlCharacters(exit.output);

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { arrivalNotices } from '../../../cli/desktop/provisioner.ts';
+import { arrivalNotices } from '../../../cli/desktop/arrivals.ts';
 import type { TopFolderStatus, WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 
 const test = suite('arrival notices');
